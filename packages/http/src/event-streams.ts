@@ -19,6 +19,7 @@ import {
 } from "@kvs/env";
 import { type Executor, type GatewayUse, protocolError, retryAfterMsOf } from "@kvs/protocol";
 import type { Asked, Call } from "./call.ts";
+import { withAskedClaims } from "./claims.ts";
 import { httpError, statusOf } from "./errors.ts";
 import { type Reply, errorMembers, jsonOf } from "./reply.ts";
 
@@ -118,7 +119,10 @@ class EventStream implements HttpBodyStream {
   constructor(asked: Asked, use: GatewayUse, events: Events, closed: () => void) {
     this.owner = asked.caller.owner;
     this.#asked = asked;
-    this.#use = use;
+    this.#use = {
+      executor: withAskedClaims(use.executor, asked.query),
+      release: () => use.release(),
+    };
     this.#events = events;
     this.#closed = closed;
   }

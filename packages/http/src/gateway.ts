@@ -24,6 +24,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Asked, Call, type Services } from "./call.ts";
+import { withAskedClaims } from "./claims.ts";
 import { EventStreams, refusalAsStream } from "./event-streams.ts";
 import { Cursors, cursorGone } from "./cursors.ts";
 import { Condition, bareVersionOf, unmetCondition } from "./entity-tags.ts";
@@ -200,9 +201,10 @@ class Gateway implements HttpGateway {
     const { transactions } = this.#services;
     const id = transactionOf(asked);
     try {
-      if (isKeyed) return await this.#runOnce(route, asked, use.executor);
+      const database = withAskedClaims(use.executor, asked.query);
+      if (isKeyed) return await this.#runOnce(route, asked, database);
       const within = id === undefined ? id : transactions.find(asked, id, outcomeIfGone(route));
-      const reply = await route.run(new Call(asked, use.executor, within));
+      const reply = await route.run(new Call(asked, database, within));
       return route.isWrite ? reply : ifMet(asked.condition, reply);
     } finally {
       if (id !== undefined) transactions.forgetIfEnded(asked.caller, id);

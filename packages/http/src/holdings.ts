@@ -3,12 +3,13 @@
  *
  * 1. An id is 16 random bytes and the name of the node, in hexadecimal. Any node can tell from it where to forward a request.
  * 2. Only the account that has opened a thing finds it. For every other it does not exist. A JWT must claim the same roles,
- *    because the thing keeps the guards of the one that opened it.
+ *    and a ruled one must have the same claims, because the thing keeps the guards of the one that opened it.
  * 3. A thing is released when it is over, or when the login that has opened it ends.
  */
 import { decodeUtf8, encodeUtf8, fromHex, isUtf8, toHex } from "@kvs/codec";
 import { type Random } from "@kvs/env";
 import { type HttpCaller } from "@kvs/protocol";
+import { lastingClaims } from "./claims.ts";
 
 const RANDOM_BYTES = 16;
 
@@ -97,5 +98,6 @@ export function nodeOf(id: string): string | undefined {
 }
 
 function holderOf({ owner, principal }: HttpCaller): string {
-  return principal.type === "jwt" ? `${owner} ${JSON.stringify(principal.roles)}` : owner;
+  if (principal.type !== "jwt") return owner;
+  return `${owner} ${JSON.stringify(principal.roles)} ${lastingClaims(principal)}`;
 }

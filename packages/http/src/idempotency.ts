@@ -11,6 +11,7 @@
  * 3. A failure that may pass stores nothing, and neither does a missing right.
  * 4. The answer is stored with a hash of its request, and is given to no other request.
  * 5. A kept answer passes no guard, and may show stored data. If its caller could read them, it needs that right again.
+ *    If rules have shown them to a JWT, the same claims will do.
  */
 import { decodeDocument, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec";
 import { KvsError, hashesOf, isKvsError, sleep, withoutCode } from "@kvs/env";
@@ -21,6 +22,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Asked, traceOf } from "./call.ts";
+import { lastingClaims } from "./claims.ts";
 import { badRequest, httpError, statusOf } from "./errors.ts";
 import { type Reply, committed, failure } from "./reply.ts";
 import { rollBack } from "./transactions.ts";
@@ -39,6 +41,8 @@ interface Kept {
   readonly reply: Reply;
   /** Whether the caller could read what the request has written to. */
   readonly isOfReader: boolean;
+  /** A hash of the lasting claims of a ruled JWT. */
+  readonly claims?: string | undefined;
 }
 
 /** The work of a write, in a transaction that it does not commit. */
@@ -146,7 +150,8 @@ class KeyedRequest {
       throw httpError("HTTP_KEY_REUSED", message);
     }
     if (kept.reply.isCommit === true) return committed(version);
-    if (!kept.isOfReader || this.#mayRead()) return withCommit(kept.reply, version);
+    const hasClaims = kept.claims === undefined || kept.claims === this.#hashOfClaims();
+    if ((!kept.isOfReader && hasClaims) || this.#mayRead()) return withCommit(kept.reply, version);
     const message =
       "the request with this Idempotency-Key was executed, but the caller has lost the right to read its answer";
     throw protocolError("FORBIDDEN", message, { outcome: "unknown" });
@@ -166,6 +171,12 @@ class KeyedRequest {
     return encodeBase64(hashesOf(services.environment).sha256(head, exchange.request.body));
   }
 
+  #hashOfClaims(): string | undefined {
+    const { caller, services } = this.#asked;
+    const text = lastingClaims(caller.principal);
+    return text && encodeBase64(hashesOf(services.environment).sha256(encodeUtf8(text)));
+  }
+
   #mayRead(): boolean {
     const { caller, parameters } = this.#asked;
     return caller.mayRead(parameters.get("database")!, parameters.get("collection"));
@@ -173,7 +184,13 @@ class KeyedRequest {
 
   #encode(reply: Reply): Uint8Array {
     const isOfReader = this.#wasReader || this.#mayRead();
-    const kept: Kept = { fingerprint: this.#fingerprint, reply, isOfReader };
+    const claims = this.#hashOfClaims();
+    const kept: Kept = {
+      fingerprint: this.#fingerprint,
+      reply,
+      isOfReader,
+      ...(claims && { claims }),
+    };
     return encodeDocument(kept as never, KEPT_LIMITS);
   }
 }

@@ -63,6 +63,15 @@ export const CONSISTENCY: Fields = {
 };
 const AT = described(TEXT, "Reads the past: a version, or a time such as 2026-03-01T12:00:00Z.");
 
+export const AS: Fields = {
+  as: described(TEXT, 'Obeys the rules of documents for these claims, in JSON: {"sub":"ada"}.'),
+};
+
+function ruleFields(request: RequestType | undefined): Fields {
+  const row = request && REQUEST_FORMATS[request];
+  return row?.scope === "data" && row.underRules !== undefined ? AS : {};
+}
+
 /** Requests that wait for commits have no past. */
 function readFields(request: string): Fields {
   return /^(?:watch|watchAll|tail|live)$/.test(request) ? CONSISTENCY : { ...CONSISTENCY, at: AT };
@@ -78,6 +87,7 @@ export function completeRoute(route: Route): CompleteRoute {
     ...route.query,
     ...(isOfData && { transaction: TRANSACTION }),
     ...(isOfData && !isWrite && readFields(request!)),
+    ...ruleFields(request),
     ...(route.takesNode && { node: NODE }),
     format: FORMAT,
   };

@@ -7,6 +7,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import type { Asked, Call } from "./call.ts";
+import { withAskedClaims } from "./claims.ts";
 import { type Held, Holdings } from "./holdings.ts";
 
 /** Of one account. The database bounds those of all together. */
@@ -34,7 +35,7 @@ export class Transactions {
     const use = await caller.open(database);
     let executor: TransactionExecutor | undefined;
     try {
-      executor = await use.executor.begin(options);
+      executor = await withAskedClaims(use.executor, call.asked.query).begin(options);
       this.#requireRoom(caller); // now, because others may have begun meanwhile
     } catch (error) {
       await end(executor, use);

@@ -28,6 +28,7 @@ export interface Answer {
 export interface World extends AsyncDisposable {
   readonly environment: Environment;
   readonly server: Server;
+  readonly node: ReplicatedNode;
   readonly url: string;
   /** The names of the routes that have answered with success. */
   readonly served: Set<string>;
@@ -66,7 +67,7 @@ export async function startWorld(
   };
   const close = (): Promise<void> => server.close().then(() => node.close());
   const url = `http://127.0.0.1:${server.port}/v1`;
-  return { environment, server, url, served, ask, close, [Symbol.asyncDispose]: close };
+  return { environment, server, node, url, served, ask, close, [Symbol.asyncDispose]: close };
 }
 
 /** `fetch` would add the headers of a browser, and refuses to set some. */

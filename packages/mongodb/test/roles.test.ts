@@ -1,5 +1,5 @@
 /** What the built-in roles allow at MongoDB's port. */
-import type { Document } from "bson";
+import { type Document, Long, UUID } from "bson";
 import { expect, test } from "vitest";
 import { type AccountWorld, RawClient, startWithAccounts } from "./raw-client.ts";
 
@@ -133,4 +133,96 @@ test("monitor reads figures and no document; an account without roles reads neit
   expect(ofCollection).toMatchObject({ count: 2, size: ofDatabase["storageSize"] });
   expect(await outcomesOf(monitor, commands)).toEqual(["ok", "Unauthorized"]);
   expect(await outcomesOf(nobody, commands)).toEqual(["Unauthorized", "Unauthorized"]);
+});
+
+/** Ada has the orders 1 and 2, and Bob has 3. */
+async function startRuled(): Promise<{ world: AccountWorld; ada: RawClient }> {
+  const world = await startWithAccounts();
+  const orders = (await world.node!.open("shop")).collection<object, number>("orders");
+  await orders.insertMany(["ada", "ada", "bob"].map((owner, at) => ({ _id: at + 1, owner })));
+  await orders.setRules({
+    read: { owner: "$$user.sub" },
+    write: { owner: "$$user.sub" },
+    past: true,
+  });
+  return { world, ada: await logInWith(world, "ada", ["ruled@shop"]) };
+}
+
+test("no command shows a ruled user a hidden document, or counts it", async () => {
+  const started = await startRuled();
+  await using world = started.world;
+  await (await world.node!.open("shop")).setChangeRetention({ mode: "on" });
+  const ask = (command: Document) => started.ada.ask({ ...command, ...SHOP });
+  const found = async (command: Document): Promise<unknown> =>
+    (await ask(command))["cursor"].firstBatch;
+  const aggregate = (...pipeline: Document[]) => ({ aggregate: "orders", pipeline, cursor: {} });
+  const refused = [
+    { collStats: "orders" },
+    { dbStats: 1 },
+    { listIndexes: "orders" },
+    { validate: "orders" },
+    { explain: { find: "orders" } },
+    { find: "orders", hint: { _id: 1 } },
+    { find: "orders", tailable: true },
+    { find: "system.profile" },
+    aggregate({ $collStats: { count: {} } }),
+    aggregate({ $indexStats: {} }),
+    aggregate({ $changeStream: {} }),
+    aggregate({ $out: "orders" }),
+  ];
+
+  expect(await found({ find: "orders" })).toHaveLength(2);
+  expect(await found({ find: "orders", filter: { _id: 3 }, limit: 1, singleBatch: true })).toEqual(
+    [],
+  );
+  expect(await found({ find: "orders", readConcern: { level: "snapshot" } })).toHaveLength(2);
+  expect(await found(aggregate({ $sample: { size: 9 } }, { $unionWith: "orders" }))).toHaveLength(
+    4,
+  );
+  expect(await ask({ count: "orders" })).toMatchObject({ n: 2 });
+  expect(await ask({ distinct: "orders", key: "owner" })).toMatchObject({ values: ["ada"] });
+  expect(await ask({ findAndModify: "orders", query: { _id: 3 }, remove: true })).toMatchObject({
+    value: null,
+  });
+  for (const command of refused)
+    expect([command, (await ask(command))["codeName"]]).toEqual([command, "Unauthorized"]);
+  expect(await ask({ delete: "orders", deletes: [{ q: {}, limit: 0 }] })).toMatchObject({ n: 2 });
+});
+
+test("a ruled user's retryable writes and transactions obey the rules, and take effect once", async () => {
+  const started = await startRuled();
+  await using world = started.world;
+  const lsid = { id: new UUID() };
+  const ask = (number: number, command: Document) =>
+    started.ada.ask({
+      ...command,
+      lsid,
+      txnNumber: Long.fromNumber(number),
+      $db: command["$db"] ?? "shop",
+    });
+  const add = (multi: boolean) => ({
+    update: "orders",
+    updates: [{ q: {}, u: { $inc: { n: 1 } }, multi }],
+  });
+  const insert = (owner: string) => ({ insert: "orders", documents: [{ _id: owner, owner }] });
+  const commit = { commitTransaction: 1, autocommit: false, $db: "admin" };
+
+  for (const [number, command] of [add(false), insert("ada")].entries())
+    expect([await ask(number, command), await ask(number, command)]).toMatchObject([
+      { n: 1 },
+      { n: 1 },
+    ]);
+  expect(await ask(2, insert("bob"))).toMatchObject({ codeName: "Unauthorized" });
+  expect(await ask(3, { ...add(true), startTransaction: true, autocommit: false })).toMatchObject({
+    n: 3,
+  });
+  expect([await ask(3, commit), await ask(3, commit)]).toMatchObject([{ ok: 1 }, { ok: 1 }]);
+
+  const orders = await (
+    await world.node!.open("shop")
+  )
+    .collection("orders")
+    .find({ sort: { _id: 1 } })
+    .toArray();
+  expect(orders.map((order) => Reflect.get(order, "n"))).toEqual([2, 1, undefined, 1]);
 });

@@ -26,6 +26,7 @@ export interface LoginConfig {
   /** In milliseconds. */
   readonly jwtClockTolerance?: number;
   readonly jwtRolesClaim?: string;
+  readonly jwtRuledDatabase?: string;
 }
 
 export const LOGIN_SETTINGS: {
@@ -72,7 +73,7 @@ export const LOGIN_SETTINGS: {
     ...named("jwt.algorithms", "list"),
     description: "accepted signature algorithms of JWTs",
     schema: text(1, 256),
-    fallback: "RS256,ES256",
+    fallback: "RS256,ES256,EdDSA",
   },
   jwtKeysFile: {
     ...named("jwt.keys_file", "file"),
@@ -97,6 +98,12 @@ export const LOGIN_SETTINGS: {
     description: "the claim that names the caller's roles",
     schema: text(1, 256),
     fallback: "roles",
+  },
+  jwtRuledDatabase: {
+    ...named("jwt.ruled_database", "name"),
+    description: "give every valid JWT the access ruled in this database, and ignore its roles",
+    schema: text(0, 255),
+    fallback: "",
   },
 };
 
@@ -131,7 +138,7 @@ export function checkLogin(
     );
   }
   const keyCount = countOf("jwtKeysFile", "jwtKeysUrl");
-  const claimCount = countOf("jwtIssuer", "jwtAudience");
+  const claimCount = countOf("jwtIssuer") + Math.min(1, countOf("jwtAudience", "jwtRuledDatabase"));
   if (keyCount + claimCount === 0) return;
   if (claimCount < 2) refuse(["jwtIssuer", "jwtAudience"], "JWTs need both");
   if (keyCount !== 1) refuse(["jwtKeysFile", "jwtKeysUrl"], "JWTs need one of them");
@@ -171,6 +178,7 @@ export async function jwtOptionsOf(
     ...(jwtKeysFile === "" ? { keys: jwtKeysUrl } : await followJwtKeys(jwtKeysFile, files)),
     clockToleranceMs: config.jwtClockTolerance,
     rolesClaim: config.jwtRolesClaim,
+    ruledDatabase: config.jwtRuledDatabase || undefined,
   };
 }
 

@@ -367,6 +367,17 @@ test("with claims, not even an administrator gets an answer from a database with
     expect((await wire.ask([...as, ...as, ...onWire("count")])).code).toBe("PROTOCOL_BAD_REQUEST");
   }));
 
+test("the access ruled allows nothing in a database without rules", () =>
+  withAccess({}, async (world) => {
+    const apiKey = await world.users.createApiKey("k", { roles: ["ruled"] });
+    const wire = await world.loggedIn("n1", apiKey);
+
+    for (const type of TYPES.filter((each) => needsOf(each).length > 0)) {
+      await world.sleep(200); // an account may open only so many sessions in a second
+      expect([type, ...new Set(await askAllWays(wire, type))]).toEqual([type, "FORBIDDEN"]);
+    }
+  }));
+
 test("a tenant is answered only about its own database, and no answer names another tenant", () =>
   withAccess({}, async (world) => {
     const tenants = world.root.tenants();
@@ -425,7 +436,7 @@ test("an account without rights opens the default database alone, and begins not
     expect(await codeOf(world.connect({ apiKey }, "_cluster"))).toBe("FORBIDDEN");
     expect(opened.code).toBe("ok");
     expect(codes.join(" ")).toBe(
-      "ok CURSOR_EXPIRED ok CURSOR_EXPIRED FORBIDDEN TXN_ENDED ok FORBIDDEN SESSION_EXPIRED FORBIDDEN FORBIDDEN",
+      "ok CURSOR_EXPIRED ok CURSOR_EXPIRED FORBIDDEN TXN_ENDED ok FORBIDDEN SESSION_EXPIRED FORBIDDEN FORBIDDEN FORBIDDEN",
     );
   }));
 

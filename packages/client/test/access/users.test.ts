@@ -60,7 +60,7 @@ test("users, roles and keys are listed as they were made, without secrets, also 
     ]);
     const roles = await users.roles();
     expect(roles.map(({ name }) => name).join()).toBe(
-      "admin,backup,ingest,monitor,read,readWrite,write",
+      "admin,backup,ingest,monitor,read,readWrite,ruled,write",
     );
     expect(roles[2]).toEqual({ name: "ingest", grants, isBuiltIn: false });
   }));

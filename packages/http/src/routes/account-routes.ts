@@ -35,7 +35,7 @@ const LIMITS: Schema = {
 const GRANTS = listOf({
   title: "Grant",
   ...input(
-    { access: choice("read", "write", "admin") },
+    { access: choice("read", "write", "ruled", "admin") },
     { database: TEXT, collection: TEXT, operations: listOf(TEXT) },
   ),
 });

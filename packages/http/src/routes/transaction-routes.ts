@@ -5,7 +5,7 @@ import {
   checkTransactionOptions,
 } from "@kvs/protocol";
 import { NO_CONTENT, committed, json } from "../reply.ts";
-import { DATABASE, type Route } from "../route.ts";
+import { AS, DATABASE, type Route } from "../route.ts";
 import { COUNT, FLAG, NUMBER, TEXT, choice, described, input, listOf, output } from "../schema.ts";
 import { COMMITTED } from "./key-routes.ts";
 
@@ -17,6 +17,7 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
     at: `POST ${DATABASE}/transactions`,
     summary: "Begins a transaction. Requests take part in it with the parameter transaction.",
     requests: [],
+    query: AS,
     body: input(
       {},
       {

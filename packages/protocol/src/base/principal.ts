@@ -1,3 +1,4 @@
+import type { DocumentObject } from "@kvs/codec";
 import type { Connection } from "@kvs/env";
 
 /** Who asks. The handshake makes one for each connection, before a database is opened. */
@@ -17,6 +18,10 @@ export interface Principal {
   readonly stamp?: string;
   /** The roles that a JWT claims, or that of the server's `adminCertificate`. Those of other users and keys are read from their accounts. */
   readonly roles?: readonly string[];
+  /** The payload of a JWT that had the access `ruled` when it was proven. Without it, a JWT cannot use that access. */
+  readonly claims?: Readonly<DocumentObject>;
+  /** The database in which the server gives every JWT the access `ruled`. It is no role, since a stored role may have that name. */
+  readonly ruledDatabase?: string;
   /** Of a JWT, an API key or a token for HTTP: when it ends, by the wall clock. */
   readonly expiresAtMs?: number;
 }

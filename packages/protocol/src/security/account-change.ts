@@ -132,8 +132,8 @@ const GRANT: KnownOptions<Grant> = new KnownOptions("a grant", {
 
 function checkGrant(given: Grant): Grant {
   const { access, database, collection, operations } = GRANT.read(given);
-  if (!["read", "write", "admin"].includes(access)) {
-    const message = `the access of a grant is "read", "write" or "admin", not ${describeGiven(access)}`;
+  if (!["read", "write", "ruled", "admin"].includes(access)) {
+    const message = `the access of a grant is "read", "write", "ruled" or "admin", not ${describeGiven(access)}`;
     throw badArgument("access", message);
   }
   if (database !== undefined) checkDatabaseName(database);

@@ -6,8 +6,11 @@ export type Access = "read" | "write" | "admin";
 
 /** One right. An absent member means all. */
 export interface Grant {
-  /** `admin` includes the other two. `write` does not include `read`. */
-  readonly access: Access;
+  /**
+   * `admin` includes all others. `write` does not include `read`. `ruled` reads and writes the documents that the rules of
+   * their collection allow.
+   */
+  readonly access: Access | "ruled";
   readonly database?: string | undefined;
   /** A grant with a collection does not cover the keys of its database. */
   readonly collection?: string | undefined;

@@ -13,6 +13,7 @@ import { type Need, Rights, grantsOf } from "../accounts/rights.ts";
 import { Tenancy } from "../accounts/tenancy.ts";
 import { type Caller, type Guard } from "../base/guard.ts";
 import { Bucket } from "../base/usage.ts";
+import { withOwnClaims } from "./own-claims.ts";
 import { forbidden, loggedOut, noRightIn } from "./refusals.ts";
 import { RightsGuard } from "./rights-guard.ts";
 
@@ -76,6 +77,11 @@ export class Access {
     return rights !== undefined && rights.allows(asked.operation, asked.collection);
   }
 
+  /** Whether a principal has the access `ruled`, in whatever database. */
+  isRuled(principal: Principal): boolean {
+    return this.rightsOf(principal, undefined)?.isRuledAnywhere === true;
+  }
+
   /** As `authorise`, for a request. @throws {KvsError} `UNAUTHENTICATED`, `FORBIDDEN`. */
   require(caller: Caller, request: DataRequest): void {
     const guard = this.#guards.get(caller);
@@ -90,13 +96,22 @@ export class Access {
    * stay the same, as a rule.
    */
   rightsOf(principal: Principal, database: string | undefined): Rights | undefined {
-    const { environment, accounts, isLoginNeeded } = this.#deps;
+    const { environment, isLoginNeeded } = this.#deps;
     const { type, expiresAtMs = Infinity } = principal;
     if (expiresAtMs <= environment.clock.wallMs()) return undefined;
     if (type === "anonymous") {
       return isLoginNeeded() ? undefined : this.#remember(database, type, () => EVERYTHING);
     }
     if (type === "node") return this.#remember(database, type, () => OF_NODES);
+    return this.#rightsOfLogin(principal, database);
+  }
+
+  #rightsOfLogin(principal: Principal, database: string | undefined): Rights | undefined {
+    const [{ accounts }, { type, ruledDatabase }] = [this.#deps, principal];
+    if (ruledDatabase !== undefined) {
+      const grant: Grant = { access: "ruled", database: ruledDatabase };
+      return this.#remember(database, JSON.stringify(grant), () => [grant], principal);
+    }
     const roles = principal.roles ?? (type === "jwt" ? [] : this.#rolesOf(principal));
     if (roles === undefined) return undefined;
     const grants = (): Grant[] => grantsOf(roles, accounts?.roles ?? new Map());
@@ -116,7 +131,7 @@ export class Access {
       if (rights === undefined) return loggedOut(principal);
       const halt = rights.tenancy?.halt();
       if (halt !== undefined) return halt;
-      const hasAny = rights.hasAny && principal.type !== "node";
+      const hasAny = (rights.underRules ?? rights).hasAny && principal.type !== "node";
       return hasAny || database === DEFAULT_DATABASE ? undefined : noRightIn(caller);
     };
     if (refusal() === undefined) return undefined;
@@ -137,6 +152,7 @@ export class Access {
       accounts,
       owner: this.ownerOf(caller.principal),
       rightsOf: (principal) => this.rightsOf(principal, caller.database),
+      ruled: () => withOwnClaims(inner, caller.principal),
       outlasting: (writes) => {
         this.#oldWrites.add(writes);
         void writes.then(() => this.#oldWrites.delete(writes));

@@ -9,12 +9,16 @@
  * 3. A transaction is rolled back once a right is lost with which it has written.
  * 4. Writes that have begun are counted, so that the change that revokes their right can wait for their end.
  * 5. A node that does not lead catches up before it refuses: the right may have been granted just now.
+ * 6. What the ordinary rights do not allow goes to a second guard, if the caller has the access `ruled`. All that passes that
+ *    guard has the caller's claims. A request or a transaction stays with its guard, so one that has begun without rules ends
+ *    when only `ruled` is left.
  */
 import { toHex } from "@kvs/codec";
 import { type Clock, FreshSet, type KvsError, isKvsError } from "@kvs/env";
 import {
   type AnswerTo,
   type Batches,
+  type BeginOptions,
   type DataRequest,
   type DatabaseExecutor,
   type Executor,
@@ -25,7 +29,6 @@ import {
   type RequestContext,
   type RequestOf,
   type TransactionExecutor,
-  type TransactionOptions,
 } from "@kvs/protocol";
 import { type Accounts } from "../accounts/account-view.ts";
 import {
@@ -52,9 +55,13 @@ export interface RightsGuardDependencies {
   readonly owner: number | undefined;
   /** `undefined` if the principal is void. */
   readonly rightsOf: (principal: Principal) => Rights | undefined;
+  /** Makes the executor that gives requests the claims of the caller. */
+  readonly ruled: () => DatabaseExecutor;
   /** Takes the end of the writes that began under earlier rights. */
   readonly outlasting: (writes: Promise<void>) => void;
 }
+
+type Guarded = Pick<Caller, "principal" | "database" | "end" | "onEnd">;
 
 /** How long a connection that has made itself void stays, so that the answer to that request can leave. */
 const LAST_ANSWER_MS = 1000;
@@ -80,7 +87,7 @@ interface Watched {
 export class RightsGuard implements DatabaseExecutor {
   /** That of the caller, with the stamp of a password that was set on this connection. */
   principal: Principal;
-  readonly #caller: Caller;
+  readonly #caller: Guarded;
   readonly #inner: DatabaseExecutor;
   readonly #deps: RightsGuardDependencies;
   readonly #accounts: Pick<Accounts, "revision" | "isLeading" | "isComplete">;
@@ -89,12 +96,14 @@ export class RightsGuard implements DatabaseExecutor {
   #rights: Rights | undefined;
   #writes: WritesUnderWay = { count: 0 };
   readonly #transactions = new FreshSet<Watched>();
+  /** Rule 6. */
+  #ruled: RightsGuard | undefined;
   #pruneAt = PRUNE_TRANSACTIONS;
   /** Changes of the accounts that this connection waits for. */
   readonly #changes = new Set<RequestOf<"changeAccounts">>();
 
   /** @throws {KvsError} `UNAUTHENTICATED` if the principal is void. */
-  constructor(inner: DatabaseExecutor, caller: Caller, deps: RightsGuardDependencies) {
+  constructor(inner: DatabaseExecutor, caller: Guarded, deps: RightsGuardDependencies) {
     this.#caller = caller;
     this.principal = caller.principal;
     this.#inner = inner;
@@ -109,6 +118,7 @@ export class RightsGuard implements DatabaseExecutor {
     request: R,
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    if (this.#needsRules(request, context)) return this.#ruledGuard().execute(request, context);
     const refusal = this.#refusalOf(request);
     const mayBeBehind = context.consistency !== undefined || request.type === "stats";
     if (refusal !== undefined || (mayBeBehind && !this.#accounts.isComplete)) {
@@ -117,7 +127,8 @@ export class RightsGuard implements DatabaseExecutor {
     return this.#pass(this.#inner, request, context) as AnswerTo<R>;
   }
 
-  async begin(options: TransactionOptions): Promise<TransactionExecutor> {
+  async begin(options: BeginOptions): Promise<TransactionExecutor> {
+    if (this.#beginsUnderRules(options)) return this.#ruledGuard().begin(options);
     // On another node the database refuses, and names the leader.
     const before = this.#accounts.isLeading ? this.#refusalOfTransactions() : undefined;
     if (before !== undefined) throw before;
@@ -140,6 +151,7 @@ export class RightsGuard implements DatabaseExecutor {
     const rights = this.#deps.rightsOf(this.principal);
     if (rights === this.#rights) return;
     this.#rights = rights;
+    this.#ruled?.refresh();
     const writes = this.#writes;
     this.#writes = { count: 0 };
     if (writes.count > 0) this.#deps.outlasting(new Promise((ended) => (writes.ended = ended)));
@@ -147,6 +159,33 @@ export class RightsGuard implements DatabaseExecutor {
     if (rights === undefined && this.#changes.size === 0) this.#end();
     const halt = rights?.tenancy?.halt();
     if (halt !== undefined) this.#caller.end(halt);
+  }
+
+  /** Claims that the caller has chosen itself need the ordinary rights. */
+  #needsRules(request: DataRequest, { claims }: RequestContext): boolean {
+    if (this.#revision !== this.#accounts.revision) this.refresh();
+    if (this.#rights?.underRules === undefined || claims !== undefined) return false;
+    return this.#rights.missingFor(request) !== undefined;
+  }
+
+  /** Nobody knows yet what a transaction will use, so only ordinary rights to the whole database spare it the rules. */
+  #beginsUnderRules({ claims, readOnly }: BeginOptions): boolean {
+    this.refresh();
+    const rights = this.#rights;
+    if (rights?.underRules === undefined || claims !== undefined) return false;
+    return !rights.allows("find") || (readOnly !== true && !rights.allows("modify"));
+  }
+
+  /** The first guard alone follows the principal, and ends the connection. */
+  #ruledGuard(): RightsGuard {
+    if (this.#ruled !== undefined) return this.#ruled;
+    const { principal, database } = this.#caller;
+    const caller = { principal, database, end: nothing, onEnd: nothing };
+    const rightsOf = (): Rights | undefined => {
+      this.refresh();
+      return this.#rights?.underRules ?? this.#rights;
+    };
+    return (this.#ruled = new RightsGuard(this.#deps.ruled(), caller, { ...this.#deps, rightsOf }));
   }
 
   #end(): void {
@@ -168,6 +207,7 @@ export class RightsGuard implements DatabaseExecutor {
   /** Decides with accounts that are as new as the leader's. */
   #reconsider(request: DataRequest, context: RequestContext): unknown {
     const decide = (): unknown => {
+      if (this.#needsRules(request, context)) return this.#ruledGuard().execute(request, context);
       const refusal = this.#refusalOf(request);
       if (refusal === undefined) return this.#pass(this.#inner, request, context);
       // The first copy of a repeated write may have been allowed.
@@ -359,3 +399,5 @@ function ownedAnswer(request: DataRequest, answer: unknown): unknown {
   const entry = answer as NonNullable<AnswerTo<RequestOf<"get">>>;
   return { ...entry, value: entry.value.slice() };
 }
+
+function nothing(): void {}

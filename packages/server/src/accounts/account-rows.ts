@@ -119,7 +119,7 @@ export const KEY: z.ZodMiniType<KeyAccount> = z.object({
 
 export const GRANTS: z.ZodMiniType<readonly Grant[]> = z.array(
   z.strictObject({
-    access: z.enum(["read", "write", "admin"]),
+    access: z.enum(["read", "write", "ruled", "admin"]),
     database: z.optional(z.string()),
     collection: z.optional(z.string()),
     operations: z.optional(z.array(z.string())),

@@ -16,12 +16,14 @@ import { type KeyAccount, type UserAccount } from "./account-view.ts";
 import {
   BUILT_IN_ROLES,
   GRANTED_OPERATIONS,
-  REPLACEABLE_ROLE,
+  REPLACEABLE_ROLES,
   Rights,
   accessOf,
   concernsServer,
   covers,
   grantsOf,
+  grantsUnderRules,
+  isRuled,
 } from "./rights.ts";
 
 /** Every node has all accounts in memory: some 10 MB at these bounds. The first user of a tenant does not count. */
@@ -54,6 +56,14 @@ export function evaluateChange(
   }
   const value = environment.random.fill(new Uint8Array(TOKEN_KEY_BYTES));
   return [evaluation.createUser(), { type: "put", key: TOKEN_KEY, value }];
+}
+
+/** Whether a change stores the access `ruled`. An older node could not read such a role, and would not know the built-in one. */
+export function storesRuled(
+  { roles }: AccountRows,
+  { grant = [], grants = [] }: AccountChange,
+): boolean {
+  return [...grants, ...grantsOf(grant, roles)].some(isRuled);
 }
 
 /** One method for each action. */
@@ -109,7 +119,7 @@ class Evaluation {
 
   setRole(): BatchOperation {
     const { name, grants = [] } = this.#change;
-    if (name !== REPLACEABLE_ROLE) refuseBuiltIn(name);
+    if (!REPLACEABLE_ROLES.includes(name)) refuseBuiltIn(name);
     for (const grant of grants) checkOperations(grant);
     if (!this.#rows.roles.has(name)) this.#requireRoom("roles");
     this.#requireAdministrator(new Map(this.#rows.roles).set(name, grants));
@@ -275,7 +285,7 @@ function checkOperations(grant: Grant): void {
       const message = `there is no operation ${quote(name)}; there are ${GRANTED_OPERATIONS.join(", ")}`;
       throw badArgument("operations", message);
     }
-    if (!covers(grant, operation)) {
+    if (!grantsUnderRules(grant).some((each) => covers(each, operation))) {
       const message = `${name} needs ${accessOf(operation)} access, and the grant has ${grant.access}`;
       throw badArgument("operations", message);
     }

@@ -73,10 +73,10 @@ function ruleFrom(targets: readonly Target[]): OperationRule {
 export const GRANTED_OPERATIONS: readonly Operation[] = [...OPERATIONS.keys()];
 
 /**
- * The one built-in role that a definition of the same name replaces. Format 2 has no such built-in role, so its stores and
- * the scripts written for it may define one.
+ * The built-in roles that a definition of the same name replaces. Earlier formats lack them, so their stores and the scripts
+ * written for those may define them.
  */
-export const REPLACEABLE_ROLE = "readWrite";
+export const REPLACEABLE_ROLES: readonly string[] = ["readWrite", "ruled"];
 
 /** What MongoDB's role `readWrite` allows beyond reads and writes. It lacks `collMod`, `dropDatabase` and bypassing validators. */
 const OF_READ_WRITE: readonly Operation[] = [
@@ -115,9 +115,10 @@ export const BUILT_IN_ROLES: ReadonlyMap<string, readonly Grant[]> = new Map<str
   ],
   ["read", [{ access: "read" }]],
   [
-    REPLACEABLE_ROLE,
+    "readWrite",
     [{ access: "read" }, { access: "write" }, { access: "admin", operations: OF_READ_WRITE }],
   ],
+  ["ruled", [{ access: "ruled" }]],
   ["write", [{ access: "read" }, { access: "write" }]],
 ]);
 
@@ -135,9 +136,25 @@ export function grantsOf(
   });
 }
 
+export function isRuled({ access }: Grant): boolean {
+  return access === "ruled";
+}
+
+/** What a grant counts as for a request that obeys the rules of documents. */
+export function grantsUnderRules(grant: Grant): Grant[] {
+  if (!isRuled(grant)) return [grant];
+  return [
+    { ...grant, access: "read" },
+    { ...grant, access: "write" },
+  ];
+}
+
 /** What some grants allow in each place that one of them names. An account may have thousands, so each is read for one place only. */
 export function rightsByPlace(grants: readonly Grant[]): GatewayRights[] {
-  const places = Map.groupBy(grants, placeKeyOf);
+  const places = Map.groupBy(
+    grants.filter((grant) => !isRuled(grant)),
+    placeKeyOf,
+  );
   const allowed = new Map<string, Operation[]>();
   for (const [key, own] of places) {
     const { database, collection } = own[0]!;
@@ -157,12 +174,21 @@ function placeKeyOf({ database, collection }: Pick<Grant, "database" | "collecti
   return JSON.stringify([database, collection]);
 }
 
-/** What some grants allow on a connection to one database. It never changes, and remembers what it has decided. */
+/**
+ * What some grants allow on a connection to one database. It never changes, and remembers what it has decided.
+ *
+ * The access `ruled` allows nothing here, so a check that does not know of rules refuses its holder. It counts in `underRules`.
+ */
 export class Rights {
   /** Whether any grant applies to the database. */
   readonly hasAny: boolean;
   /** Present if the account is bound to a tenant, or if the database is that of a tenant that is not active. */
   readonly tenancy: Tenancy | undefined;
+  /** Whether some grant allows more than reads, in whatever database. */
+  readonly writesAnywhere: boolean;
+  readonly isRuledAnywhere: boolean;
+  /** The rights of a request that runs under the caller's own claims. Absent without the access `ruled` in the database. */
+  readonly underRules: Rights | undefined;
   readonly #grants: readonly Grant[];
   readonly #ofDatabase: Grant[] = [];
   readonly #ofCollections = new Map<string, Grant[]>();
@@ -172,8 +198,16 @@ export class Rights {
   /** @param database `undefined` over HTTP, where only grants for all databases count. */
   constructor(grants: readonly Grant[], database: string | undefined, tenancy?: Tenancy) {
     this.tenancy = tenancy;
-    this.#grants = grants;
-    for (const grant of grants) {
+    this.writesAnywhere = grants.some(({ access }) => access !== "read");
+    this.isRuledAnywhere = grants.some(isRuled);
+    const hasRuled = grants.some(
+      (each) => isRuled(each) && (each.database ?? database) === database,
+    );
+    this.underRules = hasRuled
+      ? new Rights(grants.flatMap(grantsUnderRules), database, tenancy)
+      : undefined;
+    this.#grants = grants.filter((grant) => !isRuled(grant));
+    for (const grant of this.#grants) {
       if (grant.database !== undefined && grant.database !== database) continue;
       const { collection } = grant;
       if (collection === undefined) this.#ofDatabase.push(grant);
@@ -212,11 +246,6 @@ export class Rights {
   /** Whether an operation is allowed on a collection; without one, on the whole database or server. */
   allows(operation: Operation, collection?: string): boolean {
     return this.#has(operation, concernsServer(operation) ? "server" : "collection", collection);
-  }
-
-  /** Whether some grant allows more than reads, in whatever database. */
-  get writesAnywhere(): boolean {
-    return this.#grants.some(({ access }) => access !== "read");
   }
 
   /** Whether a list of collections may name this one. */

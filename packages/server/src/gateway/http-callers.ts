@@ -97,9 +97,10 @@ export class HttpCallers {
 
 /** All that the guards know of a principal, and the certificate whose revocation ends it. */
 function keyOf(principal: Principal, fingerprint: string | undefined): string {
-  const { type, method, address, stamp, keyId, expiresAtMs, roles, name } = principal;
+  const { type, method, address, stamp, keyId, expiresAtMs, roles, name, claims } = principal;
+  const ruled = claims && JSON.stringify([claims, principal.ruledDatabase]);
   const known = `http ${type} ${method} ${address} ${stamp} ${keyId} ${expiresAtMs} ${fingerprint}`;
-  return `${known} ${roles && JSON.stringify(roles)} ${name}`;
+  return `${known} ${roles && JSON.stringify(roles)} ${ruled} ${name}`;
 }
 
 export class SharedCaller implements HttpCaller {

@@ -53,7 +53,7 @@ interface Forwarding {
 
 /** As `HttpExchange.forward`. */
 export async function forwardRequest(
-  { cluster, amongNodes, limits }: GatewayDependencies,
+  { cluster, amongNodes, limits, tlsListener }: GatewayDependencies,
   { member, principal, request, span }: Forwarding,
 ): Promise<HttpResponse | undefined> {
   const address = nodesWithData(cluster.status()).find(({ name }) => name === member)?.address;
@@ -63,10 +63,12 @@ export async function forwardRequest(
   if (span !== undefined) headers.set("traceparent", span.traceparent);
   const { handshakeTimeoutMs } = limits;
   const relayed = { method, target: escaped(path, query), headers, body, handshakeTimeoutMs };
+  // By rule 2 the JWT itself goes along, and the headers may have no room for its payload twice.
+  const { claims: _claims, ...withoutClaims } = principal;
   let answer: HttpResponse;
   try {
     answer = await send(amongNodes, NODE_CALLS.forwardedRequest, address, {
-      message: { ...principal },
+      message: tlsListener === undefined ? withoutClaims : { ...principal },
       relayed,
     });
   } catch (error) {

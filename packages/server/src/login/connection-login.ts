@@ -5,7 +5,7 @@
  *   password ──▶ challenged ──(proof)──────────────────────────────────▲
  *
  * 1. Any other order is refused, and the connection ends.
- * 2. A renewal never changes who the caller is or what it may do, only for how long.
+ * 2. A renewal never changes who the caller is or which roles it has. Later requests under rules have the claims of the new JWT.
  *
  * Spreading a login's work over several turns does not help other clients: it raised the 99th percentile of their gets.
  */
@@ -154,11 +154,12 @@ export class ConnectionLogin {
       throw outOfOrder("an open connection renews only its JWT or its token");
     }
     const renewed = await this.#logins.withJwt(this.#origin, text);
-    const [before, after] = [principal, renewed].map(({ name, roles }) =>
-      JSON.stringify([name, roles]),
+    const [before, after] = [principal, renewed].map(({ name, roles, claims }) =>
+      JSON.stringify([name, roles, claims === undefined]),
     );
     if (before !== after) return undefined;
-    Object.assign(principal, { expiresAtMs: renewed.expiresAtMs }); // the guards hold this object
+    const { expiresAtMs, claims } = renewed;
+    Object.assign(principal, { expiresAtMs }, claims && { claims }); // the guards hold this object
     this.note("ok");
     return this.#describe(principal, {});
   }

@@ -7,7 +7,7 @@
  */
 import { decodeBase64, decodeUtf8, toDate } from "@kvs/codec";
 import { AssertionFailure, type Environment, type KvsError, isKvsError } from "@kvs/env";
-import { badArgument, protocolError } from "@kvs/protocol";
+import { type Claims, badArgument, protocolError } from "@kvs/protocol";
 import {
   type JWTPayload,
   type JWTVerifyOptions,
@@ -32,6 +32,7 @@ const ROLES_MAX = 256;
 export interface JwtClaims {
   readonly subject: string;
   readonly roles: readonly string[];
+  readonly payload: Claims;
   /** With the tolerance. */
   readonly expiresAtMs: number;
 }
@@ -74,8 +75,8 @@ export class JwtVerifier {
    *   or `expired`; `OVERLOADED`, also while there are no keys.
    */
   async verify(jwt: string): Promise<JwtClaims> {
-    const { issuer, audience, algorithms = ["RS256", "ES256"] } = this.#options;
-    const { clockToleranceMs = 30_000, rolesClaim = "roles" } = this.#options;
+    const { issuer, audience, algorithms = ["RS256", "ES256", "EdDSA"] } = this.#options;
+    const { clockToleranceMs = 30_000 } = this.#options;
     if (this.#checkCount >= CHECKS_MAX) {
       throw protocolError("OVERLOADED", `${CHECKS_MAX} JWTs are being checked; try again later`);
     }
@@ -84,19 +85,28 @@ export class JwtVerifier {
       if (!isCanonical(jwt)) throw new errors.JWSInvalid();
       const payload = await this.#payloadOf(jwt, {
         issuer,
-        audience,
+        ...(audience && { audience }),
         algorithms: [...algorithms],
         requiredClaims: ["exp", "sub"],
         clockTolerance: clockToleranceMs / 1000,
         currentDate: toDate(this.#environment.clock.wallMs()),
       });
       const expiresAtMs = Math.min(payload.exp! * 1000 + clockToleranceMs, Number.MAX_SAFE_INTEGER);
-      return { subject: subjectOf(payload), roles: rolesOf(payload, rolesClaim), expiresAtMs };
+      return { ...this.#callerIn(payload), expiresAtMs };
     } catch (error) {
       throw error instanceof AssertionFailure || isKvsError(error) ? error : refusalFor(error);
     } finally {
       this.#checkCount--;
     }
+  }
+
+  #callerIn(payload: JWTPayload): Omit<JwtClaims, "expiresAtMs"> {
+    const { audience, rolesClaim = "roles", ruledDatabase } = this.#options;
+    // RFC 7519, 4.1.3. An issuer may sign for many applications, and the users of the others must not get in.
+    if (!audience && payload.aud !== undefined)
+      throw refusal("claims", 'has the claim "aud"; name that audience in security.jwt.audience');
+    const roles = ruledDatabase === undefined ? rolesOf(payload, rolesClaim) : [];
+    return { subject: subjectOf(payload), roles, payload: payload as Claims };
   }
 
   /** The subject that a JWT names. Nothing is verified, so anybody may have written it. */

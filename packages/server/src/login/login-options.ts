@@ -1,4 +1,4 @@
-import { KnownOptions, badArgument, checkInteger } from "@kvs/protocol";
+import { KnownOptions, badArgument, checkDatabaseName, checkInteger } from "@kvs/protocol";
 
 /** When clients must prove who they are, and what the server accepts beside the accounts of its cluster. */
 export interface LoginOptions {
@@ -25,9 +25,9 @@ export type LoginMode = "auto" | "required" | "optional";
 export interface JwtOptions {
   /** The claim `iss`. */
   readonly issuer: string;
-  /** Must be among those of the claim `aud`. */
-  readonly audience: string;
-  /** Some of `JWT_ALGORITHMS`. Default: RS256 and ES256. */
+  /** Must be among those of the claim `aud`. With `ruledDatabase` it may be absent or empty, and a JWT must then have no `aud`. */
+  readonly audience?: string | undefined;
+  /** Some of `JWT_ALGORITHMS`. Default: RS256, ES256 and EdDSA. */
   readonly algorithms?: readonly string[] | undefined;
   /**
    * The URL of a JWK Set: `https`, or `http` on loopback. Or a function that reads a JWK Set, a JWK or a public key in
@@ -40,6 +40,8 @@ export interface JwtOptions {
   readonly clockToleranceMs?: number | undefined;
   /** The claim with the names of roles; dots lead into objects. Default: `roles`. */
   readonly rolesClaim?: string | undefined;
+  /** Gives every valid JWT the access `ruled` in this database, and no other right, whatever roles it claims. Default: none. */
+  readonly ruledDatabase?: string | undefined;
 }
 
 /** The algorithms that a server can be told to accept. */
@@ -68,6 +70,7 @@ const JWT_OPTIONS: KnownOptions<JwtOptions> = new KnownOptions("jwt", {
   keysVersion: true,
   clockToleranceMs: true,
   rolesClaim: true,
+  ruledDatabase: true,
 });
 
 /** @throws {KvsError} `BAD_OPTION`. */
@@ -88,8 +91,10 @@ export function checkLoginOptions(given: LoginOptions | undefined): LoginOptions
 }
 
 function checkJwtOptions(given: JwtOptions): void {
-  const { issuer, audience, algorithms, keys, clockToleranceMs } = JWT_OPTIONS.read(given);
-  if (!isText(issuer) || !isText(audience)) {
+  const { issuer, audience, algorithms, keys, clockToleranceMs, ruledDatabase } =
+    JWT_OPTIONS.read(given);
+  if (ruledDatabase !== undefined) checkDatabaseName(ruledDatabase);
+  if (!isText(issuer) || ![audience, ruledDatabase].some(isText)) {
     throw badArgument(
       "jwt",
       "JWTs need an issuer and an audience, or one for any service would do",

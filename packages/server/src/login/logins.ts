@@ -17,6 +17,7 @@ import {
   sleep,
 } from "@kvs/env";
 import {
+  type Claims,
   type ClusterStatus,
   type Principal,
   SCRAM_ITERATIONS,
@@ -24,12 +25,14 @@ import {
   ScramServer,
   type ScramVerifier,
   type Setup,
+  checkedClaims,
   notLeader,
   parseApiKey,
   protocolError,
   scramNonce,
 } from "@kvs/protocol";
 import { type Accounts, type UserAccount } from "../accounts/account-view.ts";
+import { grantsOf, isRuled } from "../accounts/rights.ts";
 import { type AuditSink } from "../base/audit-sink.ts";
 import { plainAddress } from "../base/networks.ts";
 import { type JoinGuard } from "../base/peer-listener.ts";
@@ -238,6 +241,16 @@ export class Logins {
     return { type: "key", name, method: "key", keyId, stamp, ...ending };
   }
 
+  /** Only a ruled JWT keeps its payload. It goes along with every forwarded request, and gives each token a caller of its own. */
+  #ruledPart(roles: readonly string[], claims: Claims): Partial<Claim> {
+    const { options, accounts } = this.#deps;
+    const { ruledDatabase } = options.jwt!;
+    const grants = grantsOf(roles, accounts?.roles ?? new Map());
+    if (ruledDatabase === undefined && !grants.some(isRuled)) return {};
+    checkedClaims(claims);
+    return { claims, ...(ruledDatabase !== undefined && { ruledDatabase }) };
+  }
+
   /**
    * Many pages may share an address, and some of them keep sending JWTs that are no longer good. They must not lock the others
    * out. An expired JWT is no guess, so it does not count as a failure. And while the address has to wait, a subject that has
@@ -259,9 +272,10 @@ export class Logins {
           "signature",
         );
       }
-      const { subject, roles, expiresAtMs } = await this.#jwts.verify(jwt);
+      const { subject, roles, payload, expiresAtMs } = await this.#jwts.verify(jwt);
       this.#throttle.succeeded(address, throttledSubject(subject));
-      return principalOf(origin, { ...claim, name: subject, roles, expiresAtMs });
+      const ruled = this.#ruledPart(roles, payload);
+      return principalOf(origin, { ...claim, name: subject, roles, expiresAtMs, ...ruled });
     } catch (error) {
       if (!isKvsError(error, "UNAUTHENTICATED")) throw error;
       if (error.details["reason"] !== "expired") this.#throttle.failed(address, name);
@@ -468,7 +482,8 @@ export class Logins {
   }
 
   /** The roles of a principal now. */
-  rolesOf({ type, name, keyId = "", roles }: Principal): readonly string[] {
+  rolesOf({ type, name, keyId = "", roles, ruledDatabase }: Principal): readonly string[] {
+    if (ruledDatabase !== undefined) return [`ruled@${ruledDatabase}`];
     if (roles !== undefined) return roles;
     if (type === "user") return this.#user(name)?.roles ?? [];
     return type === "key" ? (this.#deps.accounts?.key(keyId)?.roles ?? []) : [];

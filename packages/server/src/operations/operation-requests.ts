@@ -110,7 +110,10 @@ export class OperationRequests {
     { name, collection, isPipeline }: Partial<RequestText>,
     viewer: Principal,
   ): { readonly showsValues: boolean; readonly showsKey: boolean } {
-    if (isSameAccount(asker.principal, viewer)) return { showsValues: true, showsKey: true };
+    if (isSameAccount(asker.principal, viewer)) {
+      // A ruled request may wait for the key of a document that is hidden from it.
+      return { showsValues: true, showsKey: !this.#access.isRuled(viewer) };
+    }
     const place = { database, collection: isPipeline === true ? undefined : collection };
     const showsValues = this.#access.authorise(viewer, { operation: "find", ...place });
     // A pipeline that is too long to be shown has no `isPipeline`, and still writes another collection.

@@ -1,4 +1,4 @@
-import { USERS } from "@kvs/codec";
+import { DOCUMENT_RULES, USERS } from "@kvs/codec";
 import { type Environment, Mutex, TurnBudget } from "@kvs/env";
 import {
   type AccountChange,
@@ -17,7 +17,7 @@ import { type NodeId } from "@kvs/raft";
 import { type Store } from "@kvs/txn";
 import { AccountRows } from "../accounts/account-rows.ts";
 import { type Accounts, type KeyAccount, type UserAccount } from "../accounts/account-view.ts";
-import { evaluateChange } from "../accounts/evaluate-change.ts";
+import { evaluateChange, storesRuled } from "../accounts/evaluate-change.ts";
 import { type TenantRecord } from "../accounts/tenant-rows.ts";
 import { ClusterRows } from "./cluster-rows.ts";
 import { CLUSTER_DATABASE, listsMember } from "./membership-store.ts";
@@ -196,9 +196,10 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     };
     const write = async (): Promise<unknown> => {
       const { engine } = replica;
-      if (!this.hasAccounts) {
+      const isRuled = storesRuled(this.#rows, change);
+      if (isRuled || !this.hasAccounts) {
         evaluate(); // a change that is refused must not raise the format
-        await engine.enable(USERS);
+        await engine.enable(isRuled ? DOCUMENT_RULES : USERS);
       }
       // If leadership has moved meanwhile, this engine writes nothing.
       const { executor } = engine.database(CLUSTER_DATABASE);

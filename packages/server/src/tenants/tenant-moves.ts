@@ -40,7 +40,7 @@ import * as z from "zod/mini";
 import { GRANTS, KEY, USER, accountKey } from "../accounts/account-rows.ts";
 import { type Accounts, type UserAccount } from "../accounts/account-view.ts";
 import { newStamp } from "../accounts/evaluate-change.ts";
-import { BUILT_IN_ROLES } from "../accounts/rights.ts";
+import { BUILT_IN_ROLES, isRuled } from "../accounts/rights.ts";
 import {
   type TenantMove,
   type TenantRecord,
@@ -294,6 +294,13 @@ function replaceAccounts(rows: Rows, { name, users, keys, roles }: Parcel): Batc
     }
   }
   return operations;
+}
+
+/** Whether a step brings accounts that have the access `ruled`. */
+export function bringsRuled(step: MoveStep): boolean {
+  return (
+    step.parcel !== undefined && readParcel(step).roles.some(({ grants }) => grants.some(isRuled))
+  );
 }
 
 function parcelOf(rows: Rows, { name, move, quotas }: TenantRecord): Uint8Array {

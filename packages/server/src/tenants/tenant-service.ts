@@ -13,7 +13,7 @@
  *
  * This file answers the requests about tenants. A connection of an account that is not bound passes nothing else of this.
  */
-import { TENANTS } from "@kvs/codec";
+import { DOCUMENT_RULES, TENANTS } from "@kvs/codec";
 import {
   type Environment,
   type HttpRequest,
@@ -55,7 +55,7 @@ import {
 import { Meters } from "./meters.ts";
 import { StorageSurvey } from "./storage-survey.ts";
 import { TenantGuard } from "./tenant-guard.ts";
-import { evaluateMove, progressOf } from "./tenant-moves.ts";
+import { bringsRuled, evaluateMove, progressOf } from "./tenant-moves.ts";
 import { TurnSharing } from "./turn-sharing.ts";
 import { UsageReports, type UsageReportsDependencies } from "./usage-reports.ts";
 
@@ -241,6 +241,7 @@ export class TenantService implements Service {
     const [{ step }, { access }, accounts] = [request, this.#deps, this.#accounts];
     const { name } = checkTenantChange({ action: "change", name: step.name });
     await accounts.commit(async () => {
+      if (bringsRuled(step)) await accounts.leaderEngine().enable(DOCUMENT_RULES);
       const found = await this.#prepare(name, step.action === "receive");
       access.require(caller, request);
       return evaluateMove(this.#environment, accounts, step, found);

@@ -87,7 +87,12 @@ test.each<[string | undefined, object, string[]]>([
 
   const verified = await verifier.verify(await sign(claims));
 
-  expect(verified).toEqual({ subject: "ann", roles, expiresAtMs: (NOW + 90) * 1000 });
+  expect(verified).toEqual({
+    subject: "ann",
+    roles,
+    payload: { ...CLAIMS, ...claims },
+    expiresAtMs: (NOW + 90) * 1000,
+  });
 });
 
 test("a JWT chooses neither its key nor its algorithm", async () => {

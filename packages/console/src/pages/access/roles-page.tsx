@@ -147,7 +147,7 @@ function RoleDialog({
           <>
             <SelectField
               label="Access"
-              options={["read", "write", "admin"] as const}
+              options={["read", "write", "ruled", "admin"] as const}
               value={line.access}
               onValue={(access) => change({ access })}
             />

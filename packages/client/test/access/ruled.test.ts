@@ -1,0 +1,89 @@
+import { DOCUMENT_RULES } from "@kvs/codec";
+import { expect, test } from "vitest";
+import { THREE, codeOf, withAccess } from "./access-world.ts";
+import { OWN, addTasks, countTasks, readRest } from "./ruled-world.ts";
+
+test("a user and an API key with the access ruled have their name as the subject, and cannot choose another", () =>
+  withAccess({ nodes: THREE }, async (world) => {
+    await addTasks(world.root);
+    const apiKey = await world.users.createApiKey("ada", { roles: ["ruled@app"] });
+    const [ada, eve] = [await world.user("ada", "ruled@app"), await world.user("eve", "ruled")];
+    const byKey = await world.connect({ apiKey, spreadReads: true });
+
+    await ada.transaction((tx) => tx.collection("tasks").insert(OWN));
+
+    expect(await Promise.all([ada, byKey, eve, world.root].map(countTasks))).toEqual([2, 2, 0, 3]);
+    const refused = [
+      eve.collection("tasks").insert(OWN),
+      countTasks(eve.as({ sub: "ada" })),
+      eve.as({ sub: "ada" }).begin(),
+      ada.collection("members").count(),
+      world.connect({ apiKey }, "other"),
+    ];
+    expect(await Promise.all(refused.map(codeOf))).toEqual(refused.map(() => "FORBIDDEN"));
+  }));
+
+test("ordinary grants decide first", () =>
+  withAccess({}, async (world) => {
+    await addTasks(world.root);
+    const ada = await world.user("ada", "ruled@app", "read@app");
+    const writer = await world.user("writer", "ruled@app", "write@app");
+    const views = [
+      ada,
+      await ada.begin({ readOnly: true }),
+      await ada.begin(),
+      await writer.begin(),
+    ];
+
+    expect(await Promise.all(views.map(countTasks))).toEqual([2, 2, 1, 2]);
+    expect(await codeOf(ada.as({ sub: "ada" }).collection("tasks").delete("a"))).toBe("FORBIDDEN");
+    expect(await ada.collection("tasks").deleteMany({})).toMatchObject({ deletedCount: 1 });
+  }));
+
+test("a grant narrows the access ruled to a collection and to operations", () =>
+  withAccess({}, async (world) => {
+    await addTasks(world.root);
+    await world.root.collection("members").setRules({ read: {} });
+    await world.users.setRole("counter", [
+      { access: "ruled", collection: "tasks", operations: ["count"] },
+    ]);
+    const ada = await world.user("ada", "counter");
+
+    expect(await countTasks(ada)).toBe(1);
+    expect(await codeOf(ada.collection("tasks").insert(OWN))).toBe("FORBIDDEN");
+    expect(await codeOf(ada.collection("members").count())).toBe("FORBIDDEN");
+  }));
+
+test.each([
+  [["write", "ruled"], "ok"],
+  [["ruled"], "FORBIDDEN"],
+])(
+  "a cursor and a transaction of %j end when the first of those roles is revoked",
+  (roles, afterwards) =>
+    withAccess({}, async (world) => {
+      await addTasks(world.root);
+      await world.root.collection("tasks").insertMany(Array.from({ length: 3000 }, () => OWN));
+      const ada = await world.user("ada", ...roles);
+      const cursor = ada.collection("tasks").find()[Symbol.asyncIterator]();
+      await cursor.next();
+      const transaction = await ada.begin();
+      await transaction.collection("tasks").delete("a");
+
+      await world.users.revoke("ada", roles[0]!);
+
+      expect(await codeOf(readRest(cursor))).toBe("FORBIDDEN");
+      expect(await codeOf(transaction.commit())).toBe("FORBIDDEN");
+      expect(await codeOf(countTasks(ada))).toBe(afterwards);
+    }),
+);
+
+test("beside an older node the access is not stored, and a defined role of its name keeps its grants", () =>
+  withAccess({ nodes: THREE, older: ["n3", DOCUMENT_RULES.format - 1] }, async (world) => {
+    const { users } = world;
+    expect(await codeOf(users.createApiKey("k", { roles: ["ruled@app"] }))).toBe("CLUSTER_VERSION");
+    expect(await codeOf(users.setRole("page", [{ access: "ruled" }]))).toBe("CLUSTER_VERSION");
+
+    await users.setRole("ruled", [{ access: "read" }]);
+
+    expect(await codeOf((await world.user("ada", "ruled@app")).kv.get("k"))).toBe("ok");
+  }));

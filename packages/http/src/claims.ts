@@ -1,0 +1,28 @@
+/** The claims of a request under rules: those of the parameter `as`, and those of the caller's JWT. */
+import {
+  type DatabaseExecutor,
+  type Principal,
+  badArgument,
+  checkedClaims,
+  executorAs,
+} from "@kvs/protocol";
+import { type Members, parseJson } from "./request-input.ts";
+
+/** These differ between two JWTs that say the same of their subject. */
+const OF_ONE_TOKEN: ReadonlySet<string> = new Set(["exp", "iat", "nbf", "jti"]);
+
+/** The database as a request with this query uses it. @throws {KvsError} `BAD_OPTION`, and as `parseJson`. */
+export function withAskedClaims(database: DatabaseExecutor, query: Members): DatabaseExecutor {
+  const text = query["as"] as string | undefined;
+  if (text === undefined) return database;
+  if (query["transaction"] !== undefined)
+    throw badArgument("as", "a transaction keeps the claims of its beginning; give as only there");
+  return executorAs(database, checkedClaims(parseJson(text, "as")));
+}
+
+/** A text that a ruled JWT shares with its successor, unless their claims differ. `undefined` for any other caller. */
+export function lastingClaims({ claims }: Principal): string | undefined {
+  return (
+    claims && JSON.stringify(Object.entries(claims).filter(([name]) => !OF_ONE_TOKEN.has(name)))
+  );
+}

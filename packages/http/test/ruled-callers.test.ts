@@ -1,0 +1,160 @@
+import { generateKeyPairSync, sign } from "node:crypto";
+import { type JwtOptions } from "@kvs/server";
+import { expect, test } from "vitest";
+import {
+  type Headers,
+  ROOT,
+  WITH_ROOT,
+  type World,
+  openEvents,
+  outcomeOf,
+  startWorld,
+} from "./world.ts";
+
+const TASKS = "/databases/app/collections/tasks";
+const KEYS = {
+  EdDSA: generateKeyPairSync("ed25519"),
+  RS256: generateKeyPairSync("rsa", { modulusLength: 2048 }),
+};
+const exp = Math.floor(Date.now() / 1000) + 3600;
+const RED = { aud: "kvs", roles: ["ruled@app"], org: "red" };
+const AS_RED = `as=${encodeURIComponent('{"org":"red"}')}`;
+
+function bearer(claims: object, alg: keyof typeof KEYS = "EdDSA"): Headers {
+  const signed = [
+    { alg, kid: alg },
+    { iss: "issuer", sub: "ada", exp, ...claims },
+  ]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"))
+    .join(".");
+  const signature = sign(
+    alg === "RS256" ? "sha256" : null,
+    Buffer.from(signed),
+    KEYS[alg].privateKey,
+  );
+  return { authorization: `Bearer ${signed}.${signature.toString("base64url")}` };
+}
+
+/** The organization "red" has three tasks, "blue" has one, and one is Ada's own. */
+async function startTasks(options: Partial<JwtOptions> = {}): Promise<World> {
+  const published = Object.entries(KEYS).map(([kid, { publicKey }]) =>
+    Object.assign(publicKey.export({ format: "jwk" }), { kid, alg: kid }),
+  );
+  const keys = () => Promise.resolve(JSON.stringify({ keys: published }));
+  const jwt = { issuer: "issuer", audience: "kvs", keys, ...options };
+  const world = await startWorld({ login: { ...WITH_ROOT.login, jwt } });
+  await expect.poll(() => world.node.accounts.hasAccounts, { timeout: 60_000 }).toBe(true);
+  const tasks = (await world.node.open("app")).collection("tasks");
+  await tasks.insertMany(["a", "b", "c"].map((_id) => ({ _id, org: "red" })));
+  await tasks.insertMany([
+    { _id: "d", org: "blue" },
+    { _id: "e", owner: "ada" },
+  ]);
+  const own = { $or: [{ org: "$$user.org" }, { owner: "$$user.sub" }] };
+  await tasks.setRules({ read: own, write: own, past: true });
+  return world;
+}
+
+async function countOf({ ask }: World, headers: Headers, query = ""): Promise<unknown> {
+  const answer = await ask(`POST ${TASKS}/count?${query}`, {}, headers);
+  return answer.body.count ?? outcomeOf(answer);
+}
+
+test("two JWTs that differ in one claim share no view, cursor, transaction or kept answer", async () => {
+  await using world = await startTasks();
+  const { ask } = world;
+  const [red, blue] = [bearer(RED), bearer({ ...RED, org: "blue" })];
+  const renewed = bearer({ ...RED, exp: exp + 1 });
+  const { cursor } = (await ask(`POST ${TASKS}/find`, { pageSize: 1 }, red)).body;
+  const { transaction } = (await ask("POST /databases/app/transactions", {}, red)).body;
+  const patch = (headers: Headers) =>
+    ask(`PATCH ${TASKS}/documents/a`, { $inc: { n: 1 } }, { ...headers, "idempotency-key": "k" });
+  const first = await patch(red);
+
+  expect([await countOf(world, red), await countOf(world, blue)]).toEqual([4, 2]);
+  expect((await ask(`POST /cursors/${cursor}`, undefined, blue)).body.error.code).toBe(
+    "CURSOR_EXPIRED",
+  );
+  expect(await countOf(world, blue, `transaction=${transaction}`)).toMatch("TXN_ENDED");
+  expect(outcomeOf(await patch(blue))).toBe("403 FORBIDDEN");
+  expect((await ask(`POST /cursors/${cursor}`, undefined, renewed)).status).toBe(200);
+  expect(await countOf(world, renewed, `transaction=${transaction}`)).toBe(4);
+  expect(await patch(renewed)).toMatchObject({ status: 200, text: first.text });
+});
+
+test("a hidden document is answered as a missing one, also under a condition", async () => {
+  await using world = await startTasks();
+
+  for (const condition of [
+    {},
+    { "if-match": "*" },
+    { "if-match": '"1"' },
+    { "if-none-match": "*" },
+  ]) {
+    for (const [method, body] of [["GET"], ["DELETE"], ["PATCH", { $set: { n: 1 } }]] as const) {
+      const answerFor = async (id: string): Promise<unknown> => {
+        const answer = await world.ask(`${method} ${TASKS}/documents/${id}`, body, {
+          ...bearer(RED),
+          ...condition,
+        });
+        return [method, condition, outcomeOf(answer), answer.headers["etag"]];
+      };
+      expect(await answerFor("d")).toEqual(await answerFor("z"));
+    }
+  }
+});
+
+test("the parameter as narrows queries, writes, transactions and streams, and is refused to a ruled caller", async () => {
+  await using world = await startTasks();
+  const { ask, url } = world;
+  await ask("PUT /changeRetention", { mode: "on" }, ROOT);
+  const { transaction } = (await ask(`POST /databases/app/transactions?${AS_RED}`, {}, ROOT)).body;
+  const changes = await openEvents(`${url}${TASKS}/changes?${AS_RED}`, ROOT);
+
+  expect(await countOf(world, ROOT, AS_RED)).toBe(3);
+  expect(await countOf(world, ROOT, `transaction=${transaction}`)).toBe(3);
+  expect(await countOf(world, ROOT, `transaction=${transaction}&${AS_RED}`)).toBe("400 BAD_OPTION");
+  expect(await countOf(world, bearer(RED), AS_RED)).toBe("403 FORBIDDEN");
+  for (const wrong of ["", "null", "ada", "[]"])
+    expect(await countOf(world, ROOT, `as=${wrong}`)).toMatch(/^400/);
+  for (const headers of [ROOT, { ...ROOT, "idempotency-key": "k" }])
+    expect(
+      (await ask(`PATCH ${TASKS}/documents/a?${AS_RED}`, { $set: { org: "blue" } }, headers))
+        .status,
+    ).toBe(403);
+  for (const id of ["d", "a"])
+    await ask(`PATCH ${TASKS}/documents/${id}`, { $set: { n: 1 } }, ROOT);
+  expect(JSON.stringify((await changes.next()).value)).toContain('"red"');
+  await changes.return(undefined);
+});
+
+test.each([
+  ["better-auth", "EdDSA", "app", { aud: "app", id: "ada", emailVerified: false, image: null }],
+  [
+    "Auth0",
+    "RS256",
+    "app",
+    { aud: ["app", "userinfo"], scope: "openid", "https://app.example/plan": 1 },
+  ],
+  [
+    "Clerk",
+    "RS256",
+    undefined,
+    { azp: "app", fva: [0, -1], o: { id: "org_1", rol: "admin" }, v: 2 },
+  ],
+] as const)(
+  "with ruledDatabase, a token in the shape of %s is ruled there, whatever roles say",
+  async (_issuer, alg, audience, claims) => {
+    await using world = await startTasks({ audience, ruledDatabase: "app" });
+    const stored = await world.ask("PUT /roles/ruled", { grants: [{ access: "admin" }] }, ROOT);
+    const ada = bearer({ ...claims, roles: ["admin"] }, alg);
+
+    expect(stored.status).toBeLessThan(300);
+    expect(await countOf(world, ada)).toBe(1);
+    expect((await world.ask("GET /databases/other/keys/k", undefined, ada)).status).toBe(403);
+    expect((await world.ask("GET /users", undefined, ada)).status).toBe(403);
+    expect(await countOf(world, bearer({ ...claims, aud: "other" }, alg))).toBe(
+      "401 UNAUTHENTICATED",
+    );
+  },
+);

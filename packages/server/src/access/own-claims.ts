@@ -1,0 +1,27 @@
+import {
+  type Claims,
+  type DatabaseExecutor,
+  type Principal,
+  protocolError,
+  refusalUnderRules,
+} from "@kvs/protocol";
+
+/** The same executor, whose requests obey the rules for the claims that a principal has when they begin. */
+export function withOwnClaims(inner: DatabaseExecutor, principal: Principal): DatabaseExecutor {
+  return {
+    execute(request, context) {
+      const refusal = refusalUnderRules(request);
+      if (refusal !== undefined) throw refusal;
+      return inner.execute(request, { ...context, claims: claimsOf(principal) });
+    },
+    begin: async (options) => inner.begin({ ...options, claims: claimsOf(principal) }),
+  };
+}
+
+function claimsOf({ type, name, claims }: Principal): Claims {
+  if (type !== "jwt") return { sub: name };
+  if (claims !== undefined) return claims;
+  const message =
+    "the JWT has logged in before its role had the access ruled, or through an older node; connect again, or upgrade all nodes";
+  throw protocolError("FORBIDDEN", message);
+}
