@@ -1850,6 +1850,9 @@ importers:
 
   tools/oracle:
     dependencies:
+      '@kvs/client':
+        specifier: workspace:*
+        version: link:../../packages/client
       '@kvs/codec':
         specifier: workspace:*
         version: link:../../packages/codec

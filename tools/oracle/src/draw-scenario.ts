@@ -60,6 +60,11 @@ export function drawScenario(seed: number, number: number, share = 1): Scenario 
   return draw(createRandom(seed).split(String(number)), Math.ceil(calls * share));
 }
 
+/** A scenario of about so many calls. */
+export function drawOfKind(kind: Exclude<Kind, "faults">, random: Random, calls: number): Scenario {
+  return KINDS[kind][0](random, calls);
+}
+
 function drawScans(random: Random, calls: number): Scenario {
   const data = new DataDrawer(random);
   const queries = new QueryDrawer(data);

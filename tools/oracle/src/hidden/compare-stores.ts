@@ -1,0 +1,93 @@
+/**
+ * Two stores differ only in documents that are hidden from Ada, and a third has none of those. Her answers and errors must be the
+ * same in the first two, and equal those of an administrator in the third.
+ */
+import type { DocumentValue } from "@kvs/codec";
+import { ignoreFailure } from "@kvs/env";
+import type { Database } from "@kvs/protocol";
+import { show } from "../show.ts";
+import type { Outcome } from "./callers.ts";
+import { HIDDEN, MEMBERS, type RuledCall, type RuledCase } from "./draw-case.ts";
+import type { Store } from "./stores.ts";
+
+export interface Tally {
+  /** By protocol. Each was made in all three stores. */
+  readonly requests: Record<string, number>;
+  errors: number;
+  /** The updates that failed in all stores, with different errors. The plan decides which visible document fails first. */
+  byPlan: number;
+  readonly differences: string[];
+}
+
+export function newTally(): Tally {
+  return { requests: {}, errors: 0, byPlan: 0, differences: [] };
+}
+
+/** @param name Of a new collection. */
+export async function compareStores(
+  stores: readonly Store[],
+  name: string,
+  drawn: RuledCase,
+  tally: Tally,
+): Promise<void> {
+  const protocols = Object.keys(stores[0]!.callers);
+  const hiddenIn = ({ administrator }: Store): Promise<unknown> =>
+    administrator
+      .collection(name)
+      .find({ filter: { secret: HIDDEN }, sort: { _id: 1 } })
+      .toArray();
+  await Promise.all(
+    stores.map(({ administrator }, at) => fill(administrator, name, drawn, drawn.hidden[at] ?? [])),
+  );
+  const before = show((await Promise.all(stores.map(hiddenIn))) as DocumentValue);
+  for (const [at, call] of drawn.calls.entries()) {
+    const protocol = protocols[at % protocols.length]!;
+    const outcomes = await Promise.all(stores.map(({ callers }) => callers[protocol]!(name, call)));
+    if (outcomes[0] === undefined) continue;
+    tally.requests[protocol] = (tally.requests[protocol] ?? 0) + 1;
+    if (outcomes[0].isError) tally.errors++;
+    const verdict = verdictOn(call, outcomes as Outcome[]);
+    if (verdict === "byPlan") tally.byPlan++;
+    if (verdict !== "different") continue;
+    tally.differences.push(
+      [`${name}, ${protocol}: ${show(call)}`, ...outcomes.map((each) => each!.text)].join("\n  "),
+    );
+    break; // the stores may differ from here on
+  }
+  if (show((await Promise.all(stores.map(hiddenIn))) as DocumentValue) !== before)
+    tally.differences.push(`${name}: a hidden document has changed`);
+  await Promise.all(stores.map(({ administrator }) => administrator.collection(name).drop()));
+}
+
+function verdictOn(
+  { method }: RuledCall,
+  outcomes: readonly Outcome[],
+): "same" | "byPlan" | "different" {
+  const [first, second, administrator] = outcomes.map(({ text }) => text);
+  if (first === second && withoutKeys(first!) === withoutKeys(administrator!)) return "same";
+  const allFail = outcomes.every(({ isError, text }) => isError && !text.includes(HIDDEN));
+  return method === "updateMany" && allFail ? "byPlan" : "different";
+}
+
+/** Only an administrator is told which document has a unique key. So of such an error, the codes and counts are compared. */
+function withoutKeys(text: string): string {
+  if (!/DUPLICATE_KEY|E11000/u.test(text)) return text;
+  return text.match(/\b(?:\w+Count|code): '?\w+/gu)!.join();
+}
+
+/** The hidden documents come last, so the same indexes can be built in each store. An index may refuse some of them. */
+async function fill(
+  db: Database,
+  name: string,
+  drawn: RuledCase,
+  hidden: readonly DocumentValue[],
+): Promise<void> {
+  const collection = db.collection<object>(name);
+  if ((await db.collection("members").count()) === 0)
+    await db.collection("members").insertMany(MEMBERS);
+  await collection.setRules(drawn.rules);
+  await collection.insertMany(drawn.shown as object[]);
+  for (const { operand, options } of drawn.indexes)
+    await collection.createIndex(operand as never, options).catch(ignoreFailure);
+  await collection.insertMany(hidden as object[], { ordered: false }).catch(ignoreFailure);
+}

@@ -1,0 +1,157 @@
+/**
+ * Turns the oracle's scenarios into cases for a ruled caller. Ada is in the teams `red` and `green`. The calls avoid what the
+ * guide lists as refused or as a leak: they have no collation, leave no order open, and insert no hidden id or unique key.
+ */
+import { type DocumentValue, documentOf, entriesIn } from "@kvs/codec";
+import { type Random, createRandom, pick } from "@kvs/env";
+import type { DocumentRules } from "@kvs/protocol";
+import { type Kind, drawOfKind } from "../draw-scenario.ts";
+import {
+  type Call,
+  type Method,
+  isRead,
+  isSingleWrite,
+  needsIndex,
+  thenById,
+} from "../scenario.ts";
+import { drawSearches } from "./draw-searches.ts";
+
+/** `get` and `delete` have an id as their operand, `search` its options, and `complete` its text. */
+export type RuledCall = Omit<Call, "method"> & {
+  readonly method: Method | "get" | "delete" | "page" | "search" | "complete";
+};
+
+export interface RuledCase {
+  readonly rules: DocumentRules;
+  readonly indexes: readonly RuledCall[];
+  readonly shown: readonly DocumentValue[];
+  /** Those of each of the two stores. */
+  readonly hidden: readonly (readonly DocumentValue[])[];
+  readonly calls: readonly RuledCall[];
+}
+
+/** Each hidden document has this text in its id. */
+export const HIDDEN = "hidden";
+export const MEMBERS: readonly object[] = [
+  { user: "ada", team: ["red", "green"], foreign: ["blue", "black"] },
+  { user: "bob", team: ["blue", "black"] },
+];
+const KINDS = ["scans", "indexes", "writes", "pipelines", "searches"] as const satisfies (
+  | Kind
+  | "searches"
+)[];
+const LOOKUPS = {
+  teams: { from: "members", match: { user: "$$user.sub" }, field: "team" },
+  foreign: { from: "members", match: { user: "$$user.sub" }, field: "foreign" },
+};
+/** These also show the documents without a team, which the drawn writes make. */
+const OPEN_FILTERS = [
+  { team: { $nin: "$$foreign" } },
+  { team: { $in: [null, "$$teams"] } },
+  { $or: [{ team: { $in: "$$teams" } }, { team: { $exists: false } }] },
+];
+const BY_TEAM = { team: { $in: "$$teams" } };
+
+export function drawCase(seed: number, number: number, callCount: number): RuledCase {
+  const [random, kind] = [createRandom(seed).split(String(number)), KINDS[number % KINDS.length]!];
+  const { documents, calls } =
+    kind === "searches" ? drawSearches(random, callCount) : drawOfKind(kind, random, callCount);
+  const models = [
+    ...documents,
+    ...calls.flatMap(({ method, operand }) =>
+      method === "insertMany" ? (operand as DocumentValue[]) : [],
+    ),
+  ];
+  const filter = kind === "writes" || random.chance(0.3) ? pick(random, OPEN_FILTERS) : BY_TEAM;
+  const asked = calls.filter(
+    (call) =>
+      call.method !== "createIndex" && (call.method !== "aggregate" || isRead(call as Call)),
+  );
+  return {
+    rules: { let: LOOKUPS, read: filter, write: filter },
+    indexes: calls
+      .filter(({ method }) => method === "createIndex")
+      .map((call) => (kind === "searches" ? call : withTeam(random, call))),
+    shown: documents.map((document) =>
+      documentOf([...entriesIn(document), ["team", pick(random, ["red", "green"])]]),
+    ),
+    hidden: [1 + random.below(8), 20 + random.below(80)].map((length) =>
+      Array.from({ length }, (_, at) => drawHidden(random, models, at)),
+    ),
+    calls: asked.flatMap((call) => [
+      settled(random, call),
+      ...(random.chance(0.1) ? [drawProbe(random)] : []),
+    ]),
+  };
+}
+
+/** It mixes the members of other documents, so the drawn filters match it as often as those. */
+function drawHidden(random: Random, models: readonly DocumentValue[], at: number): DocumentValue {
+  const members = [
+    ...entriesIn(pick(random, models)),
+    ...entriesIn(pick(random, models)).filter(() => random.chance(0.4)),
+  ];
+  return documentOf([
+    ...members,
+    ["_id", `${HIDDEN}${at}`],
+    ["team", pick(random, ["blue", "black"])],
+    ["secret", HIDDEN],
+  ]);
+}
+
+/** A unique index always has the team, as the guide advises. */
+function withTeam(random: Random, call: RuledCall): RuledCall {
+  const fields = entriesIn(call.operand);
+  if (call.options?.["unique"] !== true && random.chance(0.4)) return call;
+  return {
+    ...call,
+    operand: documentOf(fields.toSpliced(pick(random, [0, 0, fields.length]), 0, ["team", 1])),
+  };
+}
+
+function settled(random: Random, call: RuledCall): RuledCall {
+  const { collation: _collation, upsert, ...rest } = call.options ?? {};
+  // Each store would generate another id.
+  const hasId = entriesIn(call.filter).some(([name]) => name === "_id");
+  const options = { ...rest, ...(upsert === true && hasId && { upsert }) };
+  const isOrdered =
+    call.method === "find" ? !needsIndex(call as Call) : isSingleWrite(call as Call);
+  const operations = call.operations?.map((each) => settled(random, each) as Call);
+  // MongoDB's deleteOne takes no sort.
+  if (call.method === "deleteOne") return { ...call, method: "deleteMany", options };
+  if (!isOrdered) return { ...call, options, ...(operations && { operations }) };
+  const method = call.method === "find" && random.chance(0.1) ? "page" : call.method;
+  return { ...call, method, options: { ...options, sort: thenById(rest["sort"]) } };
+}
+
+/** A call that aims at hidden documents. */
+function drawProbe(random: Random): RuledCall {
+  const _id = `${HIDDEN}${random.below(10)}`;
+  const failsOnHidden = { $expr: { $toInt: "$secret" } };
+  const filter = pick<DocumentValue>(random, [
+    { _id },
+    { _id: { $gte: HIDDEN, $lt: `${HIDDEN}z` } },
+    { team: "blue" },
+    { secret: HIDDEN },
+    failsOnHidden,
+    { _id, ...failsOnHidden },
+  ]);
+  return pick<RuledCall>(random, [
+    { method: pick(random, ["get", "delete"] as const), operand: _id },
+    {
+      method: pick(random, ["find", "countDocuments", "deleteMany", "findOneAndDelete"] as const),
+      filter,
+    },
+    {
+      method: pick(random, ["updateOne", "updateMany", "findOneAndUpdate"] as const),
+      filter,
+      operand: { $set: { team: "red" } },
+    },
+    { method: "distinct", operand: pick(random, ["team", "_id", "secret"]) },
+    {
+      method: "aggregate",
+      operand: [{ $group: { _id: "$team", n: { $sum: 1 } } }, { $sort: { _id: 1 } }],
+    },
+    { method: "aggregate", operand: [{ $sample: { size: 50 } }, { $count: "n" }] },
+  ]);
+}

@@ -1,0 +1,80 @@
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { connect } from "@kvs/client";
+import type { Database } from "@kvs/protocol";
+import { open } from "@kvs/query";
+import { ServerProcess } from "@kvs/server-app/testing";
+import { MongoClient } from "mongodb";
+import { type Caller, driverCaller, httpCaller, nativeCaller } from "./callers.ts";
+
+const PASSWORD = "a long password";
+
+/** A store with one caller for each of its protocols. */
+export interface Store {
+  readonly administrator: Database;
+  readonly callers: Readonly<Record<string, Caller>>;
+}
+
+export interface StoreOptions {
+  readonly folder: string;
+  /** Whether the callers are Ada, or an administrator. */
+  readonly isRuled: boolean;
+  readonly hasShortcuts: boolean;
+}
+
+export async function openEmbedded(
+  held: AsyncDisposableStack,
+  { isRuled, hasShortcuts }: StoreOptions,
+): Promise<Store> {
+  const db = held.use(await open(":memory:", { shortcutsOff: hasShortcuts ? [] : ["all"] }));
+  return {
+    administrator: db,
+    callers: { embedded: nativeCaller(isRuled ? db.as({ sub: "ada" }) : db) },
+  };
+}
+
+export async function startServer(
+  held: AsyncDisposableStack,
+  { folder, isRuled, hasShortcuts }: StoreOptions,
+): Promise<Store> {
+  mkdirSync(folder, { recursive: true });
+  const flags = [
+    "--mongodb-port",
+    "0",
+    "--mongodb-replica-set",
+    "kvs",
+    ...(hasShortcuts ? [] : ["--shortcuts-off", "all"]),
+  ];
+  const server = await ServerProcess.start({ dataDir: join(folder, "data"), flags });
+  held.defer(async () => void (await server.stop("SIGKILL")));
+  const logIn = async (user?: string): ReturnType<typeof connect> =>
+    held.use(
+      await connect(`kvs://127.0.0.1:${server.port}/app`, {
+        timeoutMs: 120_000,
+        ...(user && { user, password: PASSWORD }),
+      }),
+    );
+  await (await logIn()).users().create("root", { password: PASSWORD, roles: ["admin"] });
+  const administrator = await logIn("root");
+  await administrator
+    .users()
+    .create("ada", { password: PASSWORD, roles: [isRuled ? "ruled@app" : "admin"] });
+  const auth = { username: "ada", password: PASSWORD };
+  const driver = held.use(
+    new MongoClient(`mongodb://127.0.0.1:${server.mongodbPort}`, {
+      auth,
+      forceServerObjectId: true,
+      bsonRegExp: true,
+    }),
+  );
+  const callers = {
+    native: nativeCaller(await logIn("ada")),
+    as: nativeCaller(isRuled ? administrator.as({ sub: "ada" }) : administrator),
+    http: httpCaller(
+      `http://127.0.0.1:${server.port}/v1/databases/app`,
+      `Basic ${btoa(`ada:${PASSWORD}`)}`,
+    ),
+    mongodb: driverCaller(driver.db("app")),
+  };
+  return { administrator, callers };
+}

@@ -1,0 +1,28 @@
+import { expect, test } from "vitest";
+import { runHidden } from "../src/hidden/run.ts";
+
+const SHORT = { seed: 1, cases: 5, callsOfCase: 40 };
+
+test.each([
+  { isEmbedded: true, hasShortcuts: true },
+  { isEmbedded: true, hasShortcuts: false },
+])("hidden documents change no answer: %j", async (way) => {
+  const { differences, requests, errors } = await runHidden({ ...SHORT, ...way });
+
+  expect(differences).toEqual([]);
+  // A protocol that refused every call would show no difference either.
+  expect(errors).toBeLessThan(Math.min(...Object.values(requests)));
+});
+
+test("a rule that shows too much is found out in every kind of case", async () => {
+  const rules = { read: {}, write: {} };
+  const way = { isEmbedded: true, hasShortcuts: true };
+
+  const { differences } = await runHidden({
+    ...SHORT,
+    ...way,
+    change: (drawn) => ({ ...drawn, rules }),
+  });
+
+  expect(new Set(differences.map((text) => /^[\w-]+/u.exec(text)![0])).size).toBe(SHORT.cases);
+});
