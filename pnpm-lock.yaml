@@ -1773,6 +1773,9 @@ importers:
       '@kvs/server-app':
         specifier: workspace:*
         version: link:../../apps/server
+      '@tanstack/db':
+        specifier: 'catalog:'
+        version: 0.15.2(typescript@7.0.2)
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2

@@ -1,6 +1,5 @@
 /** The packed package in Chromium, Deno and Bun, each against a cluster whose leader dies. */
 import { execFile } from "node:child_process";
-import { createHmac } from "node:crypto";
 import { once } from "node:events";
 import { mkdtemp, readFile, readdir, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
@@ -15,12 +14,12 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { findProgram } from "../../toolchain/rigs.config.ts";
 import { UserProject } from "../src/user-project.ts";
 import { CHROMIUM_FLAGS } from "./chromium-flags.ts";
+import { JWK, JWT_FLAGS, makeJwt } from "./jwt.ts";
 
 const run = promisify(execFile);
 const PROGRAMS = { deno: findProgram("deno"), bun: findProgram("bun") };
 const executablePath = findProgram("chromium");
 const ADMIN = { user: "ada", password: "a long password" };
-const SECRET = Buffer.alloc(32, 7);
 /** Neither runtime looks for updates or sends reports. */
 const QUIET = {
   DENO_NO_UPDATE_CHECK: "1",
@@ -52,10 +51,7 @@ beforeAll(async () => {
   const printed = await project.node("web", [UserProject.tool("vite/bin/vite.js"), "build"]);
   if (/warn|externalized/i.test(printed)) throw new Error(printed);
   await writeFile(project.path("password"), ADMIN.password);
-  await writeFile(
-    project.path("jwk"),
-    JSON.stringify({ kty: "oct", k: SECRET.toString("base64url") }),
-  );
+  await writeFile(project.path("jwk"), JWK);
   await once(site.listen(0, "127.0.0.1"), "listening");
   sitePort = (site.address() as AddressInfo).port;
   browser = await chromium.launch({ executablePath, args: CHROMIUM_FLAGS });
@@ -75,20 +71,6 @@ async function startServer(...flags: string[]): Promise<ServerProcess> {
   });
 }
 
-function makeJwt(): string {
-  const claims = {
-    iss: "test",
-    aud: "kvs",
-    sub: "grace",
-    roles: ["read"],
-    exp: Math.floor(Date.now() / 1000) + 3600,
-  };
-  const signed = [{ alg: "HS256" }, claims]
-    .map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"))
-    .join(".");
-  return `${signed}.${createHmac("sha256", SECRET).update(signed).digest("base64url")}`;
-}
-
 /** Starts a cluster, has `runScenario` of the fixtures run on it, and kills the leader in the midst of that. */
 async function throughFailover(scenario: (settings: object) => Promise<unknown>): Promise<unknown> {
   const ports = await freePorts(3);
@@ -96,14 +78,14 @@ async function throughFailover(scenario: (settings: object) => Promise<unknown>)
     ["--cluster-nodes", ports.map((port) => `n${port}=127.0.0.1:${port}`).join()],
     ["--allowed-origins", `http://127.0.0.1:${sitePort},http://kvs.test:${sitePort}`],
     ["--first-admin", ADMIN.user, "--first-admin-password-file", project.path("password")],
-    ["--jwt-issuer", "test", "--jwt-audience", "kvs", "--jwt-algorithms", "HS256"],
+    JWT_FLAGS,
     ["--jwt-keys-file", project.path("jwk")],
   ].flat();
   const nodes = await Promise.all(
     ports.map((port) => startServer("--port", String(port), "--node-name", `n${port}`, ...common)),
   );
   const url = `kvs://${ports.map((port) => `127.0.0.1:${port}`).join()}/app`;
-  const jwt = makeJwt();
+  const jwt = makeJwt("grace", "read");
   const accounts = async (): Promise<string> =>
     (
       await fetch(`http://127.0.0.1:${ports[0]}/v1/users`, {

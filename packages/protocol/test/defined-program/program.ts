@@ -128,6 +128,8 @@ db.at(1).collection("orders").insert({ number: 1, total: "3" });
 orders.watch({ staet: "new" });
 for await (const { documents } of orders.find({ projection: { total: 1 } }).live())
   typeOf(documents[0]!).is<{ _id: string; total: number }>();
+for await (const { totals } of db.live({ totals: orders.find({ projection: { total: 1 } }) }))
+  typeOf(totals.documents[0]!).is<{ _id: string; total: number }>();
 for await (const { changes } of db.watch()) {
   for (const change of changes) {
     if (change.collection === "orders" && change.type === "insert")
