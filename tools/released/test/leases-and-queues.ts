@@ -6,7 +6,7 @@ import { PATIENCE_MS, RunningNodes, type ServerProgram } from "./running-nodes.t
 
 const LONG = { ttlMs: PATIENCE_MS };
 
-/** Queues and migrations are refused. A lease can be taken on every release, but the wait for one needs live queries. */
+/** Queues, migrations and groups are refused. A lease can be taken on every release, but the wait for one needs live queries. */
 export async function useReleasedServer(
   folder: string,
   released: ServerProgram,
@@ -25,6 +25,12 @@ export async function useReleasedServer(
   await expect(migrate(db, { collections: { users: {} } }, LONG)).rejects.toThrow(
     format === 1 ? "use a newer server" : tooOldFor("declare"),
   );
+
+  // The React hook takes this refusal as its sign to follow each query alone.
+  for (const options of [undefined, { consistency: "local" }] as const) {
+    const group = db.live({ users: db.collection("users").find({}, options) });
+    await expect(group.next()).rejects.toThrow("PROTOCOL_UNKNOWN_CODE");
+  }
 
   const lease = await db.lease("billing", LONG);
   await lease.transaction((tx) => tx.put("billed", 1));
