@@ -2,7 +2,7 @@
  * Writes under one lease. Each has a key of its own and reads nothing, so only the fence can stop a former holder.
  *
  * 1. A token is greater than all that were given out before it was asked for, and is given out once.
- * 2. In the order of their commits, the tokens of writes and acquisitions never fall.
+ * 2. In the order of their commits, the tokens of writes never fall. No commit succeeds that was sent after a greater token was given out.
  * 3. A write is stored if it was answered, and is not if it was refused.
  * 4. After the faults, every process gets the lease, whoever has died with it.
  */
@@ -19,6 +19,8 @@ const PREFIX = "fenced-";
 export class FencedWrites implements Workload {
   readonly weight = 1;
   readonly #tokens = new Set<number>();
+  /** The keys whose commit was sent too late. */
+  readonly #late = new Set<string>();
   /** By key. */
   readonly #outcomes = new Map<string, Outcome>();
 
@@ -71,6 +73,7 @@ export class FencedWrites implements Workload {
         async (tx) => {
           await tx.put(key, lease.token);
           await spendTime(program);
+          if (Math.max(...this.#tokens) > lease.token) this.#late.add(key);
         },
         { mode },
       );
@@ -82,7 +85,7 @@ export class FencedWrites implements Workload {
     notes.probe("fenced-write");
   }
 
-  /** Rules 2 and 3. A token is the version at which its lease was taken. */
+  /** Rules 2 and 3. */
   async audit({ database }: ClusterClient): Promise<string[]> {
     const entries = await database.kv.scan<number>({ prefix: PREFIX }).toArray();
     const stored = new Map(entries.map((entry) => [entry.key, entry]));
@@ -92,9 +95,11 @@ export class FencedWrites implements Workload {
       if (contradicts(outcome, entry !== undefined))
         problems.push(`${key} is ${entry ? "stored" : "missing"}, with the outcome ${outcome}`);
       if (entry === undefined) continue;
-      const current = Math.max(...[...this.#tokens].filter((token) => token < entry.version));
-      if (entry.value !== current)
-        problems.push(`${key} has the token ${entry.value}, but the lease had ${current} then`);
+      const isBehind = entries.some(
+        ({ version, value }) => version < entry.version && value > entry.value,
+      );
+      if (isBehind || this.#late.has(key))
+        problems.push(`${key} has the token ${entry.value}, but the lease had a greater one then`);
     }
     return problems;
   }

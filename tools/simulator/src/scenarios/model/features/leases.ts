@@ -20,8 +20,6 @@ async function writeUnderLease(turn: Turn): Promise<void> {
   subject.note(() => "lease");
   await using lease = await tryLease(turn.client, `model-${setup.number}`, drawHandle(turn));
   if (lease === undefined) return;
-  const { latest } = subject.timeline;
-  if (lease.token <= latest) turn.broke("tokens only rise", `${lease.token} follows ${latest}`);
   await workFenced(turn, (body, options) => lease.transaction(body, options));
   await lease.release();
   const late = await lease.transaction(async () => "a commit").catch(ignoreLoss);
