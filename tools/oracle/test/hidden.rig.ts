@@ -3,10 +3,10 @@ import { runHidden } from "../src/hidden/run.ts";
 
 /** Together they make more than 100,000 requests. */
 test.each([
-  { seed: 1, cases: 240, isEmbedded: true, hasShortcuts: true },
-  { seed: 2, cases: 140, isEmbedded: true, hasShortcuts: false },
-  { seed: 3, cases: 50, isEmbedded: false, hasShortcuts: true },
-  { seed: 4, cases: 35, isEmbedded: false, hasShortcuts: false },
+  { seed: 1, cases: 320, isEmbedded: true, hasShortcuts: true },
+  { seed: 2, cases: 110, isEmbedded: true, hasShortcuts: false },
+  { seed: 3, cases: 25, isEmbedded: false, hasShortcuts: true },
+  { seed: 4, cases: 15, isEmbedded: false, hasShortcuts: false },
 ])("hidden documents change no answer: %j", { timeout: 3_600_000 }, async (run) => {
   const { differences, ...counts } = await runHidden({ ...run, callsOfCase: 200 });
 

@@ -6,6 +6,7 @@ const SHORT = { seed: 1, cases: 5, callsOfCase: 40 };
 test.each([
   { isEmbedded: true, hasShortcuts: true },
   { isEmbedded: true, hasShortcuts: false },
+  { isEmbedded: false, hasShortcuts: true },
 ])("hidden documents change no answer: %j", async (way) => {
   const { differences, requests, errors } = await runHidden({ ...SHORT, ...way });
 

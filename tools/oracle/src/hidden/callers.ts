@@ -1,5 +1,4 @@
 /** Makes a call through one protocol. Only answers of the same protocol are compared, so each has its own form. */
-import { inspect } from "node:util";
 import { toJson } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import type { Collection, RuledDatabase } from "@kvs/protocol";
@@ -10,7 +9,7 @@ import type { RuledCall } from "./draw-case.ts";
 
 export interface Outcome {
   readonly isError: boolean;
-  readonly text: string;
+  readonly value: unknown;
 }
 
 /** @returns `undefined` if its protocol has no such call. */
@@ -112,12 +111,5 @@ async function invoke(
 }
 
 function outcomeOf(isError: boolean, value: unknown): Outcome {
-  const text = inspect(value, {
-    depth: null,
-    maxArrayLength: null,
-    maxStringLength: null,
-    breakLength: Infinity,
-    compact: true,
-  });
-  return { isError, text: text.replaceAll(/\bscore: [\d.e-]+/gu, "score") };
+  return { isError, value };
 }

@@ -7,14 +7,15 @@ import { ignoreFailure } from "@kvs/env";
 import type { Database } from "@kvs/protocol";
 import { show } from "../show.ts";
 import type { Outcome } from "./callers.ts";
-import { HIDDEN, MEMBERS, type RuledCall, type RuledCase } from "./draw-case.ts";
+import { HIDDEN, MEMBERS, type RuledCase } from "./draw-case.ts";
 import type { Store } from "./stores.ts";
+import { textOf, verdictOn } from "./verdict.ts";
 
 export interface Tally {
   /** By protocol. Each was made in all three stores. */
   readonly requests: Record<string, number>;
   errors: number;
-  /** The updates that failed in all stores, with different errors. The plan decides which visible document fails first. */
+  /** The requests whose outcomes differ only by the order in which their plans read the visible documents. */
   byPlan: number;
   readonly differences: string[];
 }
@@ -50,29 +51,15 @@ export async function compareStores(
     if (verdict === "byPlan") tally.byPlan++;
     if (verdict !== "different") continue;
     tally.differences.push(
-      [`${name}, ${protocol}: ${show(call)}`, ...outcomes.map((each) => each!.text)].join("\n  "),
+      [`${name}, ${protocol}: ${show(call)}`, ...outcomes.map((each) => textOf(each!))].join(
+        "\n  ",
+      ),
     );
     break; // the stores may differ from here on
   }
   if (show((await Promise.all(stores.map(hiddenIn))) as DocumentValue) !== before)
     tally.differences.push(`${name}: a hidden document has changed`);
   await Promise.all(stores.map(({ administrator }) => administrator.collection(name).drop()));
-}
-
-function verdictOn(
-  { method }: RuledCall,
-  outcomes: readonly Outcome[],
-): "same" | "byPlan" | "different" {
-  const [first, second, administrator] = outcomes.map(({ text }) => text);
-  if (first === second && withoutKeys(first!) === withoutKeys(administrator!)) return "same";
-  const allFail = outcomes.every(({ isError, text }) => isError && !text.includes(HIDDEN));
-  return method === "updateMany" && allFail ? "byPlan" : "different";
-}
-
-/** Only an administrator is told which document has a unique key. So of such an error, the codes and counts are compared. */
-function withoutKeys(text: string): string {
-  if (!/DUPLICATE_KEY|E11000/u.test(text)) return text;
-  return text.match(/\b(?:\w+Count|code): '?\w+/gu)!.join();
 }
 
 /** The hidden documents come last, so the same indexes can be built in each store. An index may refuse some of them. */
