@@ -78,6 +78,30 @@ describe.each(Object.entries(LOSSES))("if %s before the answers arrive", (_, los
     }),
   );
 
+  test("a ruled write does not undo the write behind it", () =>
+    withPeople(async (db, world) => {
+      const [ada, calls] = [await ruled(db), PAIRS["the update of an absent id"]!];
+
+      const outcomes = await withoutAnswers(world, lose, () => calls.map((call) => call(ada)));
+
+      expect(outcomes).toEqual(["WRITE_OVERTAKEN unknown", "ok"]);
+    }));
+
+  test("ruled writes take effect once, and are answered as the first time", () =>
+    withPeople(async (db, world) => {
+      const people = (await ruled(db)).collection("people");
+      let found: unknown;
+
+      const outcomes = await withoutAnswers(world, lose, () => [
+        people.insert({ name: "Eve", n: 0 }),
+        people.findOneAndUpdate({ name: "Eve" }, { $inc: { n: 1 } }).then((eve) => (found = eve)),
+        people.updateMany({}, { $inc: { n: 1 } }),
+      ]);
+
+      expect([...outcomes, found]).toMatchObject(["ok", "ok", "ok", { n: 0 }]);
+      expect(await people.find({ sort: "name" }).toArray()).toMatchObject([{ n: 1 }, { n: 2 }]);
+    }));
+
   test("a write that would still change nothing gets its answer", () =>
     withPeople(async (db, world) => {
       const outcomes = await withoutAnswers(world, lose, () => [
@@ -176,6 +200,29 @@ describe("a write that has waited too long for a lock", () => {
       expect(await db.kv.get("new")).toBe(15);
     }));
 
+  test.each([{ sub: "ada" }, { sub: "ada", exp: 2 }])(
+    "comes before a later ruled write of %j",
+    (claims) =>
+      withPeople(async (db, world) => {
+        const callers = [await ruled(db), db.as(claims)];
+        const holder = await db.begin();
+        await holder.collection("people").delete("ada");
+        const writes = callers.map((each, n) =>
+          world
+            .sleep(n * 2000)
+            .then(() =>
+              each.collection("people").updateOne({ _id: "ada" }, { $push: { order: n } }),
+            ),
+        );
+
+        await world.sleep(LOCK_TIMEOUT_MS + 1000);
+        await holder.rollback();
+        await Promise.all(writes);
+
+        expect(await db.collection("people").get("ada")).toMatchObject({ order: [0, 1] });
+      }),
+  );
+
   test("is tried again beside later writes of other keys", () =>
     withPeople(async (_, world) => {
       const other: Call = (db) =>
@@ -230,6 +277,12 @@ function withPeople(
     await fill(db);
     await body(db, world);
   });
+}
+
+/** The database for a ruled caller who may use all people. */
+async function ruled(db: ConnectedDatabase): Promise<ConnectedDatabase> {
+  await db.collection("people").setRules({ read: {}, write: {} });
+  return db.as({ sub: "ada" }) as ConnectedDatabase;
 }
 
 type Data = Pick<ConnectedDatabase, "kv" | "collection">;

@@ -27,6 +27,7 @@ interface AnyCommitLog {
   admit?(number: WriteNumber, lockKeys: readonly string[]): void;
   /**
    * Hears that a numbered autocommit write gives up its locks without a commit, before the next write gets them.
+   * An empty key stands for all keys. A write that has been proposed is ignored.
    *
    * @param isRefused Whether it has failed for the moment, so that it will be tried again.
    */

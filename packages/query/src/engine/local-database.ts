@@ -157,7 +157,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
       return super.execute(request, context);
     if (!REQUEST_FORMATS[type].kind.isWrite) return this.#ruled(rows).read(request, context);
     this.#writeLines ??= new WriteLines(rows);
-    return this.#writeLines.run(context.claims, () => this.#ruled(rows).write(request, context));
+    return this.#writeLines.run(context, () => this.#ruled(rows).write(request, context));
   }
 
   #ruled(rows: RowAccess): RuledExecutor {

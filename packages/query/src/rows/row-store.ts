@@ -81,7 +81,7 @@ export interface RowStoreDependencies {
   /** Default: those of production. */
   readonly thresholds?: Thresholds;
   readonly trace?: Trace;
-  readonly log: Pick<CommitLog, "nowMs" | "requireNew">;
+  readonly log: Pick<CommitLog, "nowMs" | "requireNew" | "admit" | "passOver">;
   readonly changes?: ChangeStage;
   /** As `EngineDependencies.enable`. */
   readonly enable: (feature: Feature) => Promise<void>;
@@ -256,6 +256,11 @@ export class RowStore extends ManyFields implements StoreAccess {
     } finally {
       this.#openWalks--;
     }
+  }
+
+  /** For numbered writes that keep their order by other means than locks. */
+  get order(): Pick<CommitLog, "admit" | "passOver"> {
+    return this.#log;
   }
 
   /** For a commit that a write makes before the one that has its number. See `CommitLog.requireNew`. */
