@@ -38,9 +38,15 @@ export function lossOf(
 
 /** How a server refuses a request that it does not know, if that comes as a numbered write or within a transaction. */
 const UNKNOWN_INNER = /a request with code (\d+) is (?:no write|not made within a transaction)/;
+/** AS may also come alone, or within RELAXED. */
+const UNKNOWN_AS = /^PROTOCOL_.* request with code 77\b/;
 
 /** A server's refusal as its caller gets it. An older server takes a newer request for a damaged one, and names no remedy. */
 export function explained(error: KvsError): KvsError {
+  if (UNKNOWN_AS.test(error.message)) {
+    const message = "the server knows no rules for documents, which db.as needs; upgrade it";
+    return protocolError("PROTOCOL_UNKNOWN_CODE", message, { cause: error });
+  }
   const found = error.code === "PROTOCOL_BAD_REQUEST" && UNKNOWN_INNER.exec(error.message);
   const kind = found ? requestKind(Number(found[1])) : undefined;
   if (kind === undefined) return error;

@@ -1,11 +1,10 @@
-import { type Span, isKvsError } from "@kvs/env";
+import { type Span } from "@kvs/env";
 import {
   type Claims,
   type FrameWriter,
   RequestCode,
   type RequestKind,
   type UuidSource,
-  protocolError,
   requestKind,
 } from "@kvs/protocol";
 import { type Channel } from "./channel.ts";
@@ -90,15 +89,7 @@ export function pathAs(path: RequestPath, claims: Claims): RequestPath {
       frame.uint(kind.code);
       return frame;
     },
-    submit: (kind, read, span) => path.submit(kind, read, span).catch(explainUnknownAs),
   };
-}
-
-/** Older releases refuse AS as an unknown code, or within ONCE and RELAXED as a bad request. */
-function explainUnknownAs(error: unknown): never {
-  if (!isKvsError(error) || !/^PROTOCOL_.* request with code 77\b/.test(error.message)) throw error;
-  const message = "the server knows no rules for documents, which db.as needs; upgrade it";
-  throw protocolError("PROTOCOL_UNKNOWN_CODE", message, { outcome: error.outcome });
 }
 
 function copyOf(path: RequestPath): RequestPath {

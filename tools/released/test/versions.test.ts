@@ -33,6 +33,7 @@ import { type RunningNode, startNode } from "../src/make-data.ts";
 import { RELEASES, type Release, ReleasedProgram, whyAbsent } from "../src/released-program.ts";
 import { upgradeWithFallbacks } from "./fallback-forms.ts";
 import { useReleasedServer, workWhileHalfUpgraded } from "./leases-and-queues.ts";
+import { askReleasedUnderRules, setRulesWhileHalfUpgraded } from "./ruled-callers.ts";
 import {
   KVSCTL,
   PATIENCE_MS,
@@ -86,12 +87,16 @@ for (const release of RELEASES) {
       testReadReplicas();
       test("leases and queues work on a released server, or say that it is too old", () =>
         useReleasedServer(folder, releasedServer, release.format));
+      test("a released server serves no ruled caller", () =>
+        askReleasedUnderRules(folder, releasedServer, release.format));
       if (release.format > 1) testDeclarations();
       if (release.format === 2) testLocations();
       if (release.format === 2) testNewerIndexes();
       if (release.format === 16) {
         test("forms that the release knows too keep their earlier rules until the last node is upgraded", () =>
           upgradeWithFallbacks(folder, releasedServer));
+        test("rules for documents are refused until the last node is upgraded", () =>
+          setRulesWhileHalfUpgraded(folder, releasedServer));
         test("leases and queues lose nothing while a released node leads", () =>
           workWhileHalfUpgraded(folder, releasedServer));
       }
