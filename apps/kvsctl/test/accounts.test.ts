@@ -37,7 +37,7 @@ afterAll(async () => {
 test("a key with an own role does what its grants say, until it is revoked", async () => {
   await as(
     admin,
-    'role set ingest write@default/events:insert read@*/prices:find read@*/"a:count"',
+    'role set ingest write@default/events:insert read@*/prices:find ruled@app/tasks read@*/"a:count"',
   );
   const made = await as(admin, "api-key create ci --role ingest --expires 2h --json");
   const ci = { KVS_API_KEY: (JSON.parse(made) as { key: string }).key };

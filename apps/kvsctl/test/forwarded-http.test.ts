@@ -1,3 +1,4 @@
+import { createHmac } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { decodeUtf8, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec";
@@ -10,6 +11,22 @@ const NAMES = ["n1", "n2"];
 const PASSWORD = "a long password";
 const ROOT = { authorization: `Basic ${btoa(`root:${PASSWORD}`)}` };
 const KEY = "PUT /databases/shop/keys/k";
+const TASKS = "/databases/shop/collections/tasks";
+const SECRET = Buffer.alloc(32, 7);
+const JWTS = {
+  jwtIssuer: "i",
+  jwtAlgorithms: "HS256",
+  jwtRuledDatabase: "shop",
+  limitRuledQueryTime: "0",
+};
+
+function memberOf(org: string): { headers: object } {
+  const signed = [{ alg: "HS256" }, { iss: "i", sub: "ada", exp: 2 ** 32, org }]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"))
+    .join(".");
+  const signature = createHmac("sha256", SECRET).update(signed).digest("base64url");
+  return { headers: { authorization: `Bearer ${signed}.${signature}` } };
+}
 
 test("over TLS a follower passes an HTTP write on under its caller's name, which only a member may give", async () => {
   const made = await TestAuthority.make();
@@ -23,7 +40,9 @@ test("over TLS a follower passes an HTTP write on under its caller's name, which
       const node = stack.use(new TestServer(texts));
       const firstAdminPasswordFile = join(node.folder, "password");
       writeFileSync(firstAdminPasswordFile, PASSWORD);
-      const login = { firstAdmin: "root", firstAdminPasswordFile };
+      const jwtKeysFile = join(node.folder, "jwk.json");
+      writeFileSync(jwtKeysFile, JSON.stringify({ kty: "oct", k: SECRET.toString("base64url") }));
+      const login = { firstAdmin: "root", firstAdminPasswordFile, jwtKeysFile, ...JWTS };
       return node.start({ nodeName, clusterNodes, electionTimeout: "3s", ...login });
     }),
   );
@@ -59,6 +78,13 @@ test("over TLS a follower passes an HTTP write on under its caller's name, which
   expect(forwarded.map(({ status }) => status)).toEqual([200, 403]);
   expect(forged.map(({ status }) => status)).toEqual([401, 403, 403]);
   expect(decodeUtf8((await ask(leader, "GET /databases/shop/keys/k", root)).body!)).toBe("2\n");
+
+  // The claims of a ruled JWT go along with its name.
+  const insert = async (who: object): Promise<number> =>
+    (await ask(1 - leader, `POST ${TASKS}/documents`, who, '{"org": "red"}')).status;
+  await insert(root);
+  await ask(leader, `PUT ${TASKS}/rules`, root, '{"read": {}, "write": {"org": "$$user.org"}}');
+  expect([await insert(memberOf("red")), await insert(memberOf("blue"))]).toEqual([201, 403]);
 
   // The token itself is not passed on, so the other node learns of its logout from the principal alone.
   const { token } = JSON.parse(decodeUtf8((await ask(1 - leader, "POST /login", root)).body!));

@@ -15,7 +15,7 @@ const encode = (value: object): string => Buffer.from(JSON.stringify(value)).toS
 
 /** A server whose wall clock the test sets, and the issuer of its JWTs, which last two seconds. */
 async function newWorld() {
-  const state = { nowS: Math.floor(Date.now() / 1000), roles: ["write"] };
+  const state = { nowS: Math.floor(Date.now() / 1000), roles: ["write"], org: "red" };
   const real = createNodeEnvironment();
   const clock = {
     monotonicMs: () => real.clock.monotonicMs(),
@@ -34,7 +34,12 @@ async function newWorld() {
     clockToleranceMs: 0,
   };
   const databases = new EngineDatabases(environment);
-  const server = await Server.start(environment, { databases, port: 0, login: { jwt } });
+  const server = await Server.start(environment, {
+    databases,
+    port: 0,
+    login: { jwt },
+    ruledLimits: { queryMs: 0, lifetimeMs: 0 },
+  });
   onTestFinished(() => server.close());
   const issue = (): string => {
     const claims = {
@@ -43,6 +48,7 @@ async function newWorld() {
       sub: "ann",
       exp: state.nowS + 2,
       roles: state.roles,
+      org: state.org,
     };
     const signed = `${encode({ alg: "HS256" })}.${encode(claims)}`;
     return `${signed}.${createHmac("sha256", SECRET).update(signed).digest("base64url")}`;
@@ -89,6 +95,22 @@ test("a JWT with other roles takes effect on a new connection", async () => {
   await expect.poll(() => database.whoami().roles, PATIENT).toEqual(["read"]);
 
   await expect(database.kv.put("key", 1)).rejects.toMatchObject({ code: "FORBIDDEN" });
+});
+
+test("a renewed JWT brings its claims to later requests, and leaves the connection open", async () => {
+  const { state, issue, connect: open } = await newWorld();
+  state.roles = ["admin"];
+  await using admin = await open({ jwt: issue() });
+  await admin.collection("tasks").insertMany([{ org: "red" }, { org: "blue" }]);
+  await admin.collection("tasks").setRules({ read: { org: "$$user.org" } });
+  state.roles = ["ruled@app"];
+  await using database = await open({ jwt: issue });
+  const transaction = await database.begin();
+
+  state.org = "blue";
+
+  await expect.poll(() => database.collection("tasks").distinct("org"), PATIENT).toEqual(["blue"]);
+  expect(await transaction.collection("tasks").distinct("org")).toEqual(["red"]);
 });
 
 test("a JWT that is a text works until it expires, and a function that fails says so", async () => {

@@ -1,5 +1,5 @@
 import { generateKeyPairSync, sign } from "node:crypto";
-import { type JwtOptions } from "@kvs/server";
+import { type JwtOptions, type ServerOptions } from "@kvs/server";
 import { expect, test } from "vitest";
 import {
   type Headers,
@@ -36,13 +36,20 @@ function bearer(claims: object, alg: keyof typeof KEYS = "EdDSA"): Headers {
 }
 
 /** The organization "red" has three tasks, "blue" has one, and one is Ada's own. */
-async function startTasks(options: Partial<JwtOptions> = {}): Promise<World> {
+async function startTasks(
+  options: Partial<JwtOptions> = {},
+  server: Partial<ServerOptions> = {},
+): Promise<World> {
   const published = Object.entries(KEYS).map(([kid, { publicKey }]) =>
     Object.assign(publicKey.export({ format: "jwk" }), { kid, alg: kid }),
   );
   const keys = () => Promise.resolve(JSON.stringify({ keys: published }));
   const jwt = { issuer: "issuer", audience: "kvs", keys, ...options };
-  const world = await startWorld({ login: { ...WITH_ROOT.login, jwt } });
+  const world = await startWorld({
+    ruledLimits: { queryMs: 0, lifetimeMs: 0 },
+    ...server,
+    login: { ...WITH_ROOT.login, jwt },
+  });
   await expect.poll(() => world.node.accounts.hasAccounts, { timeout: 60_000 }).toBe(true);
   const tasks = (await world.node.open("app")).collection("tasks");
   await tasks.insertMany(["a", "b", "c"].map((_id) => ({ _id, org: "red" })));
@@ -158,3 +165,44 @@ test.each([
     );
   },
 );
+
+test("ruled JWTs have one share together, and other JWTs have their own", async () => {
+  await using world = await startTasks({}, { limits: { connectionsMax: 8 } });
+  const begin = async (claims: object): Promise<number> =>
+    (await world.ask("POST /databases/app/transactions", { timeoutMs: 600_000 }, bearer(claims)))
+      .status;
+
+  const statuses = [];
+  for (const sub of "abcde") statuses.push(await begin({ ...RED, sub }));
+
+  expect(statuses).toEqual([201, 201, 201, 201, 429]);
+  expect(await begin({ ...RED, roles: ["write"] })).toBe(201);
+});
+
+test.each([undefined, "app"])(
+  "a ruled JWT is suspended with its tenant, whose usage it cannot see (ruledDatabase: %s)",
+  async (ruledDatabase) => {
+    await using world = await startTasks({ ruledDatabase });
+    await world.ask("PUT /tenants/app", { adopt: true }, ROOT);
+    expect(await countOf(world, bearer(RED))).toBe(4);
+    expect(outcomeOf(await world.ask("GET /me/tenant", undefined, bearer(RED)))).toMatch(
+      "TENANT_UNKNOWN",
+    );
+
+    await world.ask("PUT /tenants/app/state", { state: "suspended" }, ROOT);
+
+    expect(await countOf(world, bearer(RED))).toMatch("TENANT_SUSPENDED");
+  },
+);
+
+test.each(["count", "find"])("a %s that computes without end is stopped", async (route) => {
+  await using world = await startTasks({}, { ruledLimits: { queryMs: 1 } });
+  const tasks = (await world.node.open("app")).collection("tasks");
+  await tasks.insertMany(Array.from({ length: 3000 }, () => ({ org: "red", n: 50_000 })));
+  const sum = { input: { $range: [0, "$n"] }, initialValue: 0, in: { $add: ["$$value", 1] } };
+  const filter = { n: { $gt: 0 }, $expr: { $lt: [{ $reduce: sum }, 0] } };
+
+  const { text } = await world.ask(`POST ${TASKS}/${route}`, { filter }, bearer(RED));
+
+  expect(text).toContain("limits.ruled.query_time");
+});

@@ -137,7 +137,7 @@ test("monitor reads figures and no document; an account without roles reads neit
 
 /** Ada has the orders 1 and 2, and Bob has 3. */
 async function startRuled(): Promise<{ world: AccountWorld; ada: RawClient }> {
-  const world = await startWithAccounts();
+  const world = await startWithAccounts({ server: { ruledLimits: { queryMs: 0, lifetimeMs: 0 } } });
   const orders = (await world.node!.open("shop")).collection<object, number>("orders");
   await orders.insertMany(["ada", "ada", "bob"].map((owner, at) => ({ _id: at + 1, owner })));
   await orders.setRules({

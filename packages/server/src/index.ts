@@ -68,6 +68,7 @@ export { warmUp } from "./connection/warm-up.ts";
 export { parseOrigin } from "./base/web-origins.ts";
 export { type NetworkRules } from "./limits/address-gate.ts";
 export { type AddressLimits } from "./limits/limiter.ts";
+export { DEFAULT_RULED_LIMITS, type RuledLimits } from "./limits/ruled-limits.ts";
 export { networkFault } from "./base/networks.ts";
 export { ReadReplica, type ReadReplicaOptions } from "./nodes/read-replica.ts";
 export { type OtherSite, type SiteSource } from "./standby/other-site.ts";

@@ -515,3 +515,18 @@ test.for([
     expect(requestsIn(await recordsOf(environment)).map(brief)).toEqual(lines);
   }),
 );
+
+test("a record names the subject of db.as, also within its transaction, and no other claim", () =>
+  audited({ rules: "all" }, async ({ client, requests }) => {
+    const as = [RequestCode.AS, encodeDocument({ sub: "ada", email: "private" })] as const;
+    const count = [COUNT, "orders", encodeDocument({})] as const;
+    await client.ask(...count);
+    await client.ask(...as, ...count);
+    await client.ask(...count);
+    const [transaction] = await client.fields(...as, BEGIN, encodeDocument({}));
+    await client.ask(WITHIN, transaction!, ...count);
+
+    const records = await requests();
+    expect(records.map((each) => each["as"])).toEqual([undefined, "ada", undefined, "ada"]);
+    expect(JSON.stringify(records)).not.toContain("private");
+  }));

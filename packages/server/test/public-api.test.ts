@@ -6,6 +6,7 @@ test("the package exports these names", () => {
   expect(Object.keys(api).toSorted()).toMatchInlineSnapshot(`
     [
       "DEFAULT_LIMITS",
+      "DEFAULT_RULED_LIMITS",
       "EmbeddedSessions",
       "FollowerNode",
       "JWT_ALGORITHMS",

@@ -30,6 +30,8 @@ async function startServer(project: UserProject, origin: string): Promise<string
     dataDir: project.path("data"),
     flags: [
       ["--allowed-origins", origin, "--jwt-keys-file", project.path("jwk"), ...JWT_FLAGS],
+      // This load is far above that of one person, and the machine may be busy.
+      ["requests", "bytes", "query-time", "lifetime"].map((name) => `--limit-ruled-${name}=0`),
       ["--first-admin", ADMIN.user, "--first-admin-password-file", project.path("password")],
     ].flat(),
     spawned: (server) => onTestFinished(async () => void (await server.stop("SIGKILL"))),

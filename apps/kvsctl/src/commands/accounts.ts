@@ -176,7 +176,7 @@ async function oldPassword({ options }: Invocation): Promise<string> {
 /** `write@shop/orders:insert,update`, or `read@shop/"log:2026"`. The database checks the names. */
 function parseGrant(text: string): Grant {
   const [, access, database, collection, operations] =
-    /^(read|write|admin)(?:@("[^"]+"|[^/:"]+)(?:\/("(?:[^"\\]|\\["\\])+"|[^:"]+))?)?(?::(.+))?$/.exec(
+    /^(read|write|ruled|admin)(?:@("[^"]+"|[^/:"]+)(?:\/("(?:[^"\\]|\\["\\])+"|[^:"]+))?)?(?::(.+))?$/.exec(
       text,
     ) ?? [];
   if (access === undefined) {

@@ -1,6 +1,11 @@
 import { lookup } from "node:dns/promises";
 import { QUERY_MEMORY_BYTES_MIN } from "@kvs/protocol";
-import { DEFAULT_LIMITS, type ServerOptions, networkFault } from "@kvs/server";
+import {
+  DEFAULT_LIMITS,
+  DEFAULT_RULED_LIMITS,
+  type ServerOptions,
+  networkFault,
+} from "@kvs/server";
 import * as z from "zod/mini";
 import { duration, size, whole } from "./setting-schemas.ts";
 import type { Setting } from "./settings.ts";
@@ -16,6 +21,14 @@ export interface LimitConfig {
   readonly limitUserRequests?: number;
   readonly limitUserBytes?: number;
   readonly limitUserConnections?: number;
+  readonly limitRuledRequests?: number;
+  readonly limitRuledBytes?: number;
+  readonly limitRuledConnections?: number;
+  readonly limitRuledQueryTime?: number;
+  readonly limitRuledWriteSize?: number;
+  readonly limitRuledLiveQueries?: number;
+  readonly limitRuledTransactions?: number;
+  readonly limitRuledLifetime?: number;
   readonly limitAddressRequests?: number;
   readonly limitAddressBytes?: number;
   readonly limitAddressConnections?: number;
@@ -70,6 +83,54 @@ export const LIMIT_SETTINGS: {
     "limit-user-connections",
     CONNECTIONS,
     "connections of each user or key; 0: no limit",
+  ),
+  limitRuledRequests: row(
+    "limits.ruled.requests_per_second",
+    "limit-ruled-requests",
+    { ...REQUESTS, fallback: DEFAULT_RULED_LIMITS.requestsPerSecond },
+    "requests a second of each ruled caller; 0: no limit",
+  ),
+  limitRuledBytes: row(
+    "limits.ruled.bytes_per_second",
+    "limit-ruled-bytes",
+    { ...BYTES, fallback: DEFAULT_RULED_LIMITS.bytesPerSecond },
+    "bytes a second of each ruled caller; 0: no limit",
+  ),
+  limitRuledConnections: row(
+    "limits.ruled.connections",
+    "limit-ruled-connections",
+    { ...CONNECTIONS, fallback: DEFAULT_RULED_LIMITS.connections },
+    "connections of each ruled caller; 0: no limit",
+  ),
+  limitRuledQueryTime: row(
+    "limits.ruled.query_time",
+    "limit-ruled-query-time",
+    time(0, DEFAULT_RULED_LIMITS.queryMs),
+    "time of a ruled caller's request; 0: no limit",
+  ),
+  limitRuledWriteSize: row(
+    "limits.ruled.write_size",
+    "limit-ruled-write-size",
+    { ...BYTES, fallback: DEFAULT_RULED_LIMITS.writeBytes },
+    "size of a ruled caller's write or transaction; 0: no limit",
+  ),
+  limitRuledLiveQueries: row(
+    "limits.ruled.live_queries",
+    "limit-ruled-live-queries",
+    { ...REQUESTS, fallback: DEFAULT_RULED_LIMITS.liveQueries },
+    "live queries of each ruled caller; 0: no limit",
+  ),
+  limitRuledTransactions: row(
+    "limits.ruled.transactions",
+    "limit-ruled-transactions",
+    { ...REQUESTS, fallback: DEFAULT_RULED_LIMITS.transactions },
+    "open transactions of each ruled caller; 0: no limit",
+  ),
+  limitRuledLifetime: row(
+    "limits.ruled.lifetime",
+    "limit-ruled-lifetime",
+    time(0, DEFAULT_RULED_LIMITS.lifetimeMs),
+    "age at which a ruled caller's transaction or cursor ends; 0: no limit",
   ),
   limitAddressRequests: row(
     "limits.address.requests_per_second",
@@ -136,7 +197,9 @@ export const LIMIT_SETTINGS: {
 /** The options of a server that these settings stand for. */
 export function limitOptions(
   config: LimitConfig,
-): Required<Pick<ServerOptions, "limits" | "callerLimits" | "addressLimits" | "networks">> {
+): Required<
+  Pick<ServerOptions, "limits" | "callerLimits" | "ruledLimits" | "addressLimits" | "networks">
+> {
   // A program may have written its configuration before a setting existed.
   const valueOf = <Name extends keyof LimitConfig>(name: Name): Required<LimitConfig>[Name] =>
     (config[name] ?? LIMIT_SETTINGS[name].fallback) as Required<LimitConfig>[Name];
@@ -154,6 +217,16 @@ export function limitOptions(
       bytesPerSecond: valueOf("limitUserBytes"),
       connections: valueOf("limitUserConnections"),
       queryMemoryBytes: valueOf("limitQueryMemory"),
+    },
+    ruledLimits: {
+      requestsPerSecond: valueOf("limitRuledRequests"),
+      bytesPerSecond: valueOf("limitRuledBytes"),
+      connections: valueOf("limitRuledConnections"),
+      queryMs: valueOf("limitRuledQueryTime"),
+      writeBytes: valueOf("limitRuledWriteSize"),
+      liveQueries: valueOf("limitRuledLiveQueries"),
+      transactions: valueOf("limitRuledTransactions"),
+      lifetimeMs: valueOf("limitRuledLifetime"),
     },
     addressLimits: {
       requestsPerSecond: valueOf("limitAddressRequests"),

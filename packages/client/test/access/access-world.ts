@@ -8,7 +8,13 @@ import {
   sleep,
 } from "@kvs/env";
 import { CLUSTER_VERSION, FrameWriter, RequestCode, type Users } from "@kvs/protocol";
-import { type JoinOptions, NetworkTls, ReplicatedNode, Server } from "@kvs/server";
+import {
+  type JoinOptions,
+  NetworkTls,
+  ReplicatedNode,
+  type RuledLimits,
+  Server,
+} from "@kvs/server";
 import { Simulation, simulatedCertificate, simulatedCredentials } from "@kvs/sim";
 import { type ClientOptions } from "../../src/client-options.ts";
 import { type ConnectedDatabase, connectWith } from "../../src/connect-with.ts";
@@ -24,6 +30,7 @@ export interface AccessOptions {
   readonly logEntries?: number;
   readonly requestsMax?: number;
   readonly connectionsMax?: number;
+  readonly ruledLimits?: Partial<RuledLimits>;
   /** Of the requests of n1. */
   readonly memory?: MemoryBudget;
   /** A node that knows the formats only up to this one. */
@@ -192,6 +199,7 @@ export class AccessWorld {
       connectionsMax,
       older,
       memory,
+      ruledLimits = {},
     } = this.#options;
     const own = memory !== undefined && name === "n1" ? { ...given, memory } : given;
     const environment = older?.[0] === name ? knowingFormat(own, older[1]) : own;
@@ -215,7 +223,7 @@ export class AccessWorld {
       ...(requestsMax && { requestsMax }),
       ...(connectionsMax && { connectionsMax }),
     };
-    const served = { ...parts, tls, host: name, insecure: true, limits };
+    const served = { ...parts, tls, host: name, insecure: true, limits, ruledLimits };
     this.servers.set(name, await Server.start(environment, served));
     this.#nodes.set(name, node);
   }

@@ -87,3 +87,50 @@ test("beside an older node the access is not stored, and a defined role of its n
 
     expect(await codeOf((await world.user("ada", "ruled@app")).kv.get("k"))).toBe("ok");
   }));
+
+test("a write that races with its caller's removal commits before it, or fails", () =>
+  withAccess({ nodes: THREE }, async (world) => {
+    await addTasks(world.root);
+    const ada = await world.user("ada", "ruled@app");
+    const [members, tasks] = [world.root.collection("members"), world.root.collection("tasks")];
+    const outcomes = new Set<string>();
+
+    for (let leadMs = -12; leadMs <= 12; leadMs++) {
+      const _id = String(leadMs);
+      const [outcome, wasBefore] = await Promise.all([
+        world
+          .sleep(20 - leadMs)
+          .then(() => codeOf(ada.collection("tasks").insert({ _id, ...OWN }))),
+        world.sleep(10).then(() =>
+          world.root.transaction(async (tx) => {
+            await tx.collection("members").delete("ada");
+            return (await tx.collection("tasks").get(_id)) !== undefined;
+          }),
+        ),
+      ]);
+      expect([outcome, await tasks.count({ _id })]).toEqual(
+        wasBefore ? ["ok", 1] : ["FORBIDDEN", 0],
+      );
+      outcomes.add(outcome);
+      await members.insert({ _id: "ada", ...OWN });
+    }
+
+    expect(outcomes.size).toBe(2);
+  }));
+
+test("the ruled account of a tenant obeys its rules, its quota and its state", () =>
+  withAccess({}, async (world) => {
+    const tenants = world.root.tenants();
+    const { password } = await tenants.create("app", { quotas: { storageBytes: 10_000 } });
+    await addTasks(await world.connect({ user: "app", password }));
+    const apiKey = await world.users.createApiKey("ada", { tenant: "app", roles: ["ruled"] });
+    const ada = await world.connect({ apiKey });
+
+    await ada.collection("tasks").insert({ ...OWN, text: "x".repeat(20_000) });
+    await tenants.get("app"); // measures its storage
+
+    expect(await countTasks(ada)).toBe(2);
+    expect(await codeOf(ada.collection("tasks").insert(OWN))).toBe("QUOTA_EXCEEDED");
+    await tenants.suspend("app");
+    expect(await codeOf(countTasks(ada))).toBe("TENANT_SUSPENDED");
+  }));

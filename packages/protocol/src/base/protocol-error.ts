@@ -24,11 +24,11 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `WRITE_OVERTAKEN`: the client sent a write again that had changed nothing, and it would now take effect behind later
  *   writes of that client. It is not made; read the data before you repeat it.
  * - `DEADLINE_EXCEEDED`: the request timed out; check `outcome` before you repeat it.
- * - `OPERATION_KILLED`: somebody has stopped the request, cursor, transaction or index build. A write in parts keeps the
+ * - `OPERATION_KILLED`: somebody, or a ruled caller's limit of time, has stopped the request, cursor, transaction or index build. A write in parts keeps the
  *   `details.written` documents that it had committed; any other has no effect. Ask why before you repeat it.
  * - `CURSOR_EXPIRED`: the cursor was closed or idle for too long, usually 30 minutes; run the query again.
- * - `TOO_MANY_CURSORS` (retryable): the connection has 100 open cursors; close some.
- * - `TOO_MANY_TRANSACTIONS` (retryable): the connection has 1000 open transactions; end some.
+ * - `TOO_MANY_CURSORS` (retryable): the connection has 100 open cursors, or a ruled caller all the live queries that it may; close some.
+ * - `TOO_MANY_TRANSACTIONS` (retryable): the connection has 1000 open transactions, or a ruled caller all that it may; end some.
  * - `BATCH_TOO_LARGE`: a request has too many operations or documents; split it.
  * - `UNAUTHENTICATED`: the credentials are missing, wrong, expired or revoked, or the client could not trust the server
  *   with them. Nothing happened. See docs/operating/login.md.

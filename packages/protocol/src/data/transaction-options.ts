@@ -46,6 +46,8 @@ export interface BeginOptions extends TransactionOptions {
   readonly retryOf?: string | undefined;
   /** As `RequestContext.claims`, for all requests of the transaction. */
   readonly claims?: Claims | undefined;
+  /** The most that the transaction may store. It has no form on the wire. */
+  readonly writeBytesMax?: number | undefined;
 }
 
 /** What a server adds to options, quotas and exchanges, so that the pools behind it can give each caller a share. It has no form on the wire. */
@@ -116,7 +118,7 @@ export function transactionOptionsDocument(
   options: Isolation | (BeginOptions & ShareOwned) | undefined,
 ): DocumentObject {
   if (typeof options !== "object") return { ...checkTransactionOptions(options) };
-  const { retryOf, shareOwner: _shareOwner, ...others } = options;
+  const { retryOf, shareOwner: _shareOwner, writeBytesMax: _writeBytesMax, ...others } = options;
   return { ...checkTransactionOptions(others), ...(retryOf !== undefined && { retryOf }) };
 }
 

@@ -48,6 +48,8 @@ export interface RequestContext {
   readonly executedAt?: number | undefined;
   /** The most memory that a query may take. A sort goes on in a file; what cannot is refused. */
   readonly memoryBytes?: number | undefined;
+  /** The most that a write with `claims` may store outside a transaction. It has no form on the wire. */
+  readonly writeBytesMax?: number | undefined;
   /** The memory that the query shares with others of its caller. It has no form on the wire. */
   readonly memoryQuota?: MemoryQuota | undefined;
   /** What a write in parts or the build of an index asks between its commits. It has no form on the wire. */

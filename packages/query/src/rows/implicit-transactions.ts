@@ -189,6 +189,7 @@ export class ImplicitTransactions {
       mode: manner === "optimistic" ? manner : "pessimistic",
       database: NO_DATABASE,
       shareOwner: context.memoryQuota?.shareOwner,
+      writeBytesMax: context.writeBytesMax,
     });
     request.lastTry = transaction.id;
     transaction.isAutocommit = true;

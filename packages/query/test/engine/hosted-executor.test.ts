@@ -30,3 +30,17 @@ test("a program's own database is asked to drop a collection", () =>
 
     expect(await hostedExecutor(own).execute({ type: "drop", collection: "c" }, {})).toBe(true);
   }));
+
+test("a program's own database gets no request and no transaction that has claims", () =>
+  withDatabase(newStorage(), async (database) => {
+    const own = {
+      documents: (name: string) => database.documents(name),
+      begin: () => database.begin(),
+    };
+    const [executor, as] = [hostedExecutor(own as HostedDatabase), { claims: { sub: "ada" } }];
+
+    expect(() => executor.execute({ type: "count", collection: "c", query: {} }, as)).toThrow(
+      '"as"',
+    );
+    await expect(executor.begin(as)).rejects.toThrow('"as"');
+  }));

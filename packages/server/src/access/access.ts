@@ -23,6 +23,8 @@ export interface AccessDependencies {
   readonly accounts: Accounts | undefined;
   /** While it is false, a client without credentials may do everything. It changes only with the accounts. */
   readonly isLoginNeeded: () => boolean;
+  /** What the requests pass that run under the claims of their caller. */
+  readonly ruledGuard?: Guard;
 }
 
 /** What a principal wants to do. */
@@ -152,7 +154,7 @@ export class Access {
       accounts,
       owner: this.ownerOf(caller.principal),
       rightsOf: (principal) => this.rightsOf(principal, caller.database),
-      ruled: () => withOwnClaims(inner, caller.principal),
+      ruled: () => withOwnClaims(this.#deps.ruledGuard?.(inner, caller) ?? inner, caller.principal),
       outlasting: (writes) => {
         this.#oldWrites.add(writes);
         void writes.then(() => this.#oldWrites.delete(writes));

@@ -56,7 +56,7 @@ export interface Accounts extends AccountView {
   readonly tenants: ReadonlyMap<string, TenantRecord>;
   /** It changes without a new revision. */
   readonly usage: UsageView;
-  /** The tenant to which the account of a principal is bound. */
+  /** The tenant to which the account of a principal is bound. A ruled JWT is bound to the one in which it has all its rights. */
   tenantOf(principal: Principal): TenantRecord | undefined;
   /** The engine for writes. @throws {KvsError} `NOT_LEADER`. */
   leaderEngine(): DatabaseEngine;

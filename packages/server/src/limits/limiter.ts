@@ -13,6 +13,7 @@ import {
   type TenantQuotas,
   checkCallerLimits,
 } from "@kvs/protocol";
+import { type Access } from "../access/access.ts";
 import { type Accounts } from "../accounts/account-view.ts";
 import { type Caller } from "../base/guard.ts";
 import { type Metrics } from "../base/metrics.ts";
@@ -30,6 +31,8 @@ export type AddressLimits = Omit<CallerLimits, "queryMemoryBytes">;
 export interface LimiterOptions {
   /** Of each user, key or subject of a JWT whose account sets none. The memory of a query also holds for the anonymous. */
   readonly callerLimits?: CallerLimits | undefined;
+  /** Lowers those for the callers that have the access `ruled`. */
+  readonly ruled?: { readonly limits: CallerLimits; readonly access: Pick<Access, "isRuled"> };
   readonly addressLimits?: AddressLimits | undefined;
   readonly accounts?: Pick<Accounts, "limitsOf" | "revision"> | undefined;
   readonly tenants?: Pick<Accounts, "tenantOf" | "revision"> | undefined;
@@ -65,6 +68,7 @@ export class Limiter extends ManyFields {
   /** The revision of the accounts at the last sweep. */
   #revision: number | undefined;
   readonly #defaults: Required<CallerLimits>;
+  readonly #ruled: LimiterOptions["ruled"];
   /** Absent if addresses have no limit. */
   readonly #ofAddress: Required<CallerLimits> | undefined;
   readonly #refusals: Refusals;
@@ -87,6 +91,7 @@ export class Limiter extends ManyFields {
     this.#clock = clock;
     this.#accounts = options.accounts;
     this.#tenants = options.tenants;
+    this.#ruled = options.ruled;
     this.#meters = options.meters;
     this.#owners = options.owners;
     this.#eviction = options.eviction;
@@ -121,6 +126,7 @@ export class Limiter extends ManyFields {
       ...parts,
       ...ofAccount,
       ...this.#joinTenant(caller, ofAccount),
+      isRuled: this.#isRuled(principal),
       owner: this.#owners?.hold(caller),
     });
     this.#takePlace(caller, throttle.owner?.name, shares);
@@ -213,7 +219,19 @@ export class Limiter extends ManyFields {
   #shareOf(caller: Caller): Share {
     const { type, keyId, name } = caller.principal;
     const usage = this.#hold(this.#callers, `${type} ${keyId ?? name}`, caller);
-    return { scope: "caller", usage, limits: this.#defaults };
+    return { scope: "caller", usage, limits: this.#defaultsOf(caller.principal) };
+  }
+
+  #isRuled(principal: Principal): boolean {
+    return this.#ruled?.access.isRuled(principal) === true;
+  }
+
+  #defaultsOf(principal: Principal): Required<CallerLimits> {
+    if (!this.#isRuled(principal)) return this.#defaults;
+    const limits = { ...this.#defaults };
+    for (const name of CALLER_LIMIT_NAMES)
+      limits[name] = lower(limits[name], this.#ruled!.limits[name] ?? 0);
+    return limits;
   }
 
   #hold(table: UsageTable, name: string, caller: Caller): Usage {
@@ -229,7 +247,10 @@ export class Limiter extends ManyFields {
     return () => {
       if (accounts !== undefined && accounts.revision !== revision) {
         revision = accounts.revision;
-        share.limits = withDefaults(accounts.limitsOf(principal) ?? {}, this.#defaults);
+        share.limits = withDefaults(
+          accounts.limitsOf(principal) ?? {},
+          this.#defaultsOf(principal),
+        );
       }
       return share.limits.queryMemoryBytes;
     };
@@ -255,11 +276,15 @@ export class Limiter extends ManyFields {
         revision = tenants.revision;
         share.limits = withDefaults(tenants.tenantOf(caller.principal)?.quotas ?? {}, NO_LIMITS);
       }
-      const [own, ofTenant] = [ofAccount.reload(), share.limits.queryMemoryBytes];
-      return own === 0 || ofTenant === 0 ? own + ofTenant : Math.min(own, ofTenant);
+      return lower(ofAccount.reload(), share.limits.queryMemoryBytes);
     };
     return { reload, meter: this.#meters?.hold(tenant, caller) };
   }
+}
+
+/** The stricter of two limits, of which 0 is none. */
+function lower(first: number, second: number): number {
+  return first === 0 || second === 0 ? first + second : Math.min(first, second);
 }
 
 function withDefaults(own: TenantQuotas, defaults: Required<CallerLimits>): Required<CallerLimits> {

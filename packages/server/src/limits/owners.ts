@@ -95,6 +95,8 @@ export class Owners {
     const { type, name } = principal;
     if (type === "anonymous" || type === "node") return undefined;
     const tenant = this.#accounts?.tenantOf(principal)?.name;
+    // Anybody may sign up many times, and would get a share each time. A server believes one issuer.
+    if (tenant === undefined && principal.claims !== undefined) return "the issuer of ruled JWTs";
     return `${tenant === undefined ? NOUNS[type] : "the tenant"} ${JSON.stringify(tenant ?? name)}`;
   }
 

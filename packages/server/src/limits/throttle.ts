@@ -28,6 +28,8 @@ const LATE_MS = 1000;
 const WORK_MS = 100;
 /** A step of a cursor takes this part of a second's bytes, so that the wait after it stays short. */
 const STEP_SHARE = 0.25;
+/** What a ruled caller still pays of a request that is refunded. It could otherwise poll without pause or limit. */
+const RULED_POLL_COST = 0.1;
 
 /** A caller, an address or a tenant: what it has used, and what it may. Every limit is filled in; 0 is none. */
 export interface Share {
@@ -44,6 +46,7 @@ export interface ThrottleDependencies {
   readonly reload: () => number;
   /** Whether the client repeats refused requests under their ids, in the order of their refusals. */
   readonly repeatsInOrder: boolean;
+  readonly isRuled?: boolean;
   readonly meter?: Meter | undefined;
   readonly owner?: Owner | undefined;
 }
@@ -185,7 +188,8 @@ export class Throttle {
    * up the rate of everybody who follows them. Its bytes stay paid for.
    */
   refundRequest(): void {
-    pay(this.#deps.shares, -1, 0, this.#deps.clock.monotonicMs());
+    const cost = this.#deps.isRuled === true ? RULED_POLL_COST : 0;
+    pay(this.#deps.shares, cost - 1, 0, this.#deps.clock.monotonicMs());
   }
 
   /** The connection is over: what waits fails. */

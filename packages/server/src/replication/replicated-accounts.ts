@@ -18,6 +18,7 @@ import { type Store } from "@kvs/txn";
 import { AccountRows } from "../accounts/account-rows.ts";
 import { type Accounts, type KeyAccount, type UserAccount } from "../accounts/account-view.ts";
 import { evaluateChange, storesRuled } from "../accounts/evaluate-change.ts";
+import { grantsOf } from "../accounts/rights.ts";
 import { type TenantRecord } from "../accounts/tenant-rows.ts";
 import { ClusterRows } from "./cluster-rows.ts";
 import { CLUSTER_DATABASE, listsMember } from "./membership-store.ts";
@@ -121,10 +122,18 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     return type === "key" ? this.key(keyId)?.limits : undefined;
   }
 
-  tenantOf({ type, name, keyId = "" }: Principal): TenantRecord | undefined {
-    const { tenants } = this.#rows;
-    if (tenants.size === 0 || (type !== "user" && type !== "key")) return undefined;
+  tenantOf(principal: Principal): TenantRecord | undefined {
+    const [{ type, name, keyId = "", claims }, { tenants }] = [principal, this.#rows];
+    if (tenants.size === 0) return undefined;
+    if (claims !== undefined) return tenants.get(this.#onlyDatabaseOf(principal));
+    if (type !== "user" && type !== "key") return undefined;
     return tenants.get((type === "user" ? this.user(name) : this.key(keyId))?.tenant ?? "");
+  }
+
+  /** The database in which a JWT has all its rights; empty if there is no such database. */
+  #onlyDatabaseOf({ ruledDatabase, roles = [] }: Principal): string {
+    const names = new Set(grantsOf(roles, this.#rows.roles).map(({ database = "" }) => database));
+    return ruledDatabase ?? (names.size === 1 ? [...names][0]! : "");
   }
 
   whenCurrent(): undefined {

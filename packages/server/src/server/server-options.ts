@@ -16,6 +16,7 @@ import { serverError } from "../base/server-error.ts";
 import { DEFAULT_LIMITS, type ServerLimits } from "../base/server-limits.ts";
 import { type NetworkRules } from "../limits/address-gate.ts";
 import { type AddressLimits } from "../limits/limiter.ts";
+import { type RuledLimits } from "../limits/ruled-limits.ts";
 import { type LoginOptions, checkLoginOptions } from "../login/login-options.ts";
 import { type ClusterControl } from "../nodes/cluster-control.ts";
 import { type HealthProbes } from "../observe/health.ts";
@@ -81,6 +82,8 @@ export interface ServerOptions {
    * clients. Default: none.
    */
   readonly callerLimits?: CallerLimits;
+  /** Of each caller with the access `ruled`. Default: `DEFAULT_RULED_LIMITS`. */
+  readonly ruledLimits?: Partial<RuledLimits>;
   /** Of each address, beside those of the callers there. Default: none. */
   readonly addressLimits?: AddressLimits;
   /** Who may connect. Default: all. */
@@ -126,6 +129,7 @@ const SERVER_OPTIONS: KnownOptions<ServerOptions> = new KnownOptions("Server.sta
   diagnostics: true,
   limits: true,
   callerLimits: true,
+  ruledLimits: true,
   addressLimits: true,
   networks: true,
 });

@@ -39,6 +39,8 @@ import { Admission } from "../limits/admission.ts";
 import { Eviction } from "../limits/eviction.ts";
 import { Limiter } from "../limits/limiter.ts";
 import { Owners } from "../limits/owners.ts";
+import { RuledCallers } from "../limits/ruled-callers.ts";
+import { resolveRuledLimits } from "../limits/ruled-limits.ts";
 import { HttpLogin } from "../login/http-login.ts";
 import { Logins } from "../login/logins.ts";
 import { accountsOf } from "../nodes/accounts-of.ts";
@@ -111,6 +113,7 @@ export class Server extends ManyFields implements AsyncDisposable {
   readonly #peers: PeerListener | undefined;
   readonly #origins: WebOrigins;
   readonly #limiter: Limiter;
+  readonly #ruled: RuledCallers;
   readonly #eviction: Eviction;
   readonly #gate: AddressGate;
   readonly #logins: Logins;
@@ -149,10 +152,12 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#admission = new Admission(limits.requestsMax, limits.bytesMax);
     const accounts = accountsOf(options.databases, options.clusterControl, options.peers);
     this.#logins = this.#makeLogins(accounts);
+    this.#ruled = new RuledCallers(environment.clock, resolveRuledLimits(options.ruledLimits));
     const access = new Access({
       environment,
       accounts,
       isLoginNeeded: () => this.#logins.isNeeded,
+      ruledGuard: this.#ruled.guard,
     });
     this.#access = access;
     this.#httpLogin = new HttpLogin(this.#logins, (principal, operation) =>
@@ -237,8 +242,15 @@ export class Server extends ManyFields implements AsyncDisposable {
     const meters = this.#tenants?.meters;
     const { connectionsMax } = this.#settings.limits;
     const counted = { ...options, accounts, tenants: accounts, meters, owners, connectionsMax };
-    const eviction = this.#eviction;
-    return new Limiter(this.#environment.clock, this.#metrics.registry, { ...counted, eviction });
+    const [eviction, ruled] = [
+      this.#eviction,
+      { limits: this.#ruled.limits, access: this.#access },
+    ];
+    return new Limiter(this.#environment.clock, this.#metrics.registry, {
+      ...counted,
+      eviction,
+      ruled,
+    });
   }
 
   #makeMonitor({ diagnostics, resourceUsage, httpGateway, version }: ServerOptions): NodeMonitor {
@@ -591,6 +603,7 @@ export class Server extends ManyFields implements AsyncDisposable {
         this.#monitor.sweep(nowMs);
         for (const service of this.#services) service.sweep(nowMs);
       }
+      if (!stoodStill) this.#ruled.sweep(nowMs);
       this.#limiter.sweep();
       this.#eviction.sweep();
       this.#host.operations.sweep(nowMs);

@@ -150,7 +150,7 @@ export class TenantService implements Service {
     // Only the leader can bring the figures up to date, so the others name it. A standby answers with what it has.
     if (!isOwn && this.#deps.cluster.status().isStandby !== true) accounts.leaderEngine();
     await accounts.catchUp();
-    const only = isOwn ? (accounts.tenantOf(principal)?.name ?? "") : name;
+    const only = isOwn ? this.#ownName(principal) : name;
     const names = only === undefined ? [...accounts.tenants.keys()].toSorted() : [only];
     // A tenant's own question must not cost the leader a commit.
     if (!isOwn && accounts.isLeading && accounts.tenants.size > 0) {
@@ -165,6 +165,13 @@ export class TenantService implements Service {
       },
       close: () => Promise.resolve(),
     };
+  }
+
+  /** Empty without a tenant. A ruled caller has none here, since the usage would tell it of hidden documents. */
+  #ownName(principal: Principal): string {
+    return this.#deps.access.isRuled(principal)
+      ? ""
+      : (this.#accounts.tenantOf(principal)?.name ?? "");
   }
 
   /** None if there is no such tenant. */

@@ -117,6 +117,6 @@ export function tooLargeError(
   bytes: number,
   limit: number,
 ): KvsError<TransactionErrorCode> {
-  const message = `transaction ${id} has written ${bytes} bytes; the most is ${limit}: split it`;
+  const message = `transaction ${id} would write ${bytes} bytes; the most is ${limit}: split it`;
   return transactionError("TXN_TOO_LARGE", message, { transaction: id });
 }

@@ -33,6 +33,8 @@ export interface TransactionOptions {
   readonly database?: string | undefined;
   /** The owner, as `MemoryBudget` takes it, whose shares of the open transactions and of their memory it uses. */
   readonly shareOwner?: string | undefined;
+  /** Lowers the limit on the bytes of its writes. */
+  readonly writeBytesMax?: number | undefined;
 }
 
 const TIMEOUT_MS_DEFAULT = 60_000;
@@ -46,7 +48,7 @@ export function resolveTransactionOptions(
   const given: TransactionOptions = typeof options === "string" ? { isolation: options } : options;
   const { isolation = "serializable", mode = "pessimistic", readOnly = false } = given;
   const { timeoutMs = TIMEOUT_MS_DEFAULT, lockTimeoutMs = LOCK_TIMEOUT_MS_DEFAULT } = given;
-  const { locksOnlyChanges = false, database, shareOwner } = given;
+  const { locksOnlyChanges = false, database, shareOwner, writeBytesMax } = given;
   return {
     isolation,
     mode,
@@ -56,5 +58,6 @@ export function resolveTransactionOptions(
     locksOnlyChanges,
     database,
     shareOwner,
+    writeBytesMax,
   };
 }

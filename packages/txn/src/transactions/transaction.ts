@@ -631,10 +631,13 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   #note(lockKey: string, value: Uint8Array | undefined): void {
-    const { writeBytesMax } = this.#context;
+    const writeBytesMax = Math.min(
+      this.#context.writeBytesMax,
+      this.options.writeBytesMax ?? Infinity,
+    );
     const { sizeBytes } = this.#writes;
     const bytes = sizeBytes + lockKey.length + (value?.length ?? 0);
-    if (bytes > writeBytesMax) throw tooLargeError(this.id, sizeBytes, writeBytesMax);
+    if (bytes > writeBytesMax) throw tooLargeError(this.id, bytes, writeBytesMax);
     if (bytes > FREE_BYTES) this.#holdMemory(bytes);
     if (value === undefined) this.#writes.delete(lockKey);
     else this.#writes.put(lockKey, value);
@@ -646,7 +649,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     if (memory === undefined || bytes <= this.#heldBytes) return;
     const { shareOwner: owner } = this.options;
     const bytesMax = memory.limitOf(owner);
-    if (bytes > bytesMax) throw tooLargeError(this.id, this.#writes.sizeBytes, bytesMax);
+    if (bytes > bytesMax) throw tooLargeError(this.id, bytes, bytesMax);
     const wanted = Math.min(bytes + FREE_BYTES, bytesMax);
     if (!memory.tryTake(wanted - this.#heldBytes, owner))
       throw noMemoryError(this.id, memory, owner);

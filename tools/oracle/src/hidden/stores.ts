@@ -43,6 +43,8 @@ export async function startServer(
     "0",
     "--mongodb-replica-set",
     "kvs",
+    // This load is far above that of one person, and the machine may be busy.
+    ...["requests", "bytes", "query-time", "lifetime"].map((name) => `--limit-ruled-${name}=0`),
     ...(hasShortcuts ? [] : ["--shortcuts-off", "all"]),
   ];
   const server = await ServerProcess.start({ dataDir: join(folder, "data"), flags });
