@@ -71,17 +71,18 @@ export interface Found {
   readonly hasMore: boolean;
 }
 
-/** @param query The body of `find`. */
+/** @param query The body of `find`. With `as`, it finds what a user with these claims may read. */
 export function findPage(
   api: Api,
   name: CollectionName,
-  query: { readonly limit: number },
+  { as, ...query }: { readonly limit: number; readonly as?: string | undefined },
   signal: AbortSignal,
 ): Promise<Found> {
   return stoppable(api, signal, async (comment) => {
     // With room for one more, the server sees the end, and keeps no cursor.
     const body = exactBody({ ...query, comment, pageSize: query.limit + 1 });
-    const options = { ...exactAnswer<Page<AnyDocument>>(), body, signal };
+    const exact = exactAnswer<Page<AnyDocument>>();
+    const options = { ...exact, query: { ...exact.query, as }, body, signal };
     for await (const { items, cursor } of api.pages(
       "POST",
       `${collectionPath(name)}/find`,

@@ -44,6 +44,16 @@ const TABS: readonly Tab[] = [
     load: async () => (await import("../queries/indexes-tab.tsx")).IndexesTab,
   },
   {
+    id: "rules",
+    title: "Rules",
+    load: async () => (await import("../rules/rules-tab.tsx")).RulesTab,
+  },
+  {
+    id: "as",
+    title: "View as",
+    load: async () => (await import("../rules/view-as-tab.tsx")).ViewAsTab,
+  },
+  {
     id: "changes",
     title: "Changes",
     load: async () => (await import("./changes-tab.tsx")).ChangesTab,

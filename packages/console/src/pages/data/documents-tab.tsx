@@ -1,3 +1,4 @@
+import { type AnyDocument } from "@kvs/codec";
 import { type VNode } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { type Api } from "../../api/api.ts";
@@ -69,18 +70,23 @@ export function DocumentsTab(name: CollectionName): VNode {
   );
 }
 
-function useResult(name: CollectionName, query: Query | undefined): Result | undefined {
+/** @param claims With them, the query obeys the rules of the collection. */
+export function useResult(
+  name: CollectionName,
+  query: Query | undefined,
+  claims?: AnyDocument,
+): Result | undefined {
   const api = useApi();
   const [, setRound] = useState(0);
   const result = useMemo(() => {
     if (query === undefined) return undefined;
     const columns = new Map<string, TableColumn>();
-    const documents = new DocumentWindow(sourceOf(api, name, query), (added) => {
+    const documents = new DocumentWindow(sourceOf(api, name, query, claims), (added) => {
       addColumns(columns, added);
       setRound((round) => round + 1);
     });
     return { query, documents, columns };
-  }, [api, query]);
+  }, [api, query, claims]);
   useLayoutEffect(() => {
     result?.documents.refresh();
     return () => result?.documents.cancel();
@@ -88,17 +94,27 @@ function useResult(name: CollectionName, query: Query | undefined): Result | und
   return result;
 }
 
-function sourceOf(api: Api, name: CollectionName, query: Query): DocumentSource {
+function sourceOf(
+  api: Api,
+  name: CollectionName,
+  query: Query,
+  claims?: AnyDocument,
+): DocumentSource {
+  const as = claims && exactBody(claims);
   return {
     find(skip, limit, signal) {
-      const page = { ...query, skip, limit };
+      const page = { ...query, skip, limit, as };
       return findPage(api, name, page, signal);
     },
     count: (signal) =>
       stoppable(api, signal, async (comment) => {
         const body = exactBody({ filter: query.filter, comment });
         return (
-          await api.post<{ count: number }>(`${collectionPath(name)}/count`, { body, signal })
+          await api.post<{ count: number }>(`${collectionPath(name)}/count`, {
+            query: { as },
+            body,
+            signal,
+          })
         ).count;
       }),
   };
@@ -167,7 +183,7 @@ function Toolbar({ result: { documents }, onTask }: PartProps): VNode {
   );
 }
 
-function countText({ total, knownCount, isLoading }: DocumentWindow): string {
+export function countText({ total, knownCount, isLoading }: DocumentWindow): string {
   if (total !== undefined) return total === 1 ? "1 document" : `${formatCount(total)} documents`;
   if (knownCount > 0) return `At least ${formatCount(knownCount)} documents`;
   return isLoading ? "Searching…" : "";
