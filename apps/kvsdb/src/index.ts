@@ -399,6 +399,7 @@ export {
   type DocumentOf,
   type TypedDatabase,
   type TypedPast,
+  type TypedRuledDatabase,
   type TypedTransaction,
   type DatabaseDefinition,
   type Update,

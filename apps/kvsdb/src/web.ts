@@ -144,6 +144,7 @@ export type {
   DocumentOf,
   TypedDatabase,
   TypedPast,
+  TypedRuledDatabase,
   TypedTransaction,
   DatabaseDefinition,
   Update,

@@ -53,6 +53,7 @@ export type {
   DocumentOf,
   TypedDatabase,
   TypedPast,
+  TypedRuledDatabase,
   TypedTransaction,
 } from "./api/typed-database.ts";
 export {

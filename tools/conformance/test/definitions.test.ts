@@ -56,6 +56,22 @@ test("a schema of Valibot gives types, defaults and transforms, and the database
   await expect(users.update("a", { $set: { joined: 5 } })).rejects.toThrow("SCHEMA_VIOLATION");
 });
 
+test("a handle for a user parses inserts and obeys the rules, whether with or as comes first", async () => {
+  const schema = Counted.extend({ owner: z.string() });
+  const rules = { read: {}, write: { owner: "$$user.sub" }, fixed: ["n"] };
+  const app = defineDatabase({ collections: { tasks: { schema, rules } } });
+  await using handle = await open(":memory:");
+  await migrate(handle, app);
+
+  for (const ada of [handle.with(app).as({ sub: "ada" }), handle.as({ sub: "ada" }).with(app)]) {
+    await ada.collection("tasks").insert({ owner: "ada" });
+    await ada.transaction((tx) => tx.collection("tasks").insert({ owner: "ada" }));
+    await expect(ada.collection("tasks").insert({ owner: "bob" })).rejects.toThrow("FORBIDDEN");
+  }
+
+  expect(await handle.collection("tasks").count({ n: 1 })).toBe(4);
+});
+
 const Named = z.object({ _id: z.string().toLowerCase().default("first") });
 
 test.each([

@@ -96,7 +96,7 @@ test.each([
   ["history", 4],
   ["leases", 3],
   ["live-queries", 5],
-  ["migrations", 4],
+  ["migrations", 5],
   ["paging", 3],
   ["queues", 3],
   ["schemas", 3],

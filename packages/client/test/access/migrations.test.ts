@@ -131,3 +131,21 @@ test.each(seeds(2))(
       await expectMigratedOnce(world.root);
     }),
 );
+
+test("declaring rules takes the right to set them", () =>
+  withAccess({}, async (world) => {
+    await world.root
+      .users()
+      .setRole("schemas", [{ access: "admin", operations: ["setSchema", "changeCollection"] }]);
+    const deployer = await world.user("deployer", "readWrite@app", "schemas");
+    await migrate(deployer, { collections: { things: {} } });
+    const app = {
+      collections: { things: { rules: { read: {} } } },
+      migrations: [{ name: "open" }],
+    };
+
+    await expect(migrate(deployer, app)).rejects.toThrow(/FORBIDDEN.*setRules/u);
+    await migrate(await world.user("owner", "admin@app"), app);
+
+    expect(await deployer.collection("things").rules()).toEqual({ read: {} });
+  }));

@@ -6,7 +6,7 @@ export interface CollectionRules<Id> {
    * Opens the collection to ruled callers, and creates it if it is absent: docs/rules.md.
    *
    * @returns The indexes that the rules need, and what they may allow by mistake.
-   * @throws {KvsError} `BAD_OPTION` and `QUERY_…` for malformed rules; `CLUSTER_VERSION`.
+   * @throws {KvsError} `BAD_OPTION` and `QUERY_…` for malformed rules; `CLUSTER_VERSION`, `COLLECTION_DECLARED`.
    */
   setRules(rules: DocumentRules): Promise<RulesAdvice>;
   rules(): Promise<DocumentRules | undefined>;

@@ -3,10 +3,12 @@ import { isKvsError, KvsError, quote, withoutCode } from "@kvs/env";
 import { badArgument, describeGiven } from "../base/arguments.ts";
 import { KnownOptions } from "../base/known-options.ts";
 import { checkCollectionName } from "../base/names.ts";
+import type { DocumentRules } from "../data/document-rules.ts";
 import type { Encoded } from "../data/encoded.ts";
 import { type StandardSchema, isStandardSchema } from "../data/standard-schema.ts";
 import { CREATE_OPTION_NAMES, type CreateCollectionOptions } from "../requests/catalog-requests.ts";
 import type { IndexDefinition } from "../requests/index-options.ts";
+import { encodeDocumentRules } from "../requests/rules-requests.ts";
 import type { ValidationOptions } from "../requests/schema-rules.ts";
 import { indexesOf, rulesOf } from "./collection-setup.ts";
 import type { CollectionOptions } from "./collection.ts";
@@ -71,6 +73,8 @@ export interface CollectionDefinition
     Pick<CollectionOptions<object>, "indexes"> {
   /** A Standard Schema, such as one of zod. A JSON Schema gives no types and no defaults. */
   readonly schema?: object;
+  /** Which documents each user may read and write: docs/rules.md. Without it, the rules of an earlier definition are removed. */
+  readonly rules?: DocumentRules;
 }
 
 export interface QueueDefinition {
@@ -83,6 +87,7 @@ export interface CollectionDeclaration {
   readonly name: string;
   /** The schema with its level and action, as `encodeRules` gives them. */
   readonly rules: Encoded | undefined;
+  readonly documentRules: Encoded | undefined;
   readonly indexes: readonly IndexDefinition[];
   /** For `createCollection`. */
   readonly options: CreateCollectionOptions;
@@ -96,7 +101,7 @@ export function declarationsOf(definition: DatabaseDefinition): CollectionDeclar
     .map((name) =>
       within(`collection ${quote(name)}`, () => {
         const given = definition.collections[name]!;
-        const { schema, indexes: _indexes, ...options } = given;
+        const { schema, rules, indexes: _indexes, ...options } = given;
         const { validationLevel: _level, validationAction: _action, ...layout } = options;
         const hasValidator = options.validator !== undefined;
         // A time series cannot store a schema. Its Standard Schema still types and parses the inserts.
@@ -105,6 +110,7 @@ export function declarationsOf(definition: DatabaseDefinition): CollectionDeclar
         return {
           name,
           rules: lacksRules ? undefined : rulesOf(given),
+          documentRules: rules === undefined ? undefined : encodeDocumentRules(rules),
           indexes: indexesOf(given),
           options: hasValidator ? options : layout,
         };
@@ -119,6 +125,7 @@ const DEFINITION: KnownOptions<DatabaseDefinition> = new KnownOptions("a definit
 });
 const COLLECTION: KnownOptions<CollectionDefinition> = new KnownOptions("it", {
   schema: true,
+  rules: true,
   indexes: true,
   ...CREATE_OPTION_NAMES,
 });

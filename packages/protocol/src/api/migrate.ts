@@ -5,7 +5,7 @@
  *     └───────────────┴─▶ nothing to do
  *
  * 1. A program whose revision is completed only reads. So does an older one.
- * 2. Schemas come before the migrations, so that no document of the old shape appears behind a walk.
+ * 2. Schemas come before the migrations, so that no document of the old shape appears behind a walk. Rules come after them.
  * 3. The lease fences documents and the record. The revision fences the catalog.
  * 4. Every stage can be repeated. After a lost lease or an unknown outcome, all begins again under a new lease: a commit that
  *    was under way then comes before the new read of the record, or fails.
@@ -53,7 +53,7 @@ import type { Migration } from "./migration.ts";
 import { checkFlag } from "./write-options.ts";
 
 /**
- * Stores the schemas and indexes of a definition, and runs the migrations that the database has not seen. Among processes that
+ * Stores the schemas, rules and indexes of a definition, and runs the migrations that the database has not seen. Among processes that
  * call it at once, one does the work and the others wait: docs/migrations.md.
  *
  * @throws {KvsError} `MIGRATION_FAILED`, `MIGRATION_MISMATCH`, `BAD_OPTION`, `FORBIDDEN`; the signal's reason.
@@ -90,7 +90,7 @@ export async function migrationStatus(database: AnyDatabase): Promise<MigrationS
 }
 
 /**
- * Lifts the declarations of all collections, and goes back to the last completed revision. Schemas, documents and the progress
+ * Lifts the declarations of all collections, and goes back to the last completed revision. Schemas, rules, documents and the progress
  * of migrations stay. The next `migrate` of that revision or a later one declares its collections, even if they have changed.
  *
  * @returns The names of the collections that were declared.
@@ -317,13 +317,14 @@ class Migrator {
 
 async function declare(
   database: ExecutorDatabase,
-  { name, rules, options }: CollectionDeclaration,
-  declared: Declaration,
+  { name, rules, documentRules, options }: CollectionDeclaration,
+  stage: Declaration,
 ): Promise<void> {
+  const declared: Declaration = { ...stage, ...(documentRules && { hasRules: true }) };
   const { validator: filter, validationLevel, validationAction } = options;
   const validator = encodeCatalogOptions({ validator: filter, validationLevel, validationAction });
   await database.executor.execute(
-    { type: "declare", collection: name, declared, rules, validator },
+    { type: "declare", collection: name, declared, rules, validator, documentRules },
     PLAIN,
   );
 }
@@ -410,11 +411,16 @@ async function listCollections(
 }
 
 /** The order of the options and of the indexes does not count. Digests are stored, so this form never changes. */
-function digestOfDeclaration({ rules, options, indexes }: CollectionDeclaration): string {
+function digestOfDeclaration({
+  rules,
+  documentRules,
+  options,
+  indexes,
+}: CollectionDeclaration): string {
   const sorted = indexes.map((index) => toHex(comparableOptions(index))).toSorted();
-  return toHex(
-    digestOf(encodeDocument([rules?.bytes ?? null, comparableOptions(options), sorted])),
-  );
+  const parts = [rules?.bytes ?? null, comparableOptions(options), sorted];
+  if (documentRules !== undefined) parts.push(documentRules.bytes);
+  return toHex(digestOf(encodeDocument(parts)));
 }
 
 function withoutEndOfWalk({ walk, ...migration }: RecordedMigration): RecordedMigration {

@@ -5,12 +5,20 @@ import { notUnderRules, refusalUnderRules } from "../executors/under-rules.ts";
 import type { DataRequest } from "../requests/requests.ts";
 import { detached } from "./collection-setup.ts";
 import type { Database } from "./database.ts";
+import type { DatabaseDefinition } from "./definition.ts";
+import type { TypedRuledDatabase } from "./typed-database.ts";
 
 /** A database as one user may use it: docs/rules.md. It holds nothing open between calls, so it is never closed. */
-export type RuledDatabase = Pick<
+export interface RuledDatabase extends Pick<
   Database,
-  "name" | "collection" | "begin" | "transaction" | "at" | "with" | "live"
->;
+  "name" | "collection" | "begin" | "transaction" | "at" | "live"
+> {
+  /** As `Database.with`. */
+  with<App extends DatabaseDefinition, Handle = RuledDatabase>(
+    this: Handle,
+    definition: App,
+  ): TypedRuledDatabase<App, Handle>;
+}
 
 /** The same executor, whose requests obey the rules for these claims. */
 export function executorAs(inner: DatabaseExecutor, claims: Claims): DatabaseExecutor {

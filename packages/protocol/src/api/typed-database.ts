@@ -14,6 +14,7 @@ import type { DatabaseDefinition, SchemaOutput } from "./definition.ts";
 import type { Lease, LeaseOptions } from "./lease.ts";
 import type { PastDatabase } from "./past-database.ts";
 import type { Queue, QueueWriter } from "./queue.ts";
+import type { RuledDatabase } from "./ruled-database.ts";
 import type { Transaction } from "./transaction.ts";
 import type {
   Found,
@@ -47,6 +48,8 @@ interface TypedCalls<App extends DatabaseDefinition> {
   ): Promise<R>;
   /** As `Database.at`. Documents from before a migration may differ from their type. */
   at(moment: Date | number): TypedPast<App>;
+  /** As `Database.as`. */
+  as(claims: object): TypedRuledDatabase<App>;
   /** The commits that change keys, or collections of the definition. */
   watch(options?: Omit<WatchOptions, "snapshot">): ChangeFeed<ChangeOf<App>>;
   /** A queue of the definition. Its schema parses the data of each added job. */
@@ -60,6 +63,13 @@ interface TypedCalls<App extends DatabaseDefinition> {
   lease(name: string, options?: LeaseOptions): Promise<Lease<TypedTransaction<App>>>;
   tryLease(name: string, options?: LeaseOptions): Promise<Lease<TypedTransaction<App>> | undefined>;
 }
+
+/** A `TypedDatabase` as one user may use it. */
+export type TypedRuledDatabase<App extends DatabaseDefinition, Handle = RuledDatabase> = Pick<
+  TypedCalls<App>,
+  keyof TypedCalls<DatabaseDefinition> & keyof RuledDatabase
+> &
+  Omit<Handle, keyof TypedCalls<DatabaseDefinition>>;
 
 /** A transaction of a `TypedDatabase`. */
 export interface TypedTransaction<App extends DatabaseDefinition> extends Omit<
@@ -84,7 +94,7 @@ export interface TypedPast<App extends DatabaseDefinition> extends Omit<
 
 type NotInPast =
   | `${"insert" | "update" | "replace" | "delete" | "drop" | "findOneAnd"}${string}`
-  | ("bulkWrite" | "createIndex" | "setSchema" | "watch");
+  | ("bulkWrite" | "createIndex" | "setSchema" | "setRules" | "watch");
 
 /** A document of a collection as reads give it, such as `DocumentOf<typeof app, "orders">`. */
 export type DocumentOf<

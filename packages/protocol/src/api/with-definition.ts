@@ -24,8 +24,12 @@ import type { BulkOperation, BypassOptions } from "./write-options.ts";
 /** Implements `Database.with`, whose signature has the types. */
 export function withDefinition(database: Database, definition: DatabaseDefinition): Database {
   checkDefinition(definition);
-  const overlays = new Overlays(definition);
+  return withOverlays(database, new Overlays(definition));
+}
+
+function withOverlays(database: Database, overlays: Overlays): Database {
   return overlay<Database & Overlaid>(database, {
+    as: (claims) => withOverlays(database.as(claims) as Database, overlays),
     collection: overlays.collectionsOf(database),
     begin: async (options) => overlays.transaction(await database.begin(options)),
     transaction: (body, options) => database.transaction(overlays.body(body), options),

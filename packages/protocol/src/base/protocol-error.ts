@@ -71,7 +71,7 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `COLLECTION_NOT_FOUND`: the database has no collection of this name; `collections()` lists them.
  * - `COLLECTION_IS_VIEW`: this is a read-only view, which only MongoDB's drivers can read; use its collection.
  * - `COLLECTION_EXISTS`: there is a collection of this name, or one with other options; drop it or choose another name.
- * - `COLLECTION_DECLARED`: `migrate` has declared the collection's schema and validator; change them in the newest definition,
+ * - `COLLECTION_DECLARED`: `migrate` has declared the collection's schema, validator or rules; change them in the newest definition,
  *   and add a migration.
  * - `COLLECTION_MOVED` (retryable): the collection was repeatedly renamed or dropped during the request; retry.
  * - `DUPLICATE_ID`: the collection has a document with this `_id`; nothing was inserted.

@@ -42,6 +42,12 @@ const READS_ALL: TargetRow<unknown> = {
   checkedBy: ["roles", "authorize"],
 };
 
+export const SETS_RULES: readonly [TargetRow<unknown>, ...TargetRow<unknown>[]] = [
+  { scope: "collection" },
+  { scope: "database", checkedBy: ["roles"] },
+  READS_ALL,
+];
+
 export const RULES_ROWS: RequestRows<{ setRules: 87; adviseRules: 88; explainRules: 89 }> = {
   setRules: {
     code: 87,
@@ -49,7 +55,7 @@ export const RULES_ROWS: RequestRows<{ setRules: 87; adviseRules: 88; explainRul
     isWrite: true,
     access: "admin",
     scope: "database",
-    targets: [{ scope: "collection" }, { scope: "database", checkedBy: ["roles"] }, READS_ALL],
+    targets: SETS_RULES,
     audit: {
       facts: ({ rules }) => ({ removes: rules === undefined || undefined }),
       values: ({ rules }) => ({ rules }),

@@ -3,6 +3,7 @@ import { DOCUMENT, FLAG } from "./answer-formats.ts";
 import { Encoded, type FoundDocument } from "../data/encoded.ts";
 import { readValue } from "./request-fields.ts";
 import { REPEAT_AS_CHANGED, type RequestRows, unlessChanged } from "./request-row.ts";
+import { SETS_RULES } from "./rules-requests.ts";
 import { type Declaration, SCHEMA_CHECK, type SchemaCheck } from "./schema-rules.ts";
 
 export type SchemaRequest =
@@ -18,7 +19,7 @@ export type SchemaRequest =
   | { readonly type: "schema"; readonly collection: string }
   | CheckSchemaRequest;
 
-/** Sets the schema, the validator and the revision of a collection in one commit. A lower revision is refused. */
+/** Sets the schema, the validator, the rules and the revision of a collection in one commit. A lower revision is refused. */
 interface DeclareRequest {
   readonly type: "declare";
   readonly collection: string;
@@ -27,6 +28,8 @@ interface DeclareRequest {
   readonly rules: Encoded | undefined;
   /** Encoded `ValidatorOptions`. */
   readonly validator: Encoded | undefined;
+  /** Encoded `DocumentRules`, which count only with `declared.hasRules`. Default: the stored ones are declared. */
+  readonly documentRules?: Encoded | undefined;
 }
 
 export interface CheckSchemaRequest {
@@ -91,23 +94,30 @@ export const SCHEMA_ROWS: RequestRows<{
     targets: [
       { scope: "collection", operation: "setSchema" },
       { scope: "collection", operation: "changeCollection", checkedBy: ["roles"] },
+      ...SETS_RULES.map((target) => ({
+        operation: "setRules" as const,
+        ...target,
+        when: ({ declared }: DeclareRequest) => declared?.hasRules === true,
+      })),
     ],
     audit: {
       facts: ({ declared }) => ({
         revision: declared?.revision,
         removes: declared === undefined || undefined,
       }),
-      values: ({ rules, validator }) => ({ rules, validator }),
+      values: ({ rules, validator, documentRules }) => ({ rules, validator, documentRules }),
       result: unlessChanged,
     },
     onRepeat: REPEAT_AS_CHANGED,
-    fields: 5,
-    write(frame, { collection, declared, rules, validator }) {
+    fields: 7,
+    write(frame, { collection, declared, rules, validator, documentRules }) {
       frame.text(collection);
       frame.uintIfAny(declared?.revision);
       frame.bool(declared?.isMigrating === true);
       frame.bytesIfAny(rules?.bytes);
       frame.bytesIfAny(validator?.bytes);
+      frame.bool(declared?.hasRules === true);
+      frame.bytesIfAny(documentRules?.bytes);
     },
     read(reader) {
       const [collection, revision, isMigrating] = [
@@ -118,9 +128,13 @@ export const SCHEMA_ROWS: RequestRows<{
       const [rules, validator] = [reader.bytesIfAny(), reader.bytesIfAny()].map(
         (bytes) => bytes && new Encoded(bytes),
       );
+      const [hasRules, encoded] = [reader.boolIfAny(), reader.bytesIfAny()];
+      const documentRules = encoded && new Encoded(encoded);
       const declared =
-        revision === undefined ? undefined : { revision, ...(isMigrating && { isMigrating }) };
-      return { type: "declare", collection, declared, rules, validator };
+        revision === undefined
+          ? undefined
+          : { revision, ...(isMigrating && { isMigrating }), ...(hasRules && { hasRules }) };
+      return { type: "declare", collection, declared, rules, validator, documentRules };
     },
     answer: FLAG,
   },

@@ -34,8 +34,10 @@ export interface SchemaRules extends Required<ValidationOptions> {
 export interface Declaration {
   /** The number of migrations in the definition that has declared it. */
   readonly revision: number;
-  /** Present until these migrations are complete. Meanwhile the level `strict` acts as `moderate`. */
+  /** Present until these migrations are complete. Meanwhile the level `strict` acts as `moderate`, except for ruled callers. */
   readonly isMigrating?: true;
+  /** Present if the definition has rules for the documents. `setRules` then cannot replace them. */
+  readonly hasRules?: true;
 }
 
 /** The documents that break a schema. */

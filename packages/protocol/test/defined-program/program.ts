@@ -122,6 +122,18 @@ typeOf(await db.at(1).collection("orders").get("a")).is<Order | undefined>();
 db.at(1).collection("order");
 // @ts-expect-error -- 'insert'
 db.at(1).collection("orders").insert({ number: 1, total: "3" });
+// @ts-expect-error -- 'setRules'
+db.at(1).collection("orders").setRules({});
+
+// Rules
+typeOf(await db.as({}).collection("orders").get("a")).is<Order | undefined>();
+typeOf(await handle.as({}).with(app).at(1).collection("orders").get("a")).is<Order | undefined>();
+// @ts-expect-error -- 'lease'
+db.as({}).lease("a");
+// @ts-expect-error -- 'lease'
+handle.as({}).with(app).lease("a");
+// @ts-expect-error -- 'wirte'
+defineDatabase({ collections: { tasks: { rules: { read: {}, wirte: {} } } } });
 
 // Changes
 // @ts-expect-error -- staet

@@ -2,6 +2,7 @@ import {
   COLLECTIONS,
   COLLECTION_UUIDS,
   DECLARATIONS,
+  DOCUMENT_RULES,
   GEO_INDEXES,
   type DocumentObject,
   type DocumentValue,
@@ -44,6 +45,8 @@ import {
   withoutListedOptions,
 } from "./listed-options.ts";
 import { withChangedIndex } from "./index-service.ts";
+import { CompiledRules } from "../language/rules/compiled-rules.ts";
+import { declaredRules } from "./rules/declared-rules.ts";
 import { collectionDeclared, withoutSchemas } from "./schema-requests.ts";
 import { CollectionSchema, checkValidator, validatesPlaces } from "../indexes/collection-schema.ts";
 import { mutationsFor } from "../execution/mutations-for.ts";
@@ -219,7 +222,7 @@ export class CollectionService {
 
   /** No lease fences a catalog. The revision does: a process that wakes from a pause cannot undo its successor's declaration. */
   async declare(
-    { collection, declared, rules, validator }: RequestOf<"declare">,
+    { collection, declared, rules, validator, documentRules }: RequestOf<"declare">,
     origin: Origin,
   ): Promise<boolean> {
     checkCollectionName(collection);
@@ -228,11 +231,12 @@ export class CollectionService {
     const asked = validator === undefined ? {} : decodeOptions(validator, CATALOG_OPTIONS.declare);
     checkValidator(asked);
     if (rules !== undefined) CollectionSchema.of(rules.bytes);
-    await this.#rows.enable(DECLARATIONS);
+    if (documentRules !== undefined) void new CompiledRules(documentRules.bytes);
+    await this.#rows.enable(declared.hasRules ? DOCUMENT_RULES : DECLARATIONS);
     const decide = ([found]: readonly Found[]): Outcome[] => {
       if (!found!.exists) throw collectionMoved(collection);
       if (found!.listed.isView === true) throw isView(collection);
-      const { schema: _schema, declared: before, ...rest } = found!.entry;
+      const { schema: _schema, rules: _rules, declared: before, ...rest } = found!.entry;
       if (rules !== undefined && rest.windowMs !== undefined) throw withoutSchemas();
       if (before !== undefined && isLate(collection, before, declared)) return [];
       const {
@@ -242,7 +246,14 @@ export class CollectionService {
         ...layout
       } = rest.options ?? {};
       const options = storedOptions({ ...layout, ...asked });
-      const entry = { ...rest, options, ...(rules && { schema: rules.bytes }), declared };
+      const kept = declaredRules(collection, found!.entry, declared, documentRules?.bytes);
+      const entry = {
+        ...rest,
+        options,
+        ...(rules && { schema: rules.bytes }),
+        declared,
+        ...(kept && { rules: kept }),
+      };
       return compareValues(entry as never, found!.entry as never) === 0 ? [] : [{ entry }];
     };
     return whileMoved(async () => {

@@ -74,9 +74,13 @@ export async function setSchema(
   });
 }
 
-export function collectionDeclared(collection: string, { revision }: Declaration): Error {
+export function collectionDeclared(
+  collection: string,
+  { revision }: Declaration,
+  what = "schema and validator",
+): Error {
   const message =
-    `a definition of revision ${revision} has declared the schema and validator of ${quote(collection)}; ` +
+    `a definition of revision ${revision} has declared the ${what} of ${quote(collection)}; ` +
     "change them in the newest definition and add a migration, or run kvsctl migrations undeclare";
   return protocolError("COLLECTION_DECLARED", message, {
     details: { collection, revision, mongoCode: 20 },

@@ -52,18 +52,24 @@ export function mutationsFor(
     target.requireNamed?.();
     return changes;
   }
-  if (target.ruled !== undefined) return ifAllowed(target, changes);
+  return target.ruled === undefined ? withValues(target, changes) : ifAllowed(target, changes);
+}
+
+function withValues(
+  target: CollectionRows,
+  changes: readonly DocumentChange[],
+): Evaluation | Promise<Evaluation> {
   const enabling = target.hasOnlyOldTypes === true ? undefined : enableValues(target.rows, changes);
   if (enabling !== undefined) return enabling.then(() => withCatalog(target, changes));
   return withCatalog(target, changes);
 }
 
 async function ifAllowed(
-  { ruled, ...target }: CollectionRows,
+  target: CollectionRows,
   changes: readonly DocumentChange[],
 ): Promise<Evaluation> {
-  await ruled!.requireAllowed(changes);
-  return mutationsFor(target, changes);
+  await target.ruled!.requireAllowed(changes);
+  return withValues(target, changes);
 }
 
 /** The catalog that a write of this collection has to follow. */
@@ -121,11 +127,14 @@ async function withOrder(
 }
 
 async function enforce(
-  { rows, catalogs }: CollectionRows,
-  { schemas }: Catalog,
+  { rows, catalogs, ruled }: CollectionRows,
+  { schemas, entry }: Catalog,
   changes: readonly DocumentChange[],
 ): Promise<void> {
-  for (const each of schemas) await each.enforce(changes, rows, catalogs.trace);
+  // A running application must be able to update the documents that a migration has not reached yet. A ruled caller could
+  // put anything into them, and so make the migration fail.
+  const isModerate = entry.declared?.isMigrating === true && ruled === undefined;
+  for (const each of schemas) await each.enforce(changes, rows, catalogs.trace, isModerate);
 }
 
 function withoutIndexes(

@@ -153,10 +153,10 @@ export class Catalog extends ManyFields {
 
   /** Its schema and its validator. They are compiled at the first write: queries do not need them. */
   get schemas(): readonly CollectionSchema[] {
-    const { schema, options, declared } = this.entry;
+    const { schema, options } = this.entry;
     return (this.#schemas ??= [
-      schema && CollectionSchema.of(schema, declared?.isMigrating),
-      options && CollectionSchema.ofValidator(options, declared?.isMigrating),
+      schema && CollectionSchema.of(schema),
+      options && CollectionSchema.ofValidator(options),
     ].filter((each) => each !== undefined));
   }
 }

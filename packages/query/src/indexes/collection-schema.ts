@@ -55,37 +55,34 @@ export class CollectionSchema {
   }
 
   /** @param encoded `SchemaRules`. @throws {KvsError} as `decodeRules` and `compileSchema`. */
-  static of(encoded: Uint8Array, isMigrating = false): CollectionSchema {
+  static of(encoded: Uint8Array): CollectionSchema {
     const rules = decodeRules(encoded);
     const compiled = compileSchema(rules.schema, "schema", { allowsId: true });
-    return new CollectionSchema(
-      isMigrating ? moderate(rules) : rules,
-      (document, _bytes, { budget }) => compiled.inTurns(document, budget),
+    return new CollectionSchema(rules, (document, _bytes, { budget }) =>
+      compiled.inTurns(document, budget),
     );
   }
 
   /** `undefined` if the options demand nothing. */
-  static ofValidator(
-    options: CreateCollectionOptions,
-    isMigrating = false,
-  ): CollectionSchema | undefined {
+  static ofValidator(options: CreateCollectionOptions): CollectionSchema | undefined {
     if (options.validator === undefined || options.validationLevel === "off") return undefined;
     const validator = new Validator(options.validator, parseCollation(options.collation));
-    const rules = isMigrating ? moderate(options) : options;
-    return new CollectionSchema(rules, (...given) => validator.check(...given), validator);
+    return new CollectionSchema(options, (...given) => validator.check(...given), validator);
   }
 
   /**
    * Checks the documents that a write puts. With the action `warn`, one event tells of all that break the schema.
    *
+   * @param isModerate Whether the level `strict` acts as `moderate`.
    * @throws {KvsError} `SCHEMA_VIOLATION`, `MEMORY_LIMIT`.
    */
   async enforce(
     changes: readonly DocumentChange[],
     deps: CheckDependencies,
     trace: Trace,
+    isModerate: boolean,
   ): Promise<void> {
-    const { validationLevel, validationAction } = this.#rules;
+    const { validationAction } = this.#rules;
     let [first, count]: [Found, number] = [undefined, 0];
     for (const change of changes) {
       if (change.type !== "put") continue;
@@ -95,7 +92,7 @@ export class CollectionSchema {
       const checking = this.check(document, deps);
       const violation = checking instanceof Promise ? await checking : checking;
       if (violation === undefined) continue;
-      const excusing = validationLevel === "moderate" ? change.before : undefined;
+      const excusing = this.#excusing(change, isModerate);
       if (excusing !== undefined && (await this.check(storedDocument(change.key, excusing), deps)))
         continue;
       if (validationAction !== "warn") throw await this.#refusal(document, violation, deps);
@@ -110,6 +107,11 @@ export class CollectionSchema {
       at: first.schemaPath,
     };
     trace.event("warn", "query.schema", "a write breaks the schema of its collection", fields);
+  }
+
+  /** The earlier document, if the change is allowed when that one breaks the schema too. */
+  #excusing({ before }: DocumentChange, isModerate: boolean): Uint8Array | undefined {
+    return isModerate || this.#rules.validationLevel === "moderate" ? before : undefined;
   }
 
   /** The first rule that a document breaks. One that cannot be checked within the bounds breaks the rule `limit`. */
@@ -135,11 +137,6 @@ export class CollectionSchema {
       details: { rule, schemaPath, mongoCode: 121, ...info },
     });
   }
-}
-
-/** A running application must be able to update the documents that a migration has not reached yet. */
-function moderate(rules: ValidatorOptions): ValidatorOptions {
-  return { ...rules, validationLevel: "moderate" };
 }
 
 function testStored<T>(document: StoredDocument, deps: CheckDependencies, test: Test<T>): Soon<T> {

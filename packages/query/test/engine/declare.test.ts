@@ -1,5 +1,5 @@
 /** The request `declare`, and each way by which another schema could take the place of a declared one. */
-import { DECLARATIONS, FIRST_FORMAT, encodeDocument } from "@kvs/codec";
+import { DECLARATIONS, DOCUMENT_RULES, FIRST_FORMAT, encodeDocument } from "@kvs/codec";
 import { createRandom } from "@kvs/env";
 import {
   type Database,
@@ -8,6 +8,7 @@ import {
   type HostedDatabase,
   encodeCatalogOptions,
   hostedExecutor,
+  migrate,
 } from "@kvs/protocol";
 import { InstantWorld, type SimStorage } from "@kvs/sim";
 import { Store } from "@kvs/txn";
@@ -63,9 +64,12 @@ test("a declaration raises the format unless it is refused, and outlives a crash
   await withDatabase(storage, (database) => declare(database, { revision: 0 }));
 
   expect(await formatOf(storage)).toBe(DECLARATIONS.format);
-  await withDatabase(storage.worstCase(), async (database) => {
+  const crashed = storage.worstCase();
+  await withDatabase(crashed, async (database) => {
     expect(await database.collections()).toMatchObject([{ declared: { revision: 0 } }]);
+    await migrate(database, { collections: { tasks: { rules: {} } } });
   });
+  expect(await formatOf(crashed)).toBe(DOCUMENT_RULES.format);
 });
 
 test("a handle with an older schema works on, and every explicit change is refused", () =>

@@ -27,12 +27,13 @@ import { indexesForFilter } from "../../plans/index-advice.ts";
 import { checkedIdKey } from "../../rows/document-id.ts";
 import { type RowView, sharedView } from "../../rows/row-access.ts";
 import { rowKey, storedDocument } from "../../rows/rows.ts";
+import { collectionDeclared } from "../schema-requests.ts";
 
 /**
  * Sets or removes the rules. When this resolves, no write under the old ones commits any more.
  *
  * @returns Whether they differed.
- * @throws {KvsError} as `CompiledRules` and `Catalogs.change`; `CLUSTER_VERSION`.
+ * @throws {KvsError} as `CompiledRules` and `Catalogs.change`; `CLUSTER_VERSION`, `COLLECTION_DECLARED`.
  */
 export async function setRules(
   resolver: CollectionResolver,
@@ -50,13 +51,20 @@ export async function setRules(
     const change = ({ rules, ...rest }: CatalogEntry): CatalogEntry | undefined => {
       spaces.requireNamed(space, collection);
       if (wanted === undefined) return rules && rest;
-      const kind = unruledKind(rest);
-      if (kind !== undefined)
-        throw badArgument("rules", `${quote(collection)} is ${kind}, which cannot have rules`);
-      return rules && compareBytes(rules, wanted) === 0 ? undefined : { ...rest, rules: wanted };
+      requireRuledKind(collection, rest);
+      if (rules && compareBytes(rules, wanted) === 0) return undefined;
+      if (rest.declared?.hasRules) throw collectionDeclared(collection, rest.declared, "rules");
+      return { ...rest, rules: wanted };
     };
     return spaces.catalogs.change(space, change, write);
   });
+}
+
+/** @throws {KvsError} `BAD_OPTION` for a kind of collection that rules cannot guard. */
+export function requireRuledKind(collection: string, entry: CatalogEntry): void {
+  const kind = unruledKind(entry);
+  if (kind !== undefined)
+    throw badArgument("rules", `${quote(collection)} is ${kind}, which cannot have rules`);
 }
 
 export function adviseRules(
