@@ -136,23 +136,26 @@ export async function copyIndex(
   await target.collection(collection).createIndex(key, { ...simple, ...own });
 }
 
-/** Gives a full copy its validator, schema, declaration, cap and retention. */
+/**
+ * Gives a full copy its validator, schema, rules, declaration, cap and retention. The rules open it to ruled callers, so its
+ * indexes and the documents of its lookups must be there.
+ */
 export async function copyRules(
   target: Database,
   collection: string,
-  { options, schema, declared }: Described,
+  { options, schema, rules, declared }: Described,
 ): Promise<void> {
   const { validator, validationLevel, validationAction, size, max, expireAfterSeconds } = options;
-  const rules = { validator, validationLevel, validationAction, size, max, expireAfterSeconds };
-  if (Object.values(rules).some((each) => each !== undefined))
-    await target.changeCollection(collection, rules as CollectionChanges);
+  const changes = { validator, validationLevel, validationAction, size, max, expireAfterSeconds };
+  if (Object.values(changes).some((each) => each !== undefined))
+    await target.changeCollection(collection, changes as CollectionChanges);
   const fields = { collection, rules: schema && new Encoded(schema) };
+  const executor = executorOf(target);
+  if (schema !== undefined) await executor.execute({ type: "setSchema", ...fields }, {});
+  if (rules !== undefined)
+    await executor.execute({ type: "setRules", collection, rules: new Encoded(rules) }, {});
   if (declared !== undefined) {
     const encoded = encodeCatalogOptions({ validator, validationLevel, validationAction });
-    await executorOf(target).execute(
-      { type: "declare", ...fields, declared, validator: encoded },
-      {},
-    );
-  } else if (schema !== undefined)
-    await executorOf(target).execute({ type: "setSchema", ...fields }, {});
+    await executor.execute({ type: "declare", ...fields, declared, validator: encoded }, {});
+  }
 }

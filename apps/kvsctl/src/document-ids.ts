@@ -86,16 +86,23 @@ export async function deleteById(documents: Documents, id: DocumentValue): Promi
   return (await documents.deleteOne(filterOf(id))).deletedCount > 0;
 }
 
-/** Empty if the collection is not described: a server of the first releases describes none, and a role may lack the right. */
-export async function optionsOf(
+/** `undefined` if the collection is not described: a server of the first releases describes none, and a role may lack the right. */
+export async function descriptionOf(
   database: Database,
   name: string,
-): Promise<CollectionDescription["options"]> {
+): Promise<CollectionDescription | undefined> {
   const [description] = await database.collections(name).catch((error: unknown) => {
     if (!isKvsError(error) || error.retryable) throw error;
     return [];
   });
-  return description?.options ?? {};
+  return description;
+}
+
+export async function optionsOf(
+  database: Database,
+  name: string,
+): Promise<CollectionDescription["options"]> {
+  return (await descriptionOf(database, name))?.options ?? {};
 }
 
 /** A collection as an import writes to it. */

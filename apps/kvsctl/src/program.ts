@@ -31,6 +31,7 @@ import { addLoginCommands, addLoginOptions, credentialsOf } from "./login-comman
 import { addOperationCommands } from "./operation-commands.ts";
 import { count, extendedJson, folderFlagsOf, keyOptions, reading, readingAt } from "./options.ts";
 import { addQueueCommands } from "./queue-commands.ts";
+import { addRulesCommands } from "./rules-commands.ts";
 import { addStandbyCommands } from "./standby-commands.ts";
 import { addCertificateCommands, addTlsOptions, tlsOf } from "./tls-commands.ts";
 import type { JsonFlags } from "./output.ts";
@@ -90,6 +91,7 @@ export function createProgram(version: string): Command {
   addFileCommands(program);
   addIndexCommands(program);
   addSchemaCommands(program);
+  addRulesCommands(program, invocationOf);
   addMigrationCommands(program);
   addQueueCommands(program, invocationOf);
   addCatalogCommands(program, invocationOf);

@@ -19,6 +19,7 @@ import {
   type HostedDatabase,
   encodeCatalogOptions,
   hostedExecutor,
+  migrate,
 } from "@kvs/protocol";
 import { fileKeyProvider, open } from "@kvs/query";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
@@ -318,6 +319,36 @@ test("encrypted backups need the key flags, also for a small dropped collection 
 
   expect(await values("find", "people", "--json")).toEqual([{ _id: "ada" }]);
   expect(scratchFolders()).toEqual([]);
+});
+
+test("the rules of documents come back, unless the original has got others since", async () => {
+  const rules = { read: { owner: "$$user.sub", n: 5n } };
+  {
+    await using db = await open(join(folder, "ruled"), {
+      ...SMALL,
+      backupTo: join(folder, "ruled-target"),
+    });
+    await migrate(db, { collections: { tasks: { rules } } });
+    await db.continuousBackup!.flush();
+  }
+  const words = ["restore", "--from", "ruled-target", "--collection", "tasks"];
+
+  await withServer(async (live) => {
+    expect((await run(...words)).stderr).toContain("has the rules of the backup");
+    await run(...words, "--into", "twin");
+    for (const name of ["tasks", "twin"])
+      expect(await live.collections(name)).toMatchObject([
+        { rules: { read: { ...rules.read, n: 5 } }, declared: { hasRules: true } },
+      ]);
+
+    await live.collection("tasks").dropRules();
+    expect((await run(...words, "--into", "closed")).stderr).toContain(
+      'those of the backup are {"read":',
+    );
+    expect(await live.collections("closed")).toEqual([
+      { name: "closed", id: expect.any(Number), options: {} },
+    ]);
+  });
 });
 
 test("a view comes back, and so does the order of an index with numeric fields", async () => {

@@ -73,6 +73,7 @@ test("sites with logins switch under a client, and the old primary follows", asy
   await using client = await connect(`${url("a")},127.0.0.1:${ports.b}`, { timeoutMs: 60_000 });
   await client.users().setRole("switch", [{ access: "admin", operations: ["fence"] }]);
   await client.users().grant("site", "switch");
+  await client.collection("tasks").setRules({ read: { owner: "$$user.sub" } });
   let count = 0;
   const promoting = { isOver: false };
   const writing = (async () => {
@@ -84,6 +85,7 @@ test("sites with logins switch under a client, and the old primary follows", asy
 
   expect(promoted.stdout, promoted.stderr).toMatch(/No write was lost/);
   expect(await client.kv.scan({ prefix: ["n"] }).toArray()).toHaveLength(count);
+  expect(await client.collection("tasks").rules()).toEqual({ read: { owner: "$$user.sub" } });
   await untilHealth("a", CURRENT);
 
   await a.stop();

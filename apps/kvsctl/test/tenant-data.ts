@@ -10,6 +10,10 @@ import {
 
 const HOUR_MS = 3_600_000;
 const SEATS = ["a", "b", "c"];
+const RULES = {
+  let: { banned: { from: "texts", match: { user: "$$user.sub" }, field: "n" } },
+  read: { n: { $nin: "$$banned", $ne: 5n } },
+};
 
 type Any = Record<string, unknown>;
 
@@ -38,6 +42,7 @@ export async function fillDatabase(db: Database): Promise<void> {
   await at("orders").createIndex({ paid: 1 }, { expireAfterSeconds: 86_400, hidden: true });
   await db.changeCollection("orders", { validator: { n: { $type: "number" } } });
   await at("orders").setSchema({ required: ["n"] });
+  await at("orders").setRules(RULES);
   await db.createCollection("names", { collation: { locale: "en", strength: 2 } });
   await at("names").insert({ _id: "Ann", text: "red fox", place: [1, 2], vector: [1, 0] });
   await at("names").createIndex({ text: 1 }, { collation: { locale: "simple" } });
@@ -57,7 +62,7 @@ export async function fillDatabase(db: Database): Promise<void> {
   await at("points").createIndex({ sensor: 1 });
   await at("seats").insertMany(SEATS.map((_id, seat) => ({ _id, seat })));
   await at("seats").createIndex({ seat: 1 }, { unique: true });
-  const seats = { schema: { required: ["seat"] }, validator: { seat: { $gte: 0 } } };
+  const seats = { schema: { required: ["seat"] }, validator: { seat: { $gte: 0 } }, rules: RULES };
   await migrate(db, { collections: { seats }, migrations: [{ name: "seats" }] });
   const options = encodeCatalogOptions({ viewOn: "orders", pipeline: [{ $match: { n: 1 } }] });
   const view = { type: "createCollection", collection: "view", options } as const;
@@ -93,13 +98,14 @@ export const WRITES: readonly ((db: Database, n: number) => Promise<unknown>)[] 
 /** All that a reader can tell of a database, but for versions and ids of collections. */
 export async function contentsOf(db: Database): Promise<Record<string, unknown>> {
   const contents: Record<string, unknown> = { keys: await keysOf(db) };
-  for (const { name, options, declared } of await db.collections()) {
+  for (const { name, options, declared, rules } of await db.collections()) {
     const collection = db.collection(name);
     const found = options.viewOn ? [] : await collection.find({}, { exact: true }).toArray();
     const documents = found.map((each) => toHex(encodeDocument(each as never)));
     contents[name] = {
       options,
       declared,
+      rules,
       documents: options.timeseries ? documents.toSorted() : documents,
       indexes: options.viewOn ? [] : await collection.indexes(),
       schema: options.viewOn ?? (await collection.schema()),

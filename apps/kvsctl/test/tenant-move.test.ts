@@ -152,6 +152,7 @@ test("the page's restore brings one tenant back to a moment, and leaves the othe
   const [db, other] = [await open("old", "careless"), await open("old", "careful")];
   await db.collection("orders").insert({ n: 1 });
   await db.collection("orders").createIndex({ n: 1 }, { unique: true });
+  await db.collection("orders").setRules({ read: { n: 1 } });
   await db.kv.put("expiring", 1, { ttlMs: 3_600_000 });
   const before = await contentsOf(db);
   const { version } = await other.kv.put("k", "before");
@@ -358,10 +359,13 @@ test("what changes in the catalog and the accounts just before the pause is move
       { _id: "a", n: 2 },
     ]);
     await db.collection(name).createIndex({ n: 1 }, { unique: true });
+    await db.collection(name).setRules({ read: {} });
   }
   let isChanged = false;
+  const types: string[] = [];
 
   await move("busy", async (request) => {
+    types.push(request.type);
     if (stepOf(request) === "leave") await roots.old.tenants().newPassword("busy", "the latest");
     if (stepOf(request) !== "pause" || isChanged) return;
     isChanged = true;
@@ -377,10 +381,14 @@ test("what changes in the catalog and the accounts just before the pause is move
       ["a", 1],
     ] as const)
       await db.collection("ordered").updateOne({ _id }, { $set: { n } });
+    await db.collection("loosened").dropRules();
+    await db.collection("ordered").setRules({ read: { n: 1 } });
     await db.createCollection("late", { capped: true, size: 1000 });
   });
 
   expect(await contentsOf(await open("new", "busy"))).toEqual(await contentsOf(db));
+  expect(types.slice(types.indexOf("setRules"))).not.toContain("insert");
+  expect(types).toContain("setRules");
   await open("new", "busy", { user: "busy", password: "the latest" });
 });
 

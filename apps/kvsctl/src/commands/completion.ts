@@ -10,6 +10,7 @@ const PATH_KINDS: ReadonlyMap<string, Value> = new Map([
   ["file", "file"],
   ["pipeline", "file"],
   ["schema", "file"],
+  ["rules", "file"],
   ["vector", "file"],
   ["folder", "folder"],
 ]);
@@ -151,6 +152,7 @@ function valueOfArgument(argument: Argument): Value {
   return argument.argChoices ?? PATH_KINDS.get(argument.name()) ?? "text";
 }
 
-function quoted(text: string): string {
+/** The text as one word of a shell. */
+export function quoted(text: string): string {
   return `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }

@@ -16,6 +16,7 @@ import {
   columnsOf,
   formatOf,
 } from "@kvs/transfer";
+import { descriptionOf } from "../document-ids.ts";
 import {
   CommandFailure,
   type Invocation,
@@ -73,6 +74,10 @@ export async function exportCollection(
   const count = await withSource(invocation, async (database) => {
     const problem = await missingCollection(database, collection);
     if (problem !== undefined) throw new CommandFailure(`${problem}; nothing was exported`);
+    if ((await descriptionOf(database, collection))?.rules !== undefined)
+      process.stderr.write(
+        `kvsctl: an export lacks the rules of ${collection}; save them with kvsctl rules show\n`,
+      );
     const documents = (): AsyncIterable<object> =>
       database.collection(collection).find({}, { exact: format !== "csv" });
     const layout =

@@ -4,7 +4,7 @@
  * 1. The whole store is restored into a scratch folder, because the log's batches are not sorted by collection.
  * 2. The documents go into a staging collection, in the order of their ids or of their insertion, and each batch in one commit. The number of
  *    documents there therefore says where an interrupted copy continues.
- * 3. Validator, schema and indexes follow the documents, since stored documents may break rules that were set later.
+ * 3. Indexes, validator, schema and rules follow the documents, since stored documents may break rules that were set later.
  * 4. A rename, which replaces nothing, gives the collection its name. Programs never see a part of it.
  */
 import { hash } from "node:crypto";
@@ -18,7 +18,7 @@ import {
   readRestoreWindow,
   restoreBackup,
 } from "@kvs/archive";
-import { isoOf } from "@kvs/codec";
+import { decodeDocument, isoOf, toJson } from "@kvs/codec";
 import { type Environment, closestName, isKvsError } from "@kvs/env";
 import { createNodeEnvironment, renameFile } from "@kvs/node";
 import { type Database, checkCollectionName, checkDatabaseName } from "@kvs/protocol";
@@ -320,7 +320,6 @@ async function copyCollection(
   if (!isCopied) await copyDocuments(progress, copy, documents);
   if (described.options.expireAfterSeconds !== undefined)
     progress.note("kvsctl: the time series removes the restored points that have expired by now");
-  await copyRules(live, staging, described);
   for (const index of described.indexes) {
     const { name, expireAfterSeconds } = index;
     progress.show(`building the index ${name}`);
@@ -330,7 +329,29 @@ async function copyCollection(
       `kvsctl: the index ${name} removes the restored documents that have expired by now`,
     );
   }
+  await copyRules(live, staging, await withoutOutdatedRules(progress, copy));
   return { documents, indexes: (await to.indexes()).map(({ name }) => name) };
+}
+
+/** If the rules of the original were narrowed since the backup, a copy with the old ones would show the same documents again. */
+async function withoutOutdatedRules(
+  progress: Progress,
+  { described, live }: Copy,
+): Promise<Described> {
+  const { rules, declared: _declared, ...closed } = described;
+  if (rules === undefined) return described;
+  const [original] = await live.collections(described.name);
+  const text = toJson(decodeDocument(rules)); // plain, as a description has them
+  if (original === undefined || toJson(original.rules ?? null) === text) {
+    progress.note(
+      "kvsctl: the collection has the rules of the backup, so ruled callers can use it; kvsctl rules drop closes it",
+    );
+    return described;
+  }
+  progress.note(
+    `kvsctl: the rules of ${described.name} have changed, so the copy gets none; those of the backup are ${text}`,
+  );
+  return closed;
 }
 
 /** Skips the documents that an interrupted run has stored. */

@@ -5,7 +5,8 @@
  * 2. The change log does not tell of options and indexes, so each round compares the catalog with what was copied.
  * 3. A collection whose changes cannot be replayed, as after a rename, is copied again.
  * 4. Until `finish`, the copy has no validator, schema, cap or expiry of documents. Stored documents may break rules that
- *    were set later, and only the original may decide which documents go.
+ *    were set later, and only the original may decide which documents go. Nor is it open to ruled callers: with a part of
+ *    the documents of a lookup, a `$nin` would allow too much.
  */
 import { type DocumentValue, encodeDocument, toHex } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";

@@ -44,6 +44,8 @@ export interface DumpedCollection {
   readonly isBuilding: boolean;
   /** Encoded `SchemaRules`. */
   readonly schema?: Uint8Array;
+  /** Encoded `DocumentRules`. */
+  readonly rules?: Uint8Array;
   readonly declared?: Declaration;
 }
 

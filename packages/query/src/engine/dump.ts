@@ -76,6 +76,7 @@ export class Dump implements Batches<DumpItem> {
         indexes: ready.map(({ definition }) => definition),
         isBuilding: ready.length < living(entry).length,
         ...(entry.schema && { schema: entry.schema }),
+        ...(entry.rules && { rules: entry.rules }),
         ...(entry.declared && { declared: entry.declared }),
       };
       yield { value: encodeDocument(dumped as unknown as DocumentValue, { depthMax: 400 }) };

@@ -1,0 +1,87 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { connect } from "@kvs/client";
+import { open } from "@kvs/query";
+import { expect, test } from "vitest";
+import { blocksOf, commandsOf, patternOf, readPage } from "./page-shells.ts";
+import { servedKvsctl } from "./served-kvsctl.ts";
+
+const { run, lines, values, write, url, folder } = servedKvsctl();
+const OWN = '{"read":{"owner":"$$user.sub"}}';
+
+test("the commands of docs/rules.md print what the page shows", async () => {
+  await using db = await connect(url(), { timeoutMs: 240_000, connectTimeoutMs: 240_000 });
+  await db.collection("notes").insert({ _id: "diary", owner: "bob" });
+  const commands = blocksOf(await readPage("docs/rules.md"))
+    .flatMap(({ text }) => commandsOf(text))
+    .filter(({ command }) => command.startsWith("kvsctl rules"));
+
+  for (const { command, shown } of commands) {
+    const printed = await lines(...command.replaceAll("'", "").split(" ").slice(1));
+    expect(`${printed.join("\n")}\n`).toMatch(patternOf(shown));
+  }
+
+  expect(commands).toHaveLength(4);
+  expect((await run("rules", "show", "notes")).stderr).toContain("notes has no rules");
+}, 300_000);
+
+test.for(["utf8", "utf16le"] as const)(
+  "a file in %s with a byte order mark keeps its values",
+  async (encoding) => {
+    const text =
+      '{"read":{"größe":{"$oid":"65a000000000000000000001"}},"write":{"owner":"$$user.sub"}}';
+    writeFileSync(join(folder, "rules.json"), `\uFEFF${text}\r\n`, encoding);
+
+    const printed = await lines("rules", "set", encoding, "rules.json");
+
+    expect(printed[0]).toContain("the new collection");
+    expect(printed.at(-1)).toMatch(/^warning: .*"owner"/);
+    expect(await lines("rules", "show", encoding)).toEqual([text]);
+  },
+);
+
+test("a mistake changes nothing, and its cause is named", async () => {
+  await lines("rules", "set", "posts", OWN);
+  const banned = '"let":{"banned":{"from":"b","match":{},"field":"n"}}';
+
+  for (const [words, message] of [
+    ['set posts {"read":{"owner":"4711user.sub"}}', "a shell has replaced $$"],
+    ["set posts {read:{owner:4711user.sub}}", "a shell has replaced $$"],
+    [`set posts {${banned},"read":{"n":{"$nin":["4711banned"]}}}`, "in place of $$banned"],
+    ['set posts {"read":{"owner":"$user.sub"}}', "a variable begins with $$"],
+    ['set posts {"raed":{}}', "raed"],
+    [`set posts ${write("empty.json", "")}`, "not nothing"],
+    ["drop psots", "did you mean posts?"],
+    ["explain psots a --as {}", "did you mean posts?"],
+    ["explain posts a --as ada", "--as takes claims such as"],
+    ["explain posts a --as {}", "there is no such document\n  $$user.sub is missing"],
+  ] as const) {
+    const { exitCode, stdout, stderr } = await run("rules", ...words.split(" "));
+    expect([exitCode, stdout + stderr]).toEqual([1, expect.stringContaining(message)]);
+  }
+
+  expect(await lines("rules", "show", "posts")).toEqual([OWN]);
+});
+
+test("an import keeps the rules of its collection, and an export says that it lacks them", async () => {
+  await lines("rules", "set", "mail", OWN);
+  await lines("import", "mail", write("mail.jsonl", '{"owner":"ada"}'));
+
+  const { exitCode, stderr } = await run("export", "mail", "out.jsonl");
+
+  expect([exitCode, stderr]).toEqual([0, expect.stringContaining("kvsctl rules show")]);
+});
+
+test("the rules of a folder are set, and explained for an id that is a number", async () => {
+  {
+    await using db = await open(join(folder, "own"), { segmentBytes: 1 << 20 });
+    await db.collection<object, number>("tasks").insert({ _id: 7, owner: "ada" });
+  }
+  const [flags, claims] = [["--data-dir", "own", "--json"], write("ada.json", '{"sub":"ada"}')];
+
+  await lines("rules", "set", "tasks", OWN, ...flags);
+
+  expect(await values("rules", "explain", "tasks", "7", "--as", claims, ...flags)).toMatchObject([
+    { read: { isAllowed: true }, write: { isAllowed: false } },
+  ]);
+});
