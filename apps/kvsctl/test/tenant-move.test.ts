@@ -221,7 +221,7 @@ test("the page's move takes all of a tenant along, and loses no write of sixteen
   const [users, db] = [roots.old.users(), await open("old", "shop", login)];
   await fillDatabase(db);
   await users.setRole("clerk", [{ access: "read", collection: "orders" }]);
-  const apiKey = await users.createApiKey("reports", { tenant: "shop", roles: ["clerk"] });
+  const apiKey = await users.createApiKey("reports", { tenant: "shop", roles: ["clerk", "ruled"] });
   const quotas = { storageBytes: 2 ** 30, connections: 50 };
   await roots.old.tenants().setQuotas("shop", quotas);
   await (await open("old", "neighbour")).kv.put("k", 1);
@@ -264,6 +264,7 @@ test("the page's move takes all of a tenant along, and loses no write of sixteen
     details: { address: `kvs://${hostOf("new")}/shop` },
   });
   const clerk = await open("new", "shop", { apiKey });
+  expect(clerk.whoami().roles).toContain("ruled@shop");
   expect(await clerk.collection("orders").countDocuments({ n: 1 })).toBe(1);
   expect(await codeOf(clerk.kv.get("later"))).toBe("FORBIDDEN");
   expect(await roots.new.tenants().get("shop")).toMatchObject({ state: "active", quotas });

@@ -78,4 +78,5 @@ export const APPLICATION_CASES: readonly ConformanceCase[] = [
   ...LEASE_CASES,
   ...MIGRATION_CASES,
   ...QUEUE_CASES,
+  ...RULES_CASES,
 ];

@@ -22,6 +22,7 @@ import { KEY_CASES } from "../src/cases/key-cases.ts";
 import { KIND_CASES } from "../src/cases/kind-cases.ts";
 import { LIVE_CASES } from "../src/cases/live-cases.ts";
 import { PLAN_CASES } from "../src/cases/plan-cases.ts";
+import { RULES_CASES } from "../src/cases/rules-cases.ts";
 import { SCHEMA_CASES } from "../src/cases/schema-cases.ts";
 import { SEARCH_CASES } from "../src/cases/search-cases.ts";
 import { TRANSACTION_CASES } from "../src/cases/transaction-cases.ts";
@@ -84,6 +85,7 @@ describe("conformance", () => {
       ...KIND_CASES,
       ...LIVE_CASES,
       ...HISTORY_CASES,
+      ...RULES_CASES,
       ...ALL_CASES.filter(({ name }) => singles.test(name)),
     ],
     offers: ["reopen", "connect", "history"],
