@@ -1,10 +1,5 @@
 /** Rules for each document, and the claims of the callers that they apply to: docs/rules.md. */
-import {
-  type DocumentObject,
-  type DocumentValue,
-  decodeDocument,
-  encodeDocument,
-} from "@kvs/codec";
+import { type DocumentObject, decodeDocument, encodeDocument } from "@kvs/codec";
 import { badArgument, describeGiven } from "../base/arguments.ts";
 import { FOUND_LIMITS } from "./encoded.ts";
 import { givenMembers } from "./query-spelling.ts";
@@ -48,7 +43,7 @@ export interface RulesExplanation {
   /** Whether the caller may update or delete the document. An update must also leave it within the rule. */
   readonly write: RuleVerdict;
   /** Each claim and lookup that the rules name. A missing one has the value `null`. */
-  readonly variables: readonly { readonly name: string; readonly value: DocumentValue }[];
+  readonly variables: readonly { readonly name: string; readonly value: unknown }[];
 }
 
 export interface RuleVerdict {

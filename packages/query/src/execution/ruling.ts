@@ -109,7 +109,7 @@ export class RuleReader {
 }
 
 /** Gathers the values of one lookup from its documents. */
-export class LookupValues {
+class LookupValues {
   readonly #lookup: Lookup;
   readonly #values = new Map<string, DocumentValue>();
   #bytes = 0;

@@ -371,14 +371,14 @@ check(
 );
 
 check("rules follow a rename, and end with a drop", async ({ db, ada, tasks }) => {
-  await db.renameCollection("tasks", "chores");
-  expect(await ada.collection("chores").count()).toBe(2);
+  await db.renameCollection("tasks", "errands");
+  expect(await ada.collection("errands").count()).toBe(2);
   await expect(tasks.count()).rejects.toThrow("FORBIDDEN");
 
-  await db.collection("chores").drop();
-  await db.collection("chores").insertMany(TASKS);
+  await db.collection("errands").drop();
+  await db.collection("errands").insertMany(TASKS);
 
-  await expect(ada.collection("chores").count()).rejects.toThrow("FORBIDDEN");
+  await expect(ada.collection("errands").count()).rejects.toThrow("FORBIDDEN");
 });
 
 check(

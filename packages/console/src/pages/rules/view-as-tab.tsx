@@ -112,7 +112,7 @@ function Verdicts({ name, claims, id }: ViewProps & { readonly id: DocumentValue
           {variables.length > 0 && (
             <ValueTree
               label="Claims and lookups"
-              value={new Map(variables.map((each) => [each.name, each.value]))}
+              value={new Map(variables.map((each) => [each.name, each.value as DocumentValue]))}
               openLevels={1}
             />
           )}
