@@ -121,3 +121,22 @@ test.for(["before", "after"])(
       ]);
     }),
 );
+
+test("a newcomer that fails only beside the others leaves the group, and the others go on", () =>
+  withAccess({}, async (world) => {
+    await world.root.collection("tasks").setRules({ read: {} });
+    await world.users.setRole("mixed", [
+      { access: "ruled", database: "app" },
+      { access: "read", database: "app", collection: "news" },
+    ]);
+    const db = await world.user("ada", "mixed");
+    const tasks = await join(db, "tasks");
+    await tasks.caughtUp();
+
+    const news = await join(db, "news");
+    await news.caughtUp();
+    await world.root.collection("tasks").insert({});
+    await tasks.caughtUp();
+
+    expect([tasks.seen, news.seen]).toEqual([[0, 1], ["FORBIDDEN"]]);
+  }));

@@ -5,6 +5,7 @@
  * 2. A new member and a call of `caughtUp` abandon the poll that waits, and share one poll that does not wait.
  * 3. A server is not told of an abandoned poll. While it holds too many, the group waits here between short polls.
  * 4. A node fails the whole request for one query. The group then finds that query by halving, and goes on without it.
+ *    If the queries fail only together, the new ones leave first.
  */
 import type { DocumentObject } from "@kvs/codec";
 import { type CancelSignal, CancelSource, isKvsError, sleep } from "@kvs/env";
@@ -146,7 +147,7 @@ export class LiveGroup {
     const isClosed = isKvsError(error, "TXN_CLOSED", "CLIENT_CLOSED");
     const isOfAll =
       members.length === 1 || this.#hasFailedTogether || isKvsError(error, "PROTOCOL_UNKNOWN_CODE");
-    if ((isClosed || isAway(error)) && members.some(isNew)) {
+    if ((isClosed || isAway(error) || this.#hasFailedTogether) && members.some(isNew)) {
       for (const member of members.filter(isNew)) member.leave(error);
     } else if (isClosed || isOfAll) {
       for (const member of members) member.leave(isClosed ? undefined : error);
