@@ -216,7 +216,8 @@ class Gateway implements HttpGateway {
     const id = asked.parameters.get("transaction");
     if (id === undefined) {
       return writeOnce(asked, database, {
-        begin: (retryOf) => database.begin({ retryOf }),
+        begin: (retryOf) =>
+          database.begin({ retryOf, collection: asked.parameters.get("collection") }),
         run: (transaction) => route.run(new Call(asked, database, transaction)),
       });
     }

@@ -206,3 +206,25 @@ test.each(["count", "find"])("a %s that computes without end is stopped", async 
 
   expect(text).toContain("limits.ruled.query_time");
 });
+
+test("ordinary grants on a collection decide first, also for a write with an idempotency key", async () => {
+  await using world = await startTasks();
+  const patchHidden = async (role: string, key: string): Promise<number> => {
+    const headers = { ...bearer({ ...RED, roles: ["ruled@app", role] }), "idempotency-key": key };
+    return (await world.ask(`PATCH ${TASKS}/documents/d`, { $inc: { n: 1 } }, headers)).status;
+  };
+  for (const [role, access, collection] of [
+    ["writer", "admin", "tasks"],
+    ["reader", "read", "tasks"],
+    ["other", "admin", "notes"],
+  ])
+    await world.ask(
+      `PUT /roles/${role}`,
+      { grants: [{ access, database: "app", collection }] },
+      ROOT,
+    );
+
+  expect(await patchHidden("writer", "a")).toBe(200);
+  expect(await patchHidden("reader", "b")).toBe(404);
+  expect(await patchHidden("other", "c")).toBe(404);
+});

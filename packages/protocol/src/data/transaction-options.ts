@@ -46,6 +46,8 @@ export interface BeginOptions extends TransactionOptions {
   readonly retryOf?: string | undefined;
   /** As `RequestContext.claims`, for all requests of the transaction. */
   readonly claims?: Claims | undefined;
+  /** The collection that the transaction is meant for. Ordinary rights to it spare the rules. It has no form on the wire. */
+  readonly collection?: string | undefined;
   /** The most that the transaction may store. It has no form on the wire. */
   readonly writeBytesMax?: number | undefined;
 }

@@ -168,12 +168,15 @@ export class RightsGuard implements DatabaseExecutor {
     return this.#rights.missingFor(request) !== undefined;
   }
 
-  /** Nobody knows yet what a transaction will use, so only ordinary rights to the whole database spare it the rules. */
-  #beginsUnderRules({ claims, readOnly }: BeginOptions): boolean {
+  /** Unless a transaction names its collection, only ordinary rights to the whole database spare it the rules. */
+  #beginsUnderRules({ claims, readOnly, collection }: BeginOptions): boolean {
     this.refresh();
     const rights = this.#rights;
     if (rights?.underRules === undefined || claims !== undefined) return false;
-    return !rights.allows("find") || (readOnly !== true && !rights.allows("modify"));
+    return (
+      !rights.allows("find", collection) ||
+      (readOnly !== true && !rights.allows("modify", collection))
+    );
   }
 
   /** The first guard alone follows the principal, and ends the connection. */
