@@ -185,11 +185,11 @@ test("the page's restore brings one tenant back to a moment, and leaves the othe
 
 test("jobs, leases and migrations go on after an export, a backup, a tenant's restore and its move", async () => {
   await untilBackedUp(0);
-  const [login, restored] = [await createTenant("busy"), await createTenant("restored")];
-  const db = await open("old", "busy", login);
+  const [login, restored] = [await createTenant("working"), await createTenant("restored")];
+  const db = await open("old", "working", login);
   const application = await startApplication(db);
   const { version } = await db.kv.put("k", 1);
-  const succeed = async (line: string, database = "busy"): Promise<void> =>
+  const succeed = async (line: string, database = "working"): Promise<void> =>
     expect(await endingOf(line, { KVS_URL: `kvs://${hostOf("old")}/${database}` })).toEqual(
       expect.objectContaining({ exitCode: 0 }),
     );
@@ -198,20 +198,20 @@ test("jobs, leases and migrations go on after an export, a backup, a tenant's re
     await succeed(`export ${name} ${name}.jsonl`);
     await succeed(`import ${name} ${name}.jsonl`, "imported");
   }
-  await succeed("backup busy.copy");
-  await succeed("restore busy.copy --data-dir unpacked");
-  await move("busy");
-  onTestFinished(async () => void (await roots.new.tenants().drop("busy")));
+  await succeed("backup working.copy");
+  await succeed("restore working.copy --data-dir unpacked");
+  await move("working");
+  onTestFinished(async () => void (await roots.new.tenants().drop("working")));
   await untilBackedUp(version);
-  await succeed(`tenant restore restored --source busy --from backups --at ${version} --yes`);
+  await succeed(`tenant restore restored --source working --from backups --at ${version} --yes`);
 
   await expect(application.idleWorker.closed).rejects.toThrow("TENANT_MOVED");
-  await using unpacked = await openFolder(join(folder, "unpacked"), { database: "busy" });
+  await using unpacked = await openFolder(join(folder, "unpacked"), { database: "working" });
   const copies = [
     await open("old", "imported"),
     unpacked,
     await open("old", "restored", restored),
-    await open("new", "busy", login),
+    await open("new", "working", login),
   ];
   await Promise.all(copies.map((copy) => application.expectToGoOnIn(copy)));
 });
