@@ -71,6 +71,16 @@ test("an idle node has fewer than 2,500 series", () => {
   expect(seriesOf(idle).length).toBeGreaterThan(1000);
 });
 
+test("a request about the cluster has its durations from its first use", async () => {
+  const series = 'kvs_request_duration_seconds_count{request="top"}';
+  await using database = await connect(cluster.members[0]!.url, { timeoutMs: 120_000 });
+
+  await database.operations().top();
+
+  expect(idle).not.toContain(series);
+  await expect.poll(() => valueOf(series), PATIENTLY).toBe(1);
+});
+
 test("no label holds a key, or the name of a collection, a database, a path or an unknown command", async () => {
   for (const word of ["marked1", "marked2"]) await cluster.work(word);
 

@@ -2,6 +2,7 @@ import {
   type ClusterStatus,
   type DatabaseProvider,
   type LiveFigures,
+  REQUEST_FORMATS,
   REQUEST_KINDS,
   type RequestKind,
   type TransactionFigures,
@@ -20,6 +21,13 @@ export const SECONDS_BOUNDS: readonly number[] = [
 /** Error codes that are counted by name. Further ones are counted as `other`. */
 const ERROR_CODES_MAX = 200;
 
+/** Most nodes never get most of these requests, so each has its histogram only from its first use. */
+const CLUSTER_CODES: ReadonlySet<number> = new Set(
+  Object.values(REQUEST_FORMATS).flatMap(({ scope, kind }) =>
+    scope === "cluster" ? [kind.code] : [],
+  ),
+);
+
 /** What a server counts, and under which names. */
 export class ServerMetrics {
   readonly registry: Metrics = new Metrics();
@@ -36,7 +44,7 @@ export class ServerMetrics {
   silentConnections = 0;
   /** By the code of the request. */
   readonly #requests: readonly (Counter | undefined)[];
-  readonly #seconds: readonly (Histogram | undefined)[];
+  readonly #seconds: (Histogram | undefined)[];
   readonly #errors = new Map<string, Counter>();
 
   constructor() {
@@ -60,14 +68,18 @@ export class ServerMetrics {
     this.#requests = byCode(({ name }) =>
       registry.counter("kvs_requests_total", "Requests begun.", { request: name }),
     );
-    this.#seconds = byCode(({ name }) =>
-      registry.histogram({
-        name: "kvs_request_duration_seconds",
-        help: "From the arrival of a request's frame to its answer.",
-        bounds: SECONDS_BOUNDS,
-        labels: { request: name },
-      }),
+    this.#seconds = byCode((kind) =>
+      CLUSTER_CODES.has(kind.code) ? undefined : this.#addSeconds(kind),
     );
+  }
+
+  #addSeconds({ name }: RequestKind): Histogram {
+    return this.registry.histogram({
+      name: "kvs_request_duration_seconds",
+      help: "From the arrival of a request's frame to its answer.",
+      bounds: SECONDS_BOUNDS,
+      labels: { request: name },
+    });
   }
 
   /** Notes that `times` requests of a kind were begun. */
@@ -77,7 +89,7 @@ export class ServerMetrics {
 
   /** Notes how long `times` requests of a kind took, each. */
   took(kind: RequestKind, ms: number, times: number): void {
-    this.#seconds[kind.code]!.observe(ms / 1000, times);
+    (this.#seconds[kind.code] ??= this.#addSeconds(kind)).observe(ms / 1000, times);
   }
 
   /** Notes an error that was sent. */
@@ -94,7 +106,7 @@ export class ServerMetrics {
   }
 }
 
-function byCode<T>(make: (kind: RequestKind) => T): readonly (T | undefined)[] {
+function byCode<T>(make: (kind: RequestKind) => T): (T | undefined)[] {
   const length = Math.max(...REQUEST_KINDS.map(({ code }) => code)) + 1;
   const made: (T | undefined)[] = Array.from({ length }, () => undefined);
   for (const kind of REQUEST_KINDS) made[kind.code] = make(kind);
