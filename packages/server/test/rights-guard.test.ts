@@ -24,6 +24,7 @@ test.for([
       accounts: accounts as unknown as Accounts,
       owner: 1,
       rightsOf: () => new Rights(accounts.revision === 0 ? [{ access: "write" }] : [], "app"),
+      ruled: () => expect.unreachable("the caller is not ruled"),
       outlasting() {},
     });
     const write = { session: 1, sequence: 1, floor: 1, isRepeated };
@@ -43,6 +44,7 @@ test("a transaction ends with the right to its collection's options, also after 
     accounts: accounts as unknown as Accounts,
     owner: 1,
     rightsOf: () => new Rights([{ access: accounts.revision === 0 ? "admin" : "write" }], "app"),
+    ruled: () => expect.unreachable("the caller is not ruled"),
     outlasting() {},
   });
   const transaction = await guard.begin({});
