@@ -120,7 +120,13 @@ export function transactionOptionsDocument(
   options: Isolation | (BeginOptions & ShareOwned) | undefined,
 ): DocumentObject {
   if (typeof options !== "object") return { ...checkTransactionOptions(options) };
-  const { retryOf, shareOwner: _shareOwner, writeBytesMax: _writeBytesMax, ...others } = options;
+  const {
+    retryOf,
+    shareOwner: _shareOwner,
+    writeBytesMax: _writeBytesMax,
+    collection: _collection,
+    ...others
+  } = options;
   return { ...checkTransactionOptions(others), ...(retryOf !== undefined && { retryOf }) };
 }
 

@@ -55,6 +55,7 @@ export function hostedExecutor(hosted: HostedDatabase): DatabaseExecutor {
       : async ({
           retryOf: _retryOf,
           shareOwner: _shareOwner,
+          collection: _collection,
           claims,
           ...options
         }: BeginOptions & ShareOwned) => {

@@ -44,3 +44,13 @@ test("a program's own database gets no request and no transaction that has claim
     );
     await expect(executor.begin(as)).rejects.toThrow('"as"');
   }));
+
+test("a program's own database begins a transaction without the options that a server adds", () =>
+  withDatabase(newStorage(), async (database) => {
+    const own = { begin: (options) => database.begin(options) } as HostedDatabase;
+
+    const transaction = await hostedExecutor(own).begin({ retryOf: "1", collection: "c" });
+
+    expect(transaction.isOpen).toBe(true);
+    await transaction.execute({ type: "rollback" }, {});
+  }));
