@@ -648,4 +648,4 @@ export {
   checkedClaims,
   decodeClaims,
 } from "./data/document-rules.ts";
-export { notUnderRules, refusalUnderRules } from "./executors/under-rules.ts";
+export { notUnderRules, requireUnderRules } from "./executors/under-rules.ts";

@@ -1,7 +1,7 @@
 import type { Claims } from "../data/document-rules.ts";
 import type { DatabaseExecutor } from "../executors/executor.ts";
 import { PassedTransaction } from "../executors/passed-transaction.ts";
-import { notUnderRules, refusalUnderRules } from "../executors/under-rules.ts";
+import { notUnderRules, requireUnderRules } from "../executors/under-rules.ts";
 import type { DataRequest } from "../requests/requests.ts";
 import { detached } from "./collection-setup.ts";
 import type { Database } from "./database.ts";
@@ -37,7 +37,6 @@ export function executorAs(inner: DatabaseExecutor, claims: Claims): DatabaseExe
 
 /** A ruled request waits for its rules before it reads its caller's objects, so it gets copies of them. */
 function checked<R extends DataRequest>(request: R): R {
-  const refusal = refusalUnderRules(request);
-  if (refusal !== undefined) throw refusal;
+  requireUnderRules(request);
   return detached(request) as R;
 }

@@ -2,11 +2,11 @@ import type { KvsError } from "@kvs/env";
 import { protocolError } from "../base/protocol-error.ts";
 import { type DataRequest, REQUEST_FORMATS, type RequestFormat } from "../requests/requests.ts";
 
-/** `FORBIDDEN` unless the row of the request says that it obeys rules. */
-export function refusalUnderRules(request: DataRequest): KvsError | undefined {
+/** @throws {KvsError} `FORBIDDEN` unless the row of the request says that it obeys rules. */
+export function requireUnderRules(request: DataRequest): void {
   const { underRules } = REQUEST_FORMATS[request.type] as unknown as RequestFormat;
   const refused = underRules === undefined ? `the request ${request.type}` : underRules(request);
-  return refused === undefined ? undefined : notUnderRules(refused);
+  if (refused !== undefined) throw notUnderRules(refused);
 }
 
 /** @param what Such as `a hint`. */

@@ -19,6 +19,7 @@ import {
   checkGlobalId,
   protocolError,
   isLive,
+  requireUnderRules,
 } from "@kvs/protocol";
 import { type Transactions } from "@kvs/txn";
 import { type AcrossDecisions } from "./across-decisions.ts";
@@ -46,7 +47,7 @@ import { type SpaceList } from "../indexes/space-list.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
 import type { RowAccess } from "../rows/row-access.ts";
 import { TransactionRows } from "../rows/transaction-rows.ts";
-import { type RuledContext, RuledExecutor, requireUnderRules } from "./rules/ruled-executor.ts";
+import { type RuledContext, RuledExecutor } from "./rules/ruled-executor.ts";
 import { ruledOptions, ruledTransaction } from "./rules/ruled-transaction.ts";
 import { setRules } from "./rules/rules-requests.ts";
 import { WriteLines } from "./rules/write-lines.ts";

@@ -3,15 +3,14 @@ import {
   type DatabaseExecutor,
   type Principal,
   protocolError,
-  refusalUnderRules,
+  requireUnderRules,
 } from "@kvs/protocol";
 
 /** The same executor, whose requests obey the rules for the claims that a principal has when they begin. */
 export function withOwnClaims(inner: DatabaseExecutor, principal: Principal): DatabaseExecutor {
   return {
     execute(request, context) {
-      const refusal = refusalUnderRules(request);
-      if (refusal !== undefined) throw refusal;
+      requireUnderRules(request);
       return inner.execute(request, { ...context, claims: claimsOf(principal) });
     },
     begin: async (options) => inner.begin({ ...options, claims: claimsOf(principal) }),

@@ -9,7 +9,7 @@ import {
   type RequestContext,
   type RequestOf,
   protocolError,
-  refusalUnderRules,
+  requireUnderRules,
 } from "@kvs/protocol";
 import { type Access } from "../access/access.ts";
 import { type Accounts } from "../accounts/account-view.ts";
@@ -47,8 +47,7 @@ export class AccountRequests {
     const inner = this.#tenants?.guard(database, caller) ?? database;
     const execute = (request: DataRequest, context: RequestContext): unknown => {
       // This is the first of the layers that answer requests themselves, and none of them knows rules.
-      const refusal = context.claims && refusalUnderRules(request);
-      if (refusal !== undefined) throw refusal;
+      if (context.claims !== undefined) requireUnderRules(request);
       if (request.type === "accounts") return this.#list(request, caller.principal);
       if (request.type === "changeAccounts") return this.#change(request, context, caller);
       if (!isAboutTenants(request)) return inner.execute(request, context);

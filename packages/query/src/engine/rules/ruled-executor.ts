@@ -19,7 +19,6 @@ import {
   type RequestContext,
   type RequestOf,
   plainError,
-  refusalUnderRules,
 } from "@kvs/protocol";
 import { CollectionResolver } from "../../execution/collection-resolver.ts";
 import { DocumentRows } from "../../execution/document-rows.ts";
@@ -159,12 +158,6 @@ export class RuledExecutor {
       throw error;
     }
   }
-}
-
-/** Rule 1. @throws {KvsError} `FORBIDDEN`. */
-export function requireUnderRules(request: DataRequest): void {
-  const refusal = refusalUnderRules(request);
-  if (refusal !== undefined) throw refusal;
 }
 
 /** Rule 4. */

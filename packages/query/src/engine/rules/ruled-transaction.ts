@@ -10,9 +10,10 @@ import {
   type RequestContext,
   type TransactionExecutor,
   notUnderRules,
+  requireUnderRules,
 } from "@kvs/protocol";
 import type { Transaction } from "@kvs/txn";
-import { type RuledExecutor, requireUnderRules, rethrowPlainly } from "./ruled-executor.ts";
+import { type RuledExecutor, rethrowPlainly } from "./ruled-executor.ts";
 
 /**
  * The options of a ruled transaction. Only a serializable one notices that a lookup has changed. A pessimistic one could lock
