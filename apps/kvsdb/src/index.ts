@@ -385,6 +385,8 @@ export {
   type RenameOptions,
   type RetryOptions,
   type Savepoint,
+  type AtCommit,
+  type WritesAtCommit,
   type SchemaReport,
   type SchemaRules,
   type SortOf,

@@ -131,6 +131,8 @@ export type {
   RenameOptions,
   RetryOptions,
   Savepoint,
+  AtCommit,
+  WritesAtCommit,
   SchemaReport,
   SchemaRules,
   SortOf,

@@ -154,6 +154,8 @@ export class Channel extends ManyFields implements SiteState {
   #renewalMs = Infinity;
   #isBlocked = false;
   #isProven = false;
+  /** As in the server's `Welcome`. */
+  takesAtCommit = false;
   #hasSessions = false;
   #takesTraces = false;
   /** Of the traced requests that are about to be sent, if there are any. */
@@ -496,6 +498,7 @@ export class Channel extends ManyFields implements SiteState {
     login.welcomed(welcome.login);
     this.#expect(welcome.login);
     this.#hasSessions = welcome.hasSessions === true;
+    this.takesAtCommit = welcome.takesAtCommit === true;
     this.#takesTraces = welcome.takesTraces === true;
     this.isStandby = welcome.isStandby;
     this.timelineStart = welcome.timelineStart;

@@ -16,10 +16,11 @@ import { transactionEnded, transactionLost } from "./client-error.ts";
 import { type Dispatcher } from "./dispatcher.ts";
 import { type AnswerReader } from "./pending-request.ts";
 import { ONCE_FIELDS } from "./request-frames.ts";
-import { type ChannelPath, type RequestPath, ask, pathWithin } from "./request.ts";
+import { type ChannelPath, type RequestPath, ask, copyOf, pathWithin } from "./request.ts";
 import { send } from "./send-request.ts";
 
 const WITHIN = requestKind(RequestCode.WITHIN)!;
+const AT_COMMIT = requestKind(RequestCode.AT_COMMIT)!;
 const ROLLBACK = requestKind(RequestCode.ROLLBACK)!;
 const COMMIT = requestKind(RequestCode.COMMIT)!;
 const ONCE = requestKind(RequestCode.ONCE)!;
@@ -80,13 +81,17 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     return false;
   }
 
+  get takesAtCommit(): boolean {
+    return this.#channel.takesAtCommit;
+  }
+
   /** Ignores the requested consistency: the transaction determines what a read sees. */
   execute<R extends DataRequest>(
     request: R,
-    { span }: RequestContext,
+    { span, afterWrites }: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
-    if (request.type === "commit") return this.#commit(span) as Promise<AnswerTo<R>>;
-    const path = pathWithin(this, span);
+    if (request.type === "commit") return this.#commit(span, afterWrites) as Promise<AnswerTo<R>>;
+    const path = pathWithin(afterWrites === undefined ? this : this.#pathAfter(afterWrites), span);
     if (request.type === "prepare") return this.#prepare(path, request) as Promise<AnswerTo<R>>;
     if (request.type === "rollback") return this.#rollBack(path, request) as Promise<AnswerTo<R>>;
     return send(path, request);
@@ -103,6 +108,20 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     frame.uint(this.#number);
     if (isWithin) frame.uint(kind.code);
     return frame;
+  }
+
+  /** The path for a write of `atCommit`. The first is admitted for all, or a client with a low limit could never commit. */
+  #pathAfter(writes: number): RequestPath {
+    const begin = ({ code }: RequestKind, fields: number): FrameWriter => {
+      this.#requireOpen();
+      if (writes === 0) this.#dispatcher.checkCapacity();
+      const frame = this.#dispatcher.beginAdmittedOn(this.#channel, AT_COMMIT, fields + 3);
+      frame.uint(this.#number);
+      frame.uint(writes);
+      frame.uint(code);
+      return frame;
+    };
+    return { ...copyOf(this), begin };
   }
 
   abort(error: unknown): boolean {
@@ -142,9 +161,9 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     await Promise.resolve(ended).catch(() => undefined);
   }
 
-  async #commit(span: Span | undefined): Promise<number> {
+  async #commit(span: Span | undefined, afterWrites = 0): Promise<number> {
     try {
-      return await this.#requestCommit(span);
+      return await this.#requestCommit(span, afterWrites);
     } finally {
       this.#end("has ended");
     }
@@ -159,16 +178,18 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
    * Sends the commit and refuses further requests. If the answer is lost and the cluster has sessions, asks it for the
    * outcome.
    */
-  async #requestCommit(span: Span | undefined): Promise<number> {
+  async #requestCommit(span: Span | undefined, afterWrites: number): Promise<number> {
     const dispatcher = this.#dispatcher;
     const { session, hasSessions } = dispatcher;
-    this.#admitEnd();
-    if (!hasSessions) {
-      const committed = send(pathWithin(this, span), { type: "commit" });
-      this.#end("is being committed");
-      return committed;
-    }
+    if (afterWrites === 0) this.#admitEnd();
+    else this.#requireOpen();
     this.#end("is being committed");
+    const fields = afterWrites === 0 ? [this.#number] : [this.#number, afterWrites];
+    if (!hasSessions) {
+      const frame = dispatcher.beginAdmittedOn(this.#channel, COMMIT, fields.length);
+      for (const field of fields) frame.uint(field);
+      return this.#submit(COMMIT, NUMBER.read, span);
+    }
     if (!session.isOpen) await session.open(this.#channel);
     const commit = { sequence: 0, isSettled: false };
     const { id } = session;
@@ -176,23 +197,28 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
       this.#letGo();
       throw transactionLost(this.id, undefined);
     }
-    const frame = dispatcher.beginAdmittedOn(this.#channel, ONCE, ONCE_FIELDS + 1);
+    const frame = dispatcher.beginAdmittedOn(this.#channel, ONCE, ONCE_FIELDS + fields.length);
     session.writeNext(frame, COMMIT.code);
-    frame.uint(this.#number);
+    for (const field of fields) frame.uint(field);
     session.note(commit);
     try {
       return await this.#submit(COMMIT, NUMBER.read, span);
     } catch (error) {
-      if (isKvsError(error, "SESSION_EXPIRED") && error.outcome === "none") {
-        // Other writes are sent again in a new session. A commit cannot be, so its transaction has to run again.
-        throw transactionLost(this.id, error, `the session of transaction ${this.id} has ended`);
-      }
-      const isOpen = isKvsError(error) && error.outcome === "unknown" && !IS_FINAL.has(error.code);
-      if (!isOpen) throw error;
-      return await this.#askOutcome(id, commit.sequence, error);
+      return await this.#askOutcome(id, commit.sequence, this.#requireDoubt(error));
     } finally {
       commit.isSettled = true;
     }
+  }
+
+  /** Returns the error of a numbered commit if it is worth asking for the outcome, and otherwise throws. */
+  #requireDoubt(error: unknown): KvsError {
+    if (isKvsError(error, "SESSION_EXPIRED") && error.outcome === "none") {
+      // Other writes are sent again in a new session. A commit cannot be, so its transaction has to run again.
+      throw transactionLost(this.id, error, `the session of transaction ${this.id} has ended`);
+    }
+    const isOpen = isKvsError(error) && error.outcome === "unknown" && !IS_FINAL.has(error.code);
+    if (!isOpen) throw error;
+    return error;
   }
 
   /** @throws {KvsError} `CONNECTION_LOST` (outcome none): it is rolled back. `cause`: the outcome stays unknown. */

@@ -92,7 +92,7 @@ export function pathAs(path: RequestPath, claims: Claims): RequestPath {
   };
 }
 
-function copyOf(path: RequestPath): RequestPath {
+export function copyOf(path: RequestPath): RequestPath {
   return {
     pinned: path.pinned,
     ids: path.ids,

@@ -495,6 +495,7 @@ export {
   stalenessOf,
 } from "./data/read-options.ts";
 export { type TransactionRunner, runTransaction } from "./api/run-transaction.ts";
+export type { AtCommit, WritesAtCommit } from "./api/at-commit.ts";
 export { type Savepoint, type Transaction, checkSavepoint } from "./api/transaction.ts";
 export {
   checkTransactionOptions,

@@ -25,6 +25,7 @@ test("a HELLO is answered with a version and a node", async () => {
     expect(decodeDocument(welcome as Uint8Array)).toEqual({
       version: 1,
       nodeId: "n7",
+      takesAtCommit: true,
       connectionId: expect.stringMatching(/^[0-9a-f]{24}$/u) as string,
     });
   });

@@ -27,6 +27,7 @@ import { SEARCH_CASES } from "./cases/search-cases.ts";
 import { HERMITAGE_CASES } from "./cases/hermitage-cases.ts";
 import { TRANSACTION_CASES } from "./cases/transaction-cases.ts";
 import { TRANSACTION_END_CASES } from "./cases/transaction-end-cases.ts";
+import { AT_COMMIT_CASES } from "./cases/at-commit-cases.ts";
 import { VALUE_CASES } from "./cases/value-cases.ts";
 import { VECTOR_CASES } from "./cases/vector-cases.ts";
 import { VERIFY_CASES } from "./cases/verify-cases.ts";
@@ -58,6 +59,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...DATABASE_CASES,
   ...TRANSACTION_CASES,
   ...TRANSACTION_END_CASES,
+  ...AT_COMMIT_CASES,
   ...PAGING_CASES,
   ...PREDICATE_CASES,
   ...PREPARED_CASES,

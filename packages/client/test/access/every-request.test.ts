@@ -216,6 +216,7 @@ const OF_CONNECTION: readonly Asked[] = [
   [RequestCode.FOLLOW_NEXT, 1],
   [RequestCode.BEGIN, encodeDocument({})],
   [RequestCode.WITHIN, 1, ...onWire("get")],
+  [RequestCode.AT_COMMIT, 1, 0, ...onWire("put")],
   [RequestCode.OPEN_SESSION],
   [RequestCode.ONCE, 0, 1, 1, 0, ...onWire("put")],
   [RequestCode.OUTCOME, 1, 1],
@@ -296,6 +297,8 @@ async function askAllWays(wire: Wire, type: RequestType): Promise<string[]> {
   if (scope !== "data") return codes;
   if (!kind.isWrite) await ask([RequestCode.RELAXED, null, 0, ...onWire(type)]);
   await within((transaction) => [RequestCode.WITHIN, transaction, ...onWire(type)]);
+  if (kind.isWrite)
+    await within((transaction) => [RequestCode.AT_COMMIT, transaction, 0, ...onWire(type)]);
   return codes;
 }
 
@@ -436,7 +439,7 @@ test("an account without rights opens the default database alone, and begins not
     expect(await codeOf(world.connect({ apiKey }, "_cluster"))).toBe("FORBIDDEN");
     expect(opened.code).toBe("ok");
     expect(codes.join(" ")).toBe(
-      "ok CURSOR_EXPIRED ok CURSOR_EXPIRED FORBIDDEN TXN_ENDED ok FORBIDDEN SESSION_EXPIRED FORBIDDEN FORBIDDEN FORBIDDEN",
+      "ok CURSOR_EXPIRED ok CURSOR_EXPIRED FORBIDDEN TXN_ENDED TXN_ENDED ok FORBIDDEN SESSION_EXPIRED FORBIDDEN FORBIDDEN FORBIDDEN",
     );
   }));
 

@@ -172,9 +172,11 @@ export class MigrationSteps {
     const writer = this.#writer;
     return writer.commit(async (tx) => {
       const written = new Set(writer.record.written);
-      const changes = await body(
-        new ExecutorTransaction(new Unvalidated((tx as ExecutorTransaction).executor, written)),
+      const view = new ExecutorTransaction(
+        new Unvalidated((tx as ExecutorTransaction).executor, written),
       );
+      const changes = await body(view);
+      await view.finishWrites();
       if (this.#failure !== undefined) throw this.#failure.error;
       assert(
         this.#steps.length >= this.#recorded.steps.length,

@@ -174,7 +174,7 @@ class Attempt {
   /** That of the home's transaction. */
   readonly id: string;
   /** What the body gets. */
-  readonly #transactions: Transaction[];
+  readonly #transactions: ExecutorTransaction[];
   readonly #clock: Clock;
   readonly #key: AcrossKey;
   readonly #home: Participant;
@@ -213,7 +213,11 @@ class Attempt {
   /** A failure of step 2 may end the home's transaction. The body learns only that it has ended, which is not retried. */
   async run<R>(body: (transactions: Transaction[]) => Promise<R>): Promise<R> {
     try {
-      return await body(this.#transactions);
+      const views = [...new Set(this.#transactions)];
+      const result = await body(this.#transactions);
+      // One after the other, since no database sees a deadlock across several. An older copy of this package lacks the method.
+      for (const view of views) await view.finishWrites?.();
+      return result;
     } catch (error) {
       if (!isKvsError(error, "TXN_ENDED")) throw error;
       throw await this.#recorded.then(() => error, beforeDecision);
@@ -363,7 +367,7 @@ class Attempt {
 }
 
 /** A commit by the body would decide the whole transaction, or leave a part of it out. */
-function withoutCommit({ executor, constructor }: ExecutorTransaction): Transaction {
+function withoutCommit({ executor, constructor }: ExecutorTransaction): ExecutorTransaction {
   const execute: Executor["execute"] = (request, context) => {
     if (request.type !== "commit" && request.type !== "prepare")
       return executor.execute(request, context);

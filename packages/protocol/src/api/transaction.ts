@@ -1,6 +1,7 @@
 import { type DocumentValue, type Key, decodeDocument } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { describeGiven, badArgument } from "../base/arguments.ts";
+import { type AtCommit, NotedWrites, NotingWrites } from "./at-commit.ts";
 import { CallerStackExecutor } from "./caller-stack.ts";
 import { type Collection, ExecutorCollection } from "./collection.ts";
 import type { HasCollections } from "./typed-collection.ts";
@@ -31,6 +32,8 @@ import type { ReadOptions } from "../data/read-options.ts";
 export interface Savepoint {
   readonly transaction: string;
   readonly mark: number;
+  /** The calls of `atCommit` before it, if there were any. */
+  readonly atCommit?: number;
 }
 
 /**
@@ -45,6 +48,8 @@ export interface Transaction extends AsyncDisposable, HasCollections, Pick<KeyVa
   readonly id: string;
   /** The keys within the transaction, with the interface of `db.kv`: for code that takes either. */
   readonly kv: KeyValue;
+  /** Writes that return nothing, and take no round trip of their own: they run when the transaction commits. */
+  readonly atCommit: AtCommit;
   get<V = DocumentValue>(key: Key): Promise<V | undefined>;
   getEntry<V = DocumentValue>(key: Key): Promise<ValueEntry<V> | undefined>;
   /** As `get`, and no other transaction writes the key before this transaction ends. */
@@ -86,6 +91,7 @@ export interface Transaction extends AsyncDisposable, HasCollections, Pick<KeyVa
 export class ExecutorTransaction extends RawView<TransactionExecutor> implements HostedTransaction {
   readonly #kv: ExecutorKeyValue;
   readonly #calls: Executor;
+  readonly #writes: NotedWrites;
 
   static {
     adviseOnMisnamedCalls(this.prototype, "tx");
@@ -93,8 +99,18 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
 
   constructor(executor: TransactionExecutor) {
     super(executor);
-    this.#kv = new ExecutorKeyValue(executor);
-    this.#calls = new CallerStackExecutor(executor);
+    this.#writes = new NotedWrites(executor);
+    this.#kv = new ExecutorKeyValue(this.#writes);
+    this.#calls = new CallerStackExecutor(this.#writes);
+  }
+
+  get atCommit(): AtCommit {
+    return new NotingWrites(this.#writes);
+  }
+
+  /** Runs the writes of `atCommit` now, for a handle whose transaction is committed through another. */
+  async finishWrites(): Promise<void> {
+    await this.#writes.finish();
   }
 
   get kv(): KeyValue {
@@ -153,7 +169,7 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   /** The options only give types: a transaction changes no schema and no index. */
   collection<T extends object, Id = string>(name: string): Collection<T, Id> {
     checkCollectionName(name);
-    return new ExecutorCollection<T, Id>(this.executor, name, true);
+    return new ExecutorCollection<T, Id>(this.#writes, name, true);
   }
 
   queue<Data>(name: string): QueueWriter<Data> {
@@ -161,19 +177,22 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   }
 
   async savepoint(): Promise<Savepoint> {
+    const atCommit = this.#writes.count;
     const mark = await this.#calls.execute({ type: "savepoint" }, PLAIN);
-    return { transaction: this.id, mark };
+    return { transaction: this.id, mark, ...(atCommit > 0 && { atCommit }) };
   }
 
   async rollbackTo(savepoint: Savepoint): Promise<void> {
     checkSavepoint(savepoint);
-    const { transaction, mark } = savepoint;
+    const { transaction, mark, atCommit = 0 } = savepoint;
     if (transaction !== this.id) {
       const message = `transaction ${this.id} has no such savepoint, or left it before; begin another`;
       const details = { transaction: this.id };
       throw new KvsError("TXN_ENDED", message, { outcome: "none", details });
     }
-    await this.#calls.execute({ type: "rollbackTo", mark }, PLAIN);
+    const undone = this.#calls.execute({ type: "rollbackTo", mark }, PLAIN);
+    this.#writes.dropSince(atCommit, undone);
+    await undone;
   }
 
   async commit(write?: NumberedWrite): Promise<{ readonly version: number }> {

@@ -7,6 +7,7 @@
 import type { InputOf, StandardSchema } from "../data/standard-schema.ts";
 import type { Isolation, RetryOptions, TransactionOptions } from "../data/transaction-options.ts";
 import type { AggregateCursor } from "./aggregate-cursor.ts";
+import type { AtCommit, WritesAtCommit } from "./at-commit.ts";
 import type { ChangeFeed, DatabaseChange, DocumentChange, WatchOptions } from "./change-feed.ts";
 import type { AggregateOptions, Written } from "./collection.ts";
 import type { Database } from "./database.ts";
@@ -74,8 +75,13 @@ export type TypedRuledDatabase<App extends DatabaseDefinition, Handle = RuledDat
 /** A transaction of a `TypedDatabase`. */
 export interface TypedTransaction<App extends DatabaseDefinition> extends Omit<
   Transaction,
-  "collection" | "queue"
+  "collection" | "queue" | "atCommit"
 > {
+  readonly atCommit: Omit<AtCommit, "collection"> & {
+    collection<Name extends keyof App["collections"] & string>(
+      name: Name,
+    ): WritesAtCommit<CollectionOf<App, Name>>;
+  };
   collection<Name extends keyof App["collections"] & string>(name: Name): CollectionOf<App, Name>;
   queue<Data = AnyData, Name extends QueueName<App> = QueueName<App>>(
     name: Name,

@@ -8,6 +8,7 @@
  */
 import { quote } from "@kvs/env";
 import { isStandardSchema } from "../data/standard-schema.ts";
+import type { NotingWrites } from "./at-commit.ts";
 import type { ChangeFeed, DatabaseChange } from "./change-feed.ts";
 import type { Collection } from "./collection.ts";
 import type { Database } from "./database.ts";
@@ -67,16 +68,24 @@ class Overlays {
   }
 
   collectionsOf(source: HasCollections): HasCollections["collection"] {
-    const open = (name: string, options?: never): Collection<object> => {
-      const [plain, parser] = [source.collection(name, options), this.#documentParsers.get(name)];
-      if (parser === undefined) return plain;
-      return parsingCollection(plain, parser, this.#collections[name]!.validationAction === "warn");
-    };
+    const open = (name: string, options?: never): Collection<object> =>
+      this.#parsing(name, source.collection(name, options));
     return open as HasCollections["collection"];
   }
 
+  #parsing(name: string, plain: Collection<object>): Collection<object> {
+    const parser = this.#documentParsers.get(name);
+    if (parser === undefined) return plain;
+    return parsingCollection(plain, parser, this.#collections[name]!.validationAction === "warn");
+  }
+
   transaction(tx: Transaction): Transaction {
+    const writes = tx.atCommit as NotingWrites;
+    const collection = (name: string): never =>
+      writes.collectionThrough(name, (plain) => this.#parsing(name, plain)) as never;
     return overlay(tx, {
+      // A program that replaces `begin` may return a transaction of its own, without `atCommit`.
+      atCommit: writes && overlay(writes, { collection }),
       collection: this.collectionsOf(tx),
       queue: <Data>(name: string) => {
         const writer = tx.queue<Data>(name);

@@ -33,6 +33,11 @@ export interface RequestContext {
   readonly deadlineMs?: number | undefined;
   /** The id of the transaction that a server executes the request in. */
   readonly transaction?: string | undefined;
+  /**
+   * Of a write or a commit in a transaction that `takesAtCommit`. It is executed only if exactly so many writes with this
+   * member have succeeded. Otherwise the transaction is rolled back.
+   */
+  readonly afterWrites?: number | undefined;
   /** How fresh the data of a read must be. */
   readonly consistency?: ReadConsistency | undefined;
   /** A read sees the commits up to this version, and no others. An executor that cannot do that must refuse the request. */
@@ -215,6 +220,8 @@ export interface TransactionExecutor extends Executor {
   readonly isOpen: boolean;
   /** Whether others wait for its locks. */
   readonly isAwaited: boolean;
+  /** Whether it obeys `RequestContext.afterWrites`. Default: false. */
+  readonly takesAtCommit?: boolean;
 }
 
 /** A long answer, read in batches from one snapshot. */

@@ -24,10 +24,15 @@ export class PassedTransaction implements TransactionExecutor {
   get isAwaited(): boolean {
     return this.#inner.isAwaited === true;
   }
+
+  get takesAtCommit(): boolean {
+    return this.#inner.takesAtCommit === true;
+  }
 }
 
 interface InnerTransaction {
   readonly id: string;
   readonly isOpen: boolean;
   readonly isAwaited?: boolean;
+  readonly takesAtCommit?: boolean;
 }

@@ -36,6 +36,7 @@ export interface ConnectionCodes {
   readonly RELAXED: 53;
   readonly AT: 54;
   readonly AS: 77;
+  readonly AT_COMMIT: 109;
 }
 
 /** Messages that carry a request of the table or its context, or maintain a connection and its cursors. */
@@ -53,6 +54,7 @@ export const CONNECTION_KINDS: readonly RequestKind[] = [
   kind(53, "relaxed"),
   kind(54, "at"),
   kind(77, "as"),
+  kind(109, "at-commit", "bound"),
 ];
 
 function kind(code: RequestCode, name: string, trait?: "write" | "bound"): RequestKind {

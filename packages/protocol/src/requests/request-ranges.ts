@@ -29,7 +29,7 @@ function isAboutData(frame: Uint8Array, from: number): boolean {
   }
   const code = frame[at]!;
   // These carry requests about data only.
-  if (code === RequestCode.AS) return true;
+  if (code === RequestCode.AS || code === RequestCode.AT_COMMIT) return true;
   if (code === RequestCode.WITHIN || code === RequestCode.RELAXED || code === RequestCode.AT)
     return true;
   return requestFormat(code)?.scope === "data";

@@ -80,6 +80,8 @@ export interface Welcome extends SiteState {
   readonly hasSessions?: boolean;
   /** Whether the server reads notes of which requests are traced. Default: false. */
   readonly takesTraces?: boolean;
+  /** Whether the server knows AT_COMMIT, and the count of writes in a COMMIT. Default: false. */
+  readonly takesAtCommit?: boolean;
   /** The server's id for this connection. Any client that knows it can end the connection in a later HELLO. */
   readonly connectionId?: string;
   /** The `suspects` that are alive: their requests wait until the server has capacity. */
@@ -119,6 +121,7 @@ export function welcomeDocument(welcome: Welcome): DocumentObject {
     nodeId,
     ...(hasSessions ? { hasSessions } : {}),
     ...(welcome.takesTraces === true ? { takesTraces: true } : {}),
+    ...(welcome.takesAtCommit === true ? { takesAtCommit: true } : {}),
     ...(connectionId === undefined ? {} : { connectionId }),
     ...(held.length > 0 ? { held } : {}),
     ...(welcome.compression === undefined ? {} : { compression: welcome.compression }),
@@ -220,6 +223,7 @@ const WELCOME = new MessageSchema<Welcome>("the answer to a HELLO", HANDSHAKE, {
   nodeId: z.string(),
   hasSessions: ifKnown(z.literal(true)),
   takesTraces: ifKnown(z.literal(true)),
+  takesAtCommit: ifKnown(z.literal(true)),
   connectionId: ifKnown(z.string()),
   held: ids,
   compression: ifKnown(z.enum(["fast", "zstd"])),

@@ -548,7 +548,7 @@ export class ClientConnection extends ManyFields {
     const held = suspects.filter((each) => this.#host.find(each)?.isHolding === true);
     const compression = this.#outbox.compression?.choose(hello.compression);
     const site = siteOf(cluster.status());
-    const agreed = { hasSessions, takesTraces, compression };
+    const agreed = { hasSessions, takesTraces, takesAtCommit: true, compression };
     this.#answerHello(id, { ...welcome, ...agreed, connectionId, held, ...site });
     if (takesNotes === true && replica !== undefined) {
       const members = (): number => cluster.membersVersion;

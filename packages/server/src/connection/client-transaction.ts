@@ -21,6 +21,8 @@ export class ClientTransaction implements Executor {
   #tail: Promise<void> = Promise.resolve();
   #isCommitAsked = false;
   #hasEnded = false;
+  /** The writes with `afterWrites` that have succeeded. */
+  #writtenCount = 0;
   /** Why the server rolled it back. */
   #endedBy: KvsError | undefined;
   /** Walks that are open. Their clients may never ask for another step, nor close them. */
@@ -48,9 +50,14 @@ export class ClientTransaction implements Executor {
     asked: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { type } = request;
-    const context = { ...asked, transaction: this.id, hold: holdNothing };
+    const context = { ...asked, transaction: this.id, hold: holdNothing, afterWrites: undefined };
+    const { afterWrites } = asked;
     if (REQUEST_FORMATS[type].answer.type === "batches") {
       return this.#walk(request, context) as AnswerTo<R>;
+    }
+    if (afterWrites !== undefined) {
+      if (type === "commit") this.#isCommitAsked = true;
+      return this.#enqueue(() => this.#executeAfter(afterWrites, request, context));
     }
     const isOfKey = type === "get" || type === "put";
     if (isOfKey && this.#pending === 0) return this.#executeAtOnce(request, context);
@@ -99,6 +106,23 @@ export class ClientTransaction implements Executor {
 
   async #rollBack(): Promise<void> {
     await this.#inner.execute({ type: "rollback" }, {});
+  }
+
+  /** Successes are counted, and not failures: a write may be refused before it reaches its transaction, or never be sent. */
+  async #executeAfter<R extends DataRequest>(
+    count: number,
+    request: R,
+    context: RequestContext,
+  ): Promise<AnswerTo<R>> {
+    if (count !== this.#writtenCount) {
+      this.#closeWalks();
+      await this.#rollBack();
+      this.#requireNotEnded();
+    }
+    if (request.type === "commit") return this.#end(request, context);
+    const answer = await this.#inner.execute(request, context);
+    this.#writtenCount++;
+    return answer;
   }
 
   async #end<R extends DataRequest>(request: R, context: RequestContext): Promise<AnswerTo<R>> {

@@ -166,6 +166,7 @@ export class Exchange extends ManyFields implements HandledRequest {
   readonly cursors: CursorTable;
   readonly transactions: TransactionTable;
   readonly itemsMax: number;
+  afterWrites: number | undefined;
   readonly #deps: ExchangeDependencies;
   readonly #inFlight = new InFlightList();
   readonly #fence = new WriteFence();
@@ -232,6 +233,7 @@ export class Exchange extends ManyFields implements HandledRequest {
       deadlineMs: this.#deadlineMs,
       consistency: this.#consistency,
       at: this.#at,
+      afterWrites: this.afterWrites,
       claims: this.#claims,
       write: this.#number,
       memoryBytes: this.#deps.throttle?.queryMemoryBytes,
@@ -541,6 +543,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     this.#transaction = undefined;
     this.#consistency = undefined;
     this.#at = undefined;
+    this.afterWrites = undefined;
     this.#claims = undefined;
     this.#number = undefined;
     this.#traceparent = this.#deps.traces?.take(reader.id);

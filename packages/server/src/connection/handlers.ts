@@ -50,6 +50,8 @@ export interface HandledRequest {
   readonly target: Executor;
   /** The context in which it is executed. */
   readonly context: RequestContext;
+  /** Becomes the member of `context` with this name. */
+  afterWrites: number | undefined;
   readonly replica: HostedReplica | undefined;
   readonly cursors: CursorTable;
   readonly transactions: TransactionTable;
@@ -253,6 +255,17 @@ const handleWithin: Handler = (handled, reader) => {
   handleData(handled, reader, format);
 };
 
+/** AT_COMMIT transaction, writes before it, code, fields … → as the write with this code. */
+const handleAtCommit: Handler = (handled, reader) => {
+  handled.enter(reader.uint());
+  handled.afterWrites = reader.uint();
+  const code = reader.uint();
+  const format = requestFormat(code);
+  if (format?.scope !== "data" || !format.kind.isWrite)
+    throw reader.badField(`a request with code ${code} is no write`);
+  handleData(handled, reader, format);
+};
+
 /** RELAXED maxStalenessMs?, minVersion, code, field … → as the request with this code, which only reads. */
 const handleRelaxed: Handler = (handled, reader) => {
   const maxStalenessMs = reader.uintIfAny();
@@ -279,9 +292,10 @@ function handleRead(handled: HandledRequest, reader: FrameReader, code: number):
   handleData(handled, reader, format);
 }
 
-/** COMMIT transaction → version. It has ended in any case. */
+/** COMMIT transaction, writes before it? → version. It has ended in any case. */
 const handleCommit: Handler = (handled, reader) => {
   const number = reader.uint();
+  handled.afterWrites = reader.uintIfAny();
   const { transactions, context } = handled;
   const committed = transactions.get(number).execute({ type: "commit" }, context);
   end(handled, number, Promise.resolve(committed), NUMBER);
@@ -346,6 +360,7 @@ const OWN_HANDLERS: ReadonlyMap<number, Handler> = new Map([
   [RequestCode.CURSOR_CLOSE, handleCursorClose],
   [RequestCode.BEGIN, handleBegin],
   [RequestCode.WITHIN, handleWithin],
+  [RequestCode.AT_COMMIT, handleAtCommit],
   [RequestCode.COMMIT, handleCommit],
   [RequestCode.ROLLBACK, handleRollback],
   [RequestCode.PREPARE, handlePrepare],
