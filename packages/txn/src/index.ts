@@ -114,6 +114,7 @@ export {
   type FilteredRead,
   type PredicateReader,
   type RowFilter,
+  type RowTest,
 } from "./transactions/filtered-reads.ts";
 export { type TransactionScan } from "./transactions/transaction-scan.ts";
 export {

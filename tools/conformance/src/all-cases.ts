@@ -18,6 +18,7 @@ import { MIGRATION_CASES } from "./cases/migration-cases.ts";
 import { PLAN_CASES } from "./cases/plan-cases.ts";
 import { PAGING_CASES } from "./cases/paging-cases.ts";
 import { PREDICATE_CASES } from "./cases/predicate-cases.ts";
+import { FIELD_CASES } from "./cases/field-cases.ts";
 import { PREPARED_CASES } from "./cases/prepared-cases.ts";
 import { QUEUE_CASES } from "./cases/queue-cases.ts";
 import { RULES_CASES } from "./cases/rules-cases.ts";
@@ -62,6 +63,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...AT_COMMIT_CASES,
   ...PAGING_CASES,
   ...PREDICATE_CASES,
+  ...FIELD_CASES,
   ...PREPARED_CASES,
   ...HERMITAGE_CASES,
   ...CHANGE_CASES,

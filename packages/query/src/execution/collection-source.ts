@@ -10,7 +10,7 @@ import {
   checkCollectionName,
   notUnderRules,
 } from "@kvs/protocol";
-import { type VersionedValue } from "@kvs/txn";
+import { type RowTest, type VersionedValue } from "@kvs/txn";
 import { newCatalogsOf } from "../indexes/catalog.ts";
 import { limitedSpace } from "../language/sort/external-sorter.ts";
 import { CollectionView, type DocumentSource, NO_ID_INDEX } from "../plans/collection-view.ts";
@@ -59,9 +59,9 @@ export function sourceOf(
     isSeries: () => spaces.isSeriesFor(rows, database, collection),
     open: () => open(resolver, collection),
     untilCommit: rows.type === "store" ? rows.untilCommit : undefined,
-    byId: async (id) => {
+    byId: async (id, test) => {
       const idKey = idKeyOf(id);
-      const found = idKey && (await readById(resolver, collection, idKey));
+      const found = idKey && (await readById(resolver, collection, idKey, { test }));
       return found === undefined || found === NO_ID_INDEX ? found : documentIn(found.value, id);
     },
   };
@@ -79,9 +79,9 @@ export function pinned(
     collation: () => undefined,
     isSeries: () => false,
     open: async () => new CollectionView(space, view ?? (await rows.view()), spaces.catalogs),
-    byId: async (id) => {
+    byId: async (id, test) => {
       const key = rowKeyOfId(space, id);
-      const found = key && (await (view ?? rows).read(key));
+      const found = key && (await (view ?? rows).read(key, test));
       return found && documentIn(found.value, id);
     },
   };
@@ -96,8 +96,8 @@ export function ruledSource(source: DocumentSource, ruled: RuledCollection): Doc
       if (obeyed !== ruled.plan) throw notUnderRules("this kind of query");
       return source.open();
     },
-    byId: async (id) => {
-      const found = await source.byId(id);
+    byId: async (id, test) => {
+      const found = await source.byId(id, test);
       return typeof found === "object" && (await ruled.shows(found)) ? found : undefined;
     },
   };
@@ -134,12 +134,15 @@ export async function readById(
   resolver: CollectionResolver,
   collection: string,
   idKey: Uint8Array,
-  witness?: RowWitness,
+  {
+    witness,
+    test,
+  }: { readonly witness?: RowWitness | undefined; readonly test?: RowTest | undefined } = {},
 ): Promise<VersionedValue | undefined | typeof NO_ID_INDEX> {
   const { rows, spaces } = resolver;
   let space = await resolver.space(collection);
   while (space !== undefined) {
-    const reading = rows.read(rowKey(space, idKey));
+    const reading = rows.read(rowKey(space, idKey), test);
     const found = reading instanceof Promise ? await reading : reading;
     const now = spaces.isNamed(space, collection) ? space : await resolver.space(collection);
     // A time series has no row under the key of an `_id`, so only a miss needs to ask for the type.

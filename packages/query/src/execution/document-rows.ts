@@ -184,7 +184,7 @@ export class DocumentRows {
   ): ReturnType<typeof readById> {
     const idKey = checkedIdKey(id);
     return this.ruling === undefined
-      ? readById(this.resolver, collection, idKey, witness)
+      ? readById(this.resolver, collection, idKey, { witness })
       : this.#readShown(collection, idKey, witness);
   }
 

@@ -25,6 +25,8 @@ import { type IndexPlan, isScan } from "../plans/index-plan.ts";
 import { stringOf } from "../plans/intervals.ts";
 import { Planner } from "../plans/planner.ts";
 import { type QueryPlan, namesOf } from "../plans/query-plan.ts";
+import { ReadFields } from "../plans/read-fields.ts";
+import { rowTestOf } from "../plans/row-filter.ts";
 import { describeIdOf, idOf, rowKeyOfId } from "../rows/document-id.ts";
 import { SPACE_BYTES, sequenceOf } from "../rows/rows.ts";
 import {
@@ -102,7 +104,9 @@ export class Paging {
     const encode = (key: SortKey): string => encodeToken(this.#scope, { ties: this.#ties, key });
     if (this.#ties === "inserted") {
       const id = idOf(document);
-      const row = await this.#view.rows.read(rowKeyOfId(this.#view.space, id)!);
+      const fields = ReadFields.of(this.#plan, []);
+      const test = fields && rowTestOf(this.#plan, fields);
+      const row = await this.#view.rows.read(rowKeyOfId(this.#view.space, id)!, test);
       assert(row !== undefined, "a view keeps the documents that it has given");
       return encode([sequenceOf(row.value), id]);
     }
@@ -148,7 +152,7 @@ export class Paging {
 
   async #readOf(plan: QueryPlan): Promise<IndexPlan> {
     const planner = new Planner(
-      this.#view.filteredBy(plan),
+      this.#view.filteredBy(plan, ReadFields.of(plan, [])),
       plannedQuery(plan, "whole"),
       this.#turns,
     );

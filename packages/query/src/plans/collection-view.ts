@@ -1,6 +1,7 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
 import { type CancelSignal, type Clock, type Shortcuts } from "@kvs/env";
 import { type QueryObserver } from "@kvs/protocol";
+import { type RowTest } from "@kvs/txn";
 import { type ExpressionScope } from "../language/expression/compile-expression.ts";
 import { type Catalog, type Catalogs, newCatalogsOf } from "../indexes/catalog.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
@@ -9,6 +10,7 @@ import { type Plans, isScan } from "./index-plan.ts";
 import type { QueryPlan } from "./query-plan.ts";
 import { type RowView, type StoreAccess } from "../rows/row-access.ts";
 import { type SlowQueryTable } from "../rows/slow-query-table.ts";
+import { type ReadFields } from "./read-fields.ts";
 import { rowFilterOf } from "./row-filter.ts";
 import { rowRange, storedDocument } from "../rows/rows.ts";
 
@@ -39,7 +41,8 @@ export interface DocumentSource {
   isSeries?(): boolean | Promise<boolean>;
   /** As `StoreAccess.untilCommit`. Absent within a transaction. */
   readonly untilCommit?: StoreAccess["untilCommit"] | undefined;
-  byId(id: DocumentValue): Promise<StoredDocument | undefined | typeof NO_ID_INDEX>;
+  /** @param test As for `RowAccess.read`. */
+  byId(id: DocumentValue, test?: RowTest): Promise<StoredDocument | undefined | typeof NO_ID_INDEX>;
   /** For a ruled caller: what it may read. `byId` applies it. */
   readonly rule?: QueryPlan | undefined;
   /**
@@ -82,11 +85,11 @@ export class CollectionView {
 
   /**
    * The view for a query whose answer depends only on the documents that its filter matches. In a serializable transaction,
-   * what is read through it conflicts only with writes of such documents.
+   * what is read through it conflicts only with writes of such documents, and with `fields` only if they change those.
    */
-  filteredBy(plan: QueryPlan): CollectionView {
+  filteredBy(plan: QueryPlan, fields?: ReadFields): CollectionView {
     const { rows, space } = this;
-    const filter = rows.noteFilter && rowFilterOf(plan, space);
+    const filter = rows.noteFilter && rowFilterOf(plan, space, fields);
     const query = filter && rows.noteFilter(filter);
     if (query === undefined) return this;
     const filtered: RowView = {
@@ -114,9 +117,12 @@ export class CollectionView {
     }
   }
 
-  /** @param key That of its row. */
-  documentAt(key: Uint8Array): StoredDocument | undefined | Promise<StoredDocument | undefined> {
-    const found = this.rows.read(key);
+  /** @param key That of its row. @param test As for `RowAccess.read`. */
+  documentAt(
+    key: Uint8Array,
+    test?: RowTest,
+  ): StoredDocument | undefined | Promise<StoredDocument | undefined> {
+    const found = this.rows.read(key, test);
     if (!(found instanceof Promise)) return found && storedDocument(key, found.value);
     return found.then((row) => row && storedDocument(key, row.value));
   }

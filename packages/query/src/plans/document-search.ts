@@ -1,4 +1,5 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
+import { ManyFields } from "@kvs/env";
 import { type IndexAdvice, type ObservedQuery, type PlanDescription } from "@kvs/protocol";
 import {
   type AccessPath,
@@ -11,6 +12,7 @@ import {
   type DocumentSource,
   NO_ID_INDEX,
   catalogOfSource,
+  isInTransaction,
 } from "./collection-view.ts";
 import { type QueryPlan } from "./query-plan.ts";
 import type { Catalog } from "../indexes/catalog.ts";
@@ -24,24 +26,31 @@ import { conditionsOf } from "./field-bounds.ts";
 import { fixedPathOf } from "./fixed-path.ts";
 import { type Step, type Sink } from "./plan-reader.ts";
 import { type PlannedQuery } from "./plan-search.ts";
-import { Planner } from "./planner.ts";
+import { type Choice, Planner } from "./planner.ts";
 import { type QueryMeter } from "./query-meter.ts";
 import { shapeOf } from "./query-shape.ts";
 import { textOfQuery } from "./query-text.ts";
 import { type Index } from "../indexes/index-kind.ts";
 import { adviceAmong, wantedIndexes } from "./index-advice.ts";
+import { ReadFields } from "./read-fields.ts";
+import { rowTestOf } from "./row-filter.ts";
 import { exampleOf } from "./query-example.ts";
 
 /**
  * What the caller of a query reads of each document: all, what the projection leaves, nothing, the different values at a
- * path, or some paths. With `groups` or `sample` it does not need all documents either.
+ * path, or some paths. With `groups` or `sample` it does not need all documents either. `orderedPaths` are read in the
+ * order that the document has them, so no index covers them.
  */
 export type Need =
   | "whole"
   | "projected"
   | "count"
   | { readonly distinct: string }
-  | Partial<Pick<PlannedQuery, "paths" | "groups" | "sample">>;
+  | Partial<
+      Pick<PlannedQuery, "paths" | "groups" | "sample"> & {
+        readonly orderedPaths: readonly string[];
+      }
+    >;
 
 export interface DocumentSearchDependencies {
   readonly source: DocumentSource;
@@ -54,7 +63,7 @@ export interface DocumentSearchDependencies {
 const COMMENT_CHARACTERS_MAX = 200;
 
 /** The documents that may match one query, from the best plan. Call `open`, `choose`, `next` until the end, and `close`. */
-export class DocumentSearch implements ObservedQuery {
+export class DocumentSearch extends ManyFields implements ObservedQuery {
   /** Whether the documents come in the order of the query. */
   isSorted = true;
   /** Set by `choose` if it is asked to explain. */
@@ -72,11 +81,14 @@ export class DocumentSearch implements ObservedQuery {
   #onlyBytes = 0;
   /** Whether the query names one `_id`, and reads only that document. `open` clears it if the collection cannot be read so. */
   #isById: boolean;
+  /** Set by `choose` in a transaction, unless the query reads whole documents. */
+  #fields: ReadFields | undefined;
   #steps = 0;
   /** The step that ended a run, until it is given out. */
   #held: Step | undefined;
 
   constructor(query: QueryPlan, need: Need, deps: DocumentSearchDependencies) {
+    super();
     this.#query = query;
     this.#need = need;
     this.#deps = deps;
@@ -126,7 +138,9 @@ export class DocumentSearch implements ObservedQuery {
   /** Takes the moment that the query sees. */
   async open(): Promise<void> {
     const { source, meter } = this.#deps;
-    const only = this.#isById ? await source.byId(this.#query.id!) : NO_ID_INDEX;
+    const fields = this.#isById && isInTransaction(source) ? this.#readFields() : undefined;
+    const test = fields && rowTestOf(this.#query, fields);
+    const only = this.#isById ? await source.byId(this.#query.id!, test) : NO_ID_INDEX;
     if (only === NO_ID_INDEX) {
       this.#isById = false;
       this.#view = await source.open(this.#query.rule);
@@ -137,6 +151,17 @@ export class DocumentSearch implements ObservedQuery {
     meter.documentsExamined += Number(this.#only !== undefined);
     // The sort finds what is wrong with the document, such as parallel arrays.
     this.isSorted = this.#query.sort.length === 0;
+  }
+
+  #readFields(): ReadFields | undefined {
+    const [query, need] = [this.#query, this.#need];
+    if (need === "whole") return undefined;
+    if (need === "count") return ReadFields.of(query, []);
+    if (need === "projected") return ReadFields.of(query, query.projection);
+    return ReadFields.of(
+      query,
+      "distinct" in need ? [need.distinct] : (need.paths ?? need.orderedPaths),
+    );
   }
 
   /** The catalog at the moment of `open`. A read by `_id` has no view, and takes the current one. */
@@ -160,12 +185,14 @@ export class DocumentSearch implements ObservedQuery {
     const query = plannedQuery(this.#query, this.#need);
     const fixed = fixedPathOf(catalog, this.#query, query, turns);
     // An explanation counts the documents that do not match, too.
-    if (!explains && fixed === undefined) view = view.filteredBy(this.#query);
+    if (!explains && fixed === undefined) view = this.#filtered(view, catalog);
     let path: AccessPath;
     if (fixed !== undefined) path = fixed;
     else if (indexSearch === undefined) {
       const planner = new Planner(view, query, turns);
-      path = new PlannedPath(await planner.choose(hint, catalog), planner, hint !== undefined);
+      const choice = await planner.choose(hint, catalog);
+      this.#fields?.dependOn(indexesOf(choice, catalog));
+      path = new PlannedPath(choice, planner, hint !== undefined);
     } else path = await indexSearch.accessPath(view, query, turns, hint);
     this.#path = path;
     if (fixed === undefined) this.#indexes = catalog.maintained;
@@ -177,6 +204,12 @@ export class DocumentSearch implements ObservedQuery {
     meter.stop();
     this.explained = await path.explain();
     meter.start();
+  }
+
+  #filtered(view: CollectionView, catalog: Catalog): CollectionView {
+    this.#fields = view.rows.noteFilter && this.#readFields();
+    this.#fields?.dependOn(catalog.maintained);
+    return view.filteredBy(this.#query, this.#fields);
   }
 
   /** The query names one `_id`, or its collection does not exist. */
@@ -222,6 +255,8 @@ export class DocumentSearch implements ObservedQuery {
     const view = this.#view;
     this.#view = undefined;
     if (view === undefined) return undefined;
+    // An entry that moves within its index could be counted twice, but only while the count runs.
+    if (this.#need === "count" && this.#query.hint === undefined) this.#fields?.dependOn([]);
     const closing = this.#reader?.close();
     view.close();
     return closing;
@@ -249,6 +284,13 @@ export class DocumentSearch implements ObservedQuery {
     if (this.#path !== undefined) return this.#path.describe();
     return this.#isById ? BY_ID : NO_COLLECTION;
   }
+}
+
+/** The indexes that a choice may come to read. */
+function indexesOf({ plans, intersection, fallback }: Choice, catalog: Catalog): Index[] {
+  const spaces = new Set([...plans, ...(fallback?.plans ?? [])].map(({ index }) => index.space));
+  if (intersection !== undefined) spaces.add(intersection.plan.index.space);
+  return catalog.maintained.filter(({ space }) => spaces.has(space));
 }
 
 export function isSlow({ slowQueries }: DocumentSource, meter: QueryMeter): boolean {

@@ -1,6 +1,6 @@
 import { ListedObject, decodeExactInto, decodeExactMembers, entriesOf } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
-import { type RowFilter } from "@kvs/txn";
+import { type RowFilter, type RowTest } from "@kvs/txn";
 import { type DocumentQuestion } from "../language/document-path.ts";
 import { compileUnindexed } from "../language/filter/compile-filter.ts";
 import {
@@ -10,6 +10,7 @@ import {
 } from "../language/filter/sliced-filter.ts";
 import { headOf } from "../language/sort/sorted-runs.ts";
 import { type QueryPlan } from "./query-plan.ts";
+import { type ReadFields } from "./read-fields.ts";
 import { rowRange, storedDocument } from "../rows/rows.ts";
 
 /** About what a value of a filter takes beside its text or bytes, with its part of the compiled filter. */
@@ -20,9 +21,36 @@ const VALUE_BYTES = 32;
  * as matching: a document too long to test within a turn, and one for which the filter throws. A filter that reaches
  * `$rand` throws, because it gets no source of randomness here. `indexSearch` is left out, so more documents match.
  *
- * @returns `undefined` if every document matches.
+ * @param fields What the query reads of a document that matches. Default: all of it.
+ * @returns `undefined` if every write matters.
  */
-export function rowFilterOf(plan: QueryPlan, space: number): RowFilter | undefined {
+export function rowFilterOf(
+  plan: QueryPlan,
+  space: number,
+  fields?: ReadFields,
+): RowFilter | undefined {
+  const test = testOfFilter(plan, fields) ?? (fields && testOfFields(fields));
+  return test && { ...test, range: rowRange(space, undefined, undefined) };
+}
+
+/**
+ * The same for a read by `_id`. Its filter is not kept, since `fields` has the members of that filter. A rule is kept, or a
+ * conflict would tell which members of a hidden document have changed.
+ */
+export function rowTestOf({ rule }: QueryPlan, fields: ReadFields): RowTest {
+  return (rule && testOfFilter({ ...rule, rule }, fields)) ?? testOfFields(fields);
+}
+
+function testOfFields(fields: ReadFields): RowTest {
+  return {
+    sizeBytes: fields.sizeBytes,
+    matches: () => true,
+    differs: (before, after) => fields.differs(before, after),
+  };
+}
+
+/** `undefined` if every document matches. */
+function testOfFilter(plan: QueryPlan, fields: ReadFields | undefined): RowTest | undefined {
   const { filter, collation, names, decoding } = plan;
   if (filter.type === "and" && filter.filters.length === 0) return undefined;
   // A pipeline gives its variables other values for each document that it joins.
@@ -35,16 +63,21 @@ export function rowFilterOf(plan: QueryPlan, space: number): RowFilter | undefin
     for (const list of lists) list.index();
     return { matches, cost: costOf(filter, lists, collation) };
   };
+  const isTooLong = ({ length }: Uint8Array): boolean =>
+    length > CONFLICT_TEST_BYTES_MAX || length * (compiled ??= compile()).cost > AT_ONCE_WORK_MAX;
+  const isRuled = plan.rule !== undefined;
   return {
-    range: rowRange(space, undefined, undefined),
-    sizeBytes: sizeOf(filter) + sizeOf(variables),
+    sizeBytes: sizeOf(filter) + sizeOf(variables) + (fields?.sizeBytes ?? 0),
+    // A hidden document that is too long to test counts as matching, so its members must not decide.
+    differs:
+      fields &&
+      ((before, after) =>
+        (isRuled && (isTooLong(before) || isTooLong(after))) || fields.differs(before, after)),
     matches: (key, row) => {
       try {
-        const { matches, cost } = (compiled ??= compile());
-        if (row.length > CONFLICT_TEST_BYTES_MAX || row.length * cost > AT_ONCE_WORK_MAX)
-          return true;
+        if (isTooLong(row)) return true;
         const document = storedDocument(key, row);
-        return matches(
+        return compiled!.matches(
           decoding === "whole"
             ? decodeExactInto(document.data, headOf(document))
             : decodeExactMembers(document.data, names, headOf(document)),

@@ -18,6 +18,7 @@ import {
   type FilteredRead,
   type KeyInterval,
   type RowFilter,
+  type RowTest,
   type ScanOptions,
   type ScanRange,
   type Store,
@@ -70,8 +71,15 @@ interface CommonAccess {
    */
   begin(isOrdered?: boolean): WriteCall;
   end(call: WriteCall): void;
-  /** The row under this key, at once if no page has to be loaded. */
-  read(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined>;
+  /**
+   * The row under this key, at once if no page has to be loaded.
+   *
+   * @param test The writes of the row with which a serializable transaction then conflicts. Default: all.
+   */
+  read(
+    row: Uint8Array,
+    test?: RowTest,
+  ): VersionedValue | undefined | Promise<VersionedValue | undefined>;
   /** The same, for `evaluate` of `write`: as the write before has left it. */
   readForWrite(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined>;
   /**
@@ -179,7 +187,7 @@ export interface RowView {
   readonly thresholds: Thresholds;
   read(
     row: Uint8Array,
-    query?: FilteredRead,
+    query?: FilteredRead | RowTest,
   ): VersionedValue | undefined | Promise<VersionedValue | undefined>;
   /** As `RowAccess.walk`. */
   walk(range: ViewRange): AsyncGenerator<readonly Entry[], void, undefined>;

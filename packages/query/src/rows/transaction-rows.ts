@@ -9,6 +9,7 @@ import {
   type Mutation,
   type PredicateReader,
   type RowFilter,
+  type RowTest,
   type ScanOptions,
   type Timestamp,
   type Transaction,
@@ -105,9 +106,12 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
     this.#rows.end(call);
   }
 
-  read(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined> {
+  read(
+    row: Uint8Array,
+    test?: RowTest,
+  ): VersionedValue | undefined | Promise<VersionedValue | undefined> {
     this.#readMs ??= this.#rows.nowMs(); // the first read fixes the moment, whatever it finds
-    return this.#transaction.read(row);
+    return this.#transaction.read(row, MAIN_TREE, undefined, undefined, test);
   }
 
   readForWrite(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined> {
@@ -280,7 +284,7 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
       enable: (feature) => this.enable(feature),
       begin: () => this.begin(),
       end: (call) => this.end(call),
-      read: (row) => admitted.then(() => this.read(row)),
+      read: (row, test) => admitted.then(() => this.read(row, test)),
       readForWrite: (row) => this.read(row),
       write: (keys, evaluate) => admitted.then(() => this.write(keys, evaluate)),
       walk: (options) => this.#walkAfter(admitted, options),

@@ -188,6 +188,27 @@ export class ConflictWindow {
     return entries[low];
   }
 
+  /** The `sequence` of the latest batch that has this key; 0 if the window has none. */
+  latestSequenceOf(lockKey: string): number {
+    this.#index();
+    let sequence = this.#latest.get(lockKey)?.sequence ?? 0;
+    for (const [large, lockKeys] of this.#sets)
+      if (lockKeys.has(lockKey)) sequence = Math.max(sequence, large.sequence);
+    return sequence;
+  }
+
+  /** The batches with this key that `nextEntry` would give. It looks through all of those, so the timestamp should be recent. */
+  entriesWith(lockKey: string, sequence: number, timestamp: Timestamp): WindowEntry[] {
+    const found: WindowEntry[] = [];
+    for (let at = this.#entries.length - 1; at >= 0; at--) {
+      const entry = this.#entries[at]!;
+      if (entry.timestamp <= timestamp || entry.sequence <= sequence) break;
+      if (this.#sets.get(entry)?.has(lockKey) ?? entry.lockKeys.includes(lockKey))
+        found.push(entry);
+    }
+    return found;
+  }
+
   /** Whether a later batch than this one is known to have written the key, and is decided. */
   isSuperseded(lockKey: string, { sequence }: WindowEntry): boolean {
     this.#index();

@@ -4,11 +4,13 @@
  * its filter. It is in conflict only if both of these hold:
  *
  * 1. Something in that set was written since the snapshot. Otherwise the query would read the same bytes again.
- * 2. A row of the filter's range was written since, and matches before or after. Otherwise the same rows match, and they
- *    have the same values.
+ * 2. A row of the filter's range was written since, matches before or after, and differs in the part that the query uses.
+ *    Otherwise the same rows match, and they give the same answer.
  *
  * The second test covers the filter's whole range, not only the rows that were read. One write may move a document into
  * the part of an index that was read, and a second write may make it match without touching that index.
+ *
+ * A read of one row by its key needs neither a set nor a range. Both tests look that key up in the conflict window.
  *
  * What cannot be tested counts as matching: a write of a prepared transaction, a batch whose outcome is unknown, a row that
  * cannot be read, a write that the conflict window has forgotten, and everything beyond the limits below.
@@ -16,6 +18,7 @@
  * Source: Neumann, Mühlbauer & Kemper, "Fast Serializable Multi-Version Concurrency Control for Main-Memory Database
  * Systems" (2015), which validates against the writes' before and after images.
  */
+import { hasBytesAt } from "@kvs/codec";
 import { type TurnBudget, isKvsError } from "@kvs/env";
 import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "../batch-format.ts";
 import { type Entry, type EntryBatch, type ScanRange } from "../scan.ts";
@@ -38,24 +41,36 @@ import { type Footprint, type ReadQuota, ReadSet } from "./read-set.ts";
 const FILTERS_BYTES_MAX: number = 1 << 20;
 /** What a filter takes beside its own bytes, so a transaction keeps 1024 filters at most. */
 const FILTER_OVERHEAD_BYTES = 1024;
+/** The same for its reads by key, which must not use up the memory of the filters. Further ones count as reads of whole rows. */
+const POINTS_BYTES_MAX: number = 1 << 20;
+const POINT_OVERHEAD_BYTES = 512;
 /** Steps for one transaction: about a second of work, during which the later writes of an embedded store wait. */
 const STEPS_MAX = 500_000;
 /** Steps in the turn that proposes a commit. They are for the batches of the few moments since `testInTurns` ended. */
 const STEPS_AT_ONCE_MAX = 128;
 
+/** Tells which writes of a row matter to a read. Its functions keep no reference to the bytes. */
+export interface RowTest {
+  /** About the memory that it keeps. */
+  readonly sizeBytes: number;
+  /** Gives the same answer at every call, and true if it cannot tell. */
+  matches(key: Uint8Array, value: Uint8Array): boolean;
+  /**
+   * Present if the read uses only a part of a row, which includes all that `matches` looks at. Tells whether two values of one
+   * row differ in that part, and gives true if it cannot tell.
+   */
+  readonly differs?: ((before: Uint8Array, after: Uint8Array) => boolean) | undefined;
+}
+
 /** The condition by which a query chooses among the rows of a range of the main tree. */
-export interface RowFilter {
+export interface RowFilter extends RowTest {
   /** All rows that may match. */
   readonly range: KeyInterval;
-  /** About the memory that `matches` keeps. */
-  readonly sizeBytes: number;
   /**
    * Present if each write that matters adds a row to the range, which says what the write did. Only the rows that are new
    * since the snapshot are then tested. This gives the value of one that is gone again; `undefined` counts as matching.
    */
   readonly deletedValue?: (key: Uint8Array) => Uint8Array | undefined;
-  /** Gives the same answer at every call, and true if it cannot tell. It keeps no reference to the bytes. */
-  matches(key: Uint8Array, value: Uint8Array): boolean;
 }
 
 /** Reads the main tree as `Transaction.read`, `scanBatches` and `readFirst` do, and notes nothing. Close it. */
@@ -86,6 +101,15 @@ export class FilteredRead {
   }
 }
 
+/** A read of one row by its key, to which only some writes matter. */
+export interface PointRead {
+  readonly owner: FilteredReads;
+  readonly lockKey: string;
+  readonly test: RowTest;
+  /** As `FilteredRead.testedSequence`. */
+  testedSequence: number;
+}
+
 export interface FilteredReadsDependencies {
   readonly source: Pick<Store, "read" | "publishedTs">;
   readonly window: ConflictWindow;
@@ -104,7 +128,9 @@ export class FilteredReads {
   readonly #snapshot: () => Snapshot | undefined;
   readonly #queries: FilteredRead[] = [];
   readonly #quota: ReadQuota = { used: 0 };
+  readonly #points: PointRead[] = [];
   #sizeBytes = 0;
+  #pointBytes = 0;
   #stepCount = 0;
 
   /** @param snapshot Gives the transaction's, which may be replaced by a newer one. */
@@ -120,6 +146,34 @@ export class FilteredReads {
     this.#sizeBytes = sizeBytes;
     this.#queries.push(new FilteredRead(filter, this.#quota));
     return this.#queries.at(-1);
+  }
+
+  /** @returns `undefined` if there is no memory for the test. */
+  addPoint(lockKey: string, test: RowTest): PointRead | undefined {
+    const bytes = this.#pointBytes + lockKey.length + test.sizeBytes + POINT_OVERHEAD_BYTES;
+    if (bytes > POINTS_BYTES_MAX) return undefined;
+    this.#pointBytes = bytes;
+    this.#points.push({ owner: this, lockKey, test, testedSequence: 0 });
+    return this.#points.at(-1);
+  }
+
+  /** Whether the read is known within this turn to be in conflict. */
+  hasChanged(point: PointRead): boolean {
+    return atOnce(this.#findChangeOf(point))?.value !== undefined;
+  }
+
+  /** Whether writing this value, or deleting the row, may put the read in conflict. */
+  isChangedBy({ lockKey, test }: PointRead, value: Uint8Array | undefined): boolean {
+    const key = keyOfLockKey(lockKey);
+    try {
+      // A value that differs from itself is too long to test, and reading the row would take long, too.
+      if (value === undefined || test.differs?.(value, value) === true) return true;
+      const before = atOnce(this.#readAt(this.#snapshot(), key));
+      return before === undefined || matters(test, key, before.value?.value, value);
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      return true;
+    }
   }
 
   /**
@@ -151,6 +205,10 @@ export class FilteredReads {
   }
 
   *#findFirstMatch(countsUnread: boolean): Steps<string | undefined> {
+    for (const point of this.#points) {
+      const lockKey = this.#isWritten(point) ? yield* this.#findChangeOf(point) : undefined;
+      if (lockKey !== undefined) return lockKey;
+    }
     for (const query of this.#queries) {
       const lockKey = this.#isOutdated(query, countsUnread)
         ? yield* this.#findMatch(query)
@@ -169,16 +227,19 @@ export class FilteredReads {
     return this.#changes(countsUnread).next().value?.lockKey;
   }
 
-  *#changes(countsUnread: boolean): Generator<{ lockKey: string; query: FilteredRead }, undefined> {
-    let stepCount = 0;
+  *#changes(
+    countsUnread: boolean,
+  ): Generator<{ lockKey: string; query?: FilteredRead }, undefined> {
+    const budget = { steps: STEPS_AT_ONCE_MAX };
+    for (const point of this.#points) {
+      if (!this.#isWritten(point)) continue;
+      const found = budget.steps < 0 ? undefined : atOnce(this.#findChangeOf(point), budget);
+      if (found === undefined || found.value !== undefined) yield { lockKey: point.lockKey };
+    }
     for (const query of this.#queries) {
       if (!this.#isOutdated(query, countsUnread)) continue;
-      const steps = this.#findMatch(query);
-      let step = steps.next();
-      while (step.done !== true && step.value === undefined && ++stepCount <= STEPS_AT_ONCE_MAX)
-        step = steps.next();
-      if (step.done !== true) step.value?.catch(() => undefined); // nobody waits for this read
-      const lockKey = step.done === true ? step.value : this.#anyChange(query);
+      const found = atOnce(this.#findMatch(query), budget);
+      const lockKey = found === undefined ? this.#anyChange(query) : found.value;
       if (lockKey !== undefined) yield { lockKey, query };
     }
     return undefined;
@@ -187,17 +248,58 @@ export class FilteredReads {
   /** What the queries that are in conflict have read, and the rows that put them there. */
   conflicting(): Footprint[] {
     return Array.from(this.#changes(false), ({ lockKey, query }) => {
-      const { points, ranges } = query.reads.exactFootprint();
+      const { points, ranges } = query?.reads.exactFootprint() ?? { points: [], ranges: [] };
       return { points: [lockKey, ...points], ranges };
     });
   }
 
   /** Adds to a plain set all that must stay unchanged for the queries to keep their answers. */
   addTo(reads: ReadSet): void {
+    for (const { lockKey } of this.#points) reads.addPoint(lockKey);
     for (const query of this.#queries) {
       reads.addAll(query.reads);
       if (query.isOutdated) reads.closeRange(reads.openRange({ ...query.range }));
     }
+  }
+
+  /** Rule 1 for a read by key. */
+  #isWritten({ lockKey }: PointRead): boolean {
+    return this.#deps.window.isWrittenAfter(lockKey, this.#snapshot()?.timestamp ?? Infinity);
+  }
+
+  /** Rule 2 for a read by key. It tests the same values as `#findMatchIn`. @returns Its lock key, if it is in conflict. */
+  *#findChangeOf(point: PointRead): Steps<string | undefined> {
+    const { source, window } = this.#deps;
+    const { lockKey, test } = point;
+    try {
+      for (;;) {
+        if (this.#hasUnknownWrite(lockKey)) return lockKey;
+        const sequence = window.latestSequenceOf(lockKey);
+        if (sequence <= point.testedSequence) return undefined;
+        const key = keyOfLockKey(lockKey);
+        const before = (yield* this.#readAt(this.#snapshot(), key))?.value;
+        for (const entry of window.entriesWith(lockKey, point.testedSequence, source.publishedTs)) {
+          const inBatch = yield* testKeyInBatch(entry, key, (after) =>
+            matters(test, key, before, after),
+          );
+          if (inBatch ?? entry.timestamp > source.publishedTs) return lockKey;
+        }
+        const published = (yield* this.#readAt(undefined, key))?.value;
+        if (matters(test, key, before, published)) return lockKey;
+        point.testedSequence = Math.max(point.testedSequence, sequence);
+        yield undefined;
+      }
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      return lockKey;
+    }
+  }
+
+  /** Whether a row may have a write whose value cannot be read: one that is in doubt, prepared or forgotten. */
+  #hasUnknownWrite(lockKey: string): boolean {
+    const { window } = this.#deps;
+    if (this.#deps.isInDoubt() || window.isWrittenAfter(lockKey, Infinity)) return true;
+    return window.forgotten.covers(lockKey, this.#snapshot()!.timestamp);
   }
 
   /** Rule 1. */
@@ -245,15 +347,16 @@ export class FilteredReads {
   *#findMatchIn(entry: WindowEntry, query: FilteredRead): Steps<string | undefined> {
     const { source, window } = this.#deps;
     const { range, filter } = query;
-    const inBatch = yield* findMatchInBatch(entry, query);
-    if (typeof inBatch === "string") return inBatch;
+    const inBatch = yield* this.#findMatchInBatch(entry, query);
+    if (inBatch !== false) return inBatch === true ? undefined : inBatch;
     for (const [at, lockKey] of entry.lockKeys.entries()) {
       if (at % SLICE_KEYS === SLICE_KEYS - 1) yield undefined;
       if (!isInRange(lockKey, range) || window.isSuperseded(lockKey, entry)) continue;
-      if (!inBatch && entry.timestamp > source.publishedTs) return lockKey;
+      if (entry.timestamp > source.publishedTs) return lockKey;
       const key = keyOfLockKey(lockKey);
-      if (yield* this.#matchesAt(this.#snapshot(), key, filter)) return lockKey;
-      if (!inBatch && (yield* this.#matchesAt(undefined, key, filter))) return lockKey;
+      const before = yield* this.#readAt(this.#snapshot(), key);
+      const after = yield* this.#readAt(undefined, key);
+      if (matters(filter, key, before?.value, after?.value)) return lockKey;
       yield undefined;
     }
     return undefined;
@@ -261,7 +364,7 @@ export class FilteredReads {
 
   /** See `RowFilter.deletedValue`. A row that is not published yet counts as gone. */
   *#findNewMatchIn(entry: WindowEntry, query: FilteredRead): Steps<string | undefined> {
-    const inBatch = yield* findMatchInBatch(entry, query);
+    const inBatch = yield* this.#findMatchInBatch(entry, query);
     if (inBatch !== false) return inBatch === true ? undefined : inBatch;
     for (const [at, lockKey] of entry.lockKeys.entries()) {
       if (at % SLICE_KEYS === SLICE_KEYS - 1) yield undefined;
@@ -275,9 +378,31 @@ export class FilteredReads {
     return undefined;
   }
 
-  *#matchesAt(snapshot: Snapshot | undefined, key: Uint8Array, filter: RowFilter): Steps<boolean> {
-    const row = yield* this.#readAt(snapshot, key);
-    return row !== undefined && filter.matches(key, row.value);
+  /**
+   * Tests the values of a batch that is under way.
+   *
+   * @returns The lock key of a row that matches, or else whether all were tested: the window lets a decided batch go.
+   */
+  *#findMatchInBatch(entry: WindowEntry, { range, filter }: FilteredRead): Steps<string | boolean> {
+    const { batch } = entry;
+    if (batch === undefined) return false;
+    let count = 0;
+    for (const reader = new BatchReader().reset(batch); reader.next();) {
+      const lockKey = lockKeyOf(reader.tree, batch.subarray(reader.keyFrom, reader.keyTo));
+      const isTested = isInRange(lockKey, range);
+      if (isTested) {
+        const key = keyOfLockKey(lockKey);
+        const before =
+          filter.deletedValue === undefined
+            ? yield* this.#readAt(this.#snapshot(), key)
+            : undefined;
+        if (entry.batch === undefined) return false;
+        if (matters(filter, key, before?.value, valueAt(reader, batch))) return lockKey;
+      }
+      if (isTested || ++count % SLICE_KEYS === 0) yield undefined;
+      if (entry.batch === undefined) return false;
+    }
+    return true;
   }
 
   /** @param snapshot `undefined` for the newest published value. */
@@ -290,27 +415,56 @@ export class FilteredReads {
   }
 }
 
-/**
- * Tests the values of a batch that is under way.
- *
- * @returns The lock key of a row that matches, or else whether all were tested: the window lets a decided batch go.
- */
-function* findMatchInBatch(
+/** Rule 2 for one write. A value is `undefined` where the row is absent. */
+function matters(
+  test: RowTest,
+  key: Uint8Array,
+  before: Uint8Array | undefined,
+  after: Uint8Array | undefined,
+): boolean {
+  if (before !== undefined && after !== undefined && test.differs?.(before, after) === false)
+    return false;
+  if (before !== undefined && test.matches(key, before)) return true;
+  return after !== undefined && test.matches(key, after);
+}
+
+/** Whether a batch that is under way gives a key a value that passes a test; `undefined` if the window has let the batch go. */
+function* testKeyInBatch(
   entry: WindowEntry,
-  { range, filter }: FilteredRead,
-): Steps<string | boolean> {
+  key: Uint8Array,
+  passes: (value: Uint8Array | undefined) => boolean,
+): Steps<boolean | undefined> {
   const { batch } = entry;
-  if (batch === undefined) return false;
+  if (batch === undefined) return undefined;
   let count = 0;
   for (const reader = new BatchReader().reset(batch); reader.next();) {
-    const key = batch.subarray(reader.keyFrom, reader.keyTo);
-    const lockKey = reader.tree === MAIN_TREE ? lockKeyOf(MAIN_TREE, key) : undefined;
+    const { tree, keyFrom, keyTo } = reader;
     const isTested =
-      reader.type !== MUTATION_DELETE && lockKey !== undefined && isInRange(lockKey, range);
-    if (isTested && filter.matches(key, batch.subarray(reader.valueFrom, reader.valueTo)))
-      return lockKey;
+      tree === MAIN_TREE && keyTo - keyFrom === key.length && hasBytesAt(batch, keyFrom, key);
+    if (isTested && passes(valueAt(reader, batch))) return true;
     if (isTested || ++count % SLICE_KEYS === 0) yield undefined;
-    if (entry.batch === undefined) return false;
+    if (entry.batch === undefined) return undefined;
   }
-  return true;
+  return false;
+}
+
+function valueAt(reader: BatchReader, batch: Uint8Array): Uint8Array | undefined {
+  return reader.type === MUTATION_DELETE
+    ? undefined
+    : batch.subarray(reader.valueFrom, reader.valueTo);
+}
+
+/** Runs steps within this turn. @returns `undefined` if they wait for a read, or are more than the budget has left. */
+function atOnce<T>(
+  steps: Steps<T>,
+  budget = { steps: STEPS_AT_ONCE_MAX },
+): { readonly value: T } | undefined {
+  let step = steps.next();
+  while (step.done !== true && step.value === undefined) {
+    if (--budget.steps < 0) break;
+    step = steps.next();
+  }
+  if (step.done === true) return step;
+  step.value?.catch(() => undefined); // nobody waits for this read
+  return undefined;
 }

@@ -10,6 +10,8 @@
  *    open itself, and within `WAIT_MS_MAX` and `RUNNING_FACTOR`. A wait in which no reader ends suspends this rule for the key.
  *    It applies only above a replicated log, and to a writer that has all its locks, so no later write of its keys overtakes it.
  *
+ * For a reader of only a part of the row, both rules count only the writes that change this part.
+ *
  * Neither rule changes what is validated, so every schedule is as serializable as without them. Reads and autocommit writes
  * never wait here. With one warehouse, a transaction of TPC-C runs about 1.15 times, and 1.5 times without these rules.
  *
@@ -18,6 +20,7 @@
  */
 import { type Clock } from "@kvs/env";
 import { type ConflictWindow } from "./conflict-window.ts";
+import { type PointRead } from "./filtered-reads.ts";
 import { type LockTable } from "./lock-table.ts";
 import { type CommittingTransaction } from "./transaction-context.ts";
 import { type Transaction } from "./transaction.ts";
@@ -36,9 +39,9 @@ const RUNNING_FACTOR = 4;
 const SUSPENSION_FACTOR = 9;
 /** Keys whose conflicts are counted. The key whose latest conflict is the oldest makes room. */
 const KEYS_MAX = 256;
-/** Each commit looks through the readers, and each call of a reader through its keys. Further ones are only validated. */
+/** Each commit looks through the readers, and each call of a reader through its reads. Further ones are only validated. */
 const READERS_MAX = 256;
-const READER_KEYS_MAX = 8;
+const READER_READS_MAX = 8;
 
 interface ContendedKey {
   conflictCount: number;
@@ -47,9 +50,15 @@ interface ContendedKey {
   suspendedUntilMs: number;
 }
 
+interface HotRead {
+  readonly lockKey: string;
+  readonly key: ContendedKey;
+  /** Absent if the whole row was read. */
+  readonly part: PointRead | undefined;
+}
+
 interface Reader {
-  /** The hot keys that it has read, by their lock keys. */
-  readonly keys: Map<string, ContendedKey>;
+  readonly reads: HotRead[];
   /** The commits that wait for it. Each is called when the reader has proposed its batch, or has ended. */
   readonly waiters: Set<() => void>;
 }
@@ -88,12 +97,13 @@ export class HotKeys {
   }
 
   /** An open transaction has read this key, and its commit will be validated against that. */
-  noteRead(transaction: Transaction, lockKey: string): void {
+  noteRead(transaction: Transaction, lockKey: string, part?: PointRead): void {
     const key = this.#keys.size === 0 ? undefined : this.#recent(lockKey);
     if (key === undefined || key.conflictCount < CONFLICTS_MIN) return;
     if (this.#deps.locks.holds(transaction, lockKey)) return;
-    const reader = this.#readers.get(transaction) ?? { keys: new Map(), waiters: new Set() };
-    if (reader.keys.size < READER_KEYS_MAX) reader.keys.set(lockKey, key);
+    const reader: Reader = this.#readers.get(transaction) ?? { reads: [], waiters: new Set() };
+    if (reader.reads.some((read) => read.lockKey === lockKey && read.part === undefined)) return;
+    if (reader.reads.length < READER_READS_MAX) reader.reads.push({ lockKey, key, part });
     if (this.#readers.size < READERS_MAX) this.#readers.set(transaction, reader);
   }
 
@@ -102,8 +112,9 @@ export class HotKeys {
     const reader = this.#readers.size === 0 ? undefined : this.#readers.get(transaction);
     if (reader === undefined) return undefined;
     const timestamp = transaction.readTimestamp ?? Infinity;
-    for (const lockKey of reader.keys.keys()) {
-      if (this.#deps.window.isWrittenAfter(lockKey, timestamp)) return lockKey;
+    for (const { lockKey, part } of reader.reads) {
+      if (!this.#deps.window.isWrittenAfter(lockKey, timestamp)) continue;
+      if (part === undefined || part.owner.hasChanged(part)) return lockKey;
     }
     return undefined;
   }
@@ -116,9 +127,10 @@ export class HotKeys {
     const readers = new Set<Reader>();
     const keys = new Set<ContendedKey>();
     for (const [transaction, reader] of this.#readers) {
-      for (const [lockKey, key] of reader.keys) {
+      for (const { lockKey, key, part } of reader.reads) {
         if (!writes.has(lockKey) || nowMs < key.suspendedUntilMs) continue;
         if (!this.#mayCommitSoon(transaction)) break;
+        if (!isChangedBy(writes, part)) continue;
         readers.add(reader);
         keys.add(key);
       }
@@ -173,4 +185,12 @@ export class HotKeys {
     this.#keys.delete(lockKey);
     return undefined;
   }
+}
+
+/** Whether writes that include a row may change what was read of it. */
+function isChangedBy(
+  writes: CommittingTransaction["writes"],
+  part: PointRead | undefined,
+): boolean {
+  return part === undefined || part.owner.isChangedBy(part, writes.get(part.lockKey)!.value);
 }

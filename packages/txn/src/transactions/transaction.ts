@@ -14,6 +14,7 @@ import {
   FilteredReads,
   type PredicateReader,
   type RowFilter,
+  type RowTest,
 } from "./filtered-reads.ts";
 import { lockKeyOf, lockKeyRangeOf } from "./lock-key.ts";
 import type {
@@ -198,7 +199,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    *
    * @param snapshot As `TransactionScan.snapshot`.
    * @param mark As `TransactionScan.mark`.
-   * @param query As `TransactionScan.query`.
+   * @param query As `TransactionScan.query`; or, in the main tree, the test for the writes of this row that are conflicts.
    */
   // oxlint-disable-next-line eslint/max-params -- an object of options would be made for each row that is read
   read(
@@ -206,16 +207,19 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     tree: number = MAIN_TREE,
     snapshot?: Snapshot,
     mark?: number,
-    query?: FilteredRead,
+    query?: FilteredRead | RowTest,
   ): Found | Promise<Found> {
     this.#useToGoOn();
     if (this.#reads !== undefined || this.#writes.size > 0) {
       const lockKey = lockKeyOf(tree, key);
       const own = this.#writes.get(lockKey, mark);
       if (own !== undefined) return own.value && { value: own.value.slice(), version: 0 };
-      (query?.reads ?? this.#reads)?.addPoint(lockKey);
-      if (query === undefined && this.#reads !== undefined)
-        this.#context.hotKeys.noteRead(this, lockKey);
+      if (query !== undefined && "reads" in query) query.reads.addPoint(lockKey);
+      else if (this.#reads !== undefined) {
+        const part = query && this.#filteredReads().addPoint(lockKey, query);
+        if (part === undefined) this.#reads.addPoint(lockKey);
+        this.#context.hotKeys.noteRead(this, lockKey, part);
+      }
     }
     return this.#readCommitted(key, tree, this.#takeSnapshot() ?? snapshot);
   }
@@ -227,9 +231,11 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    * @returns What to give to each read of the query; `undefined` if its reads count as all others do.
    */
   noteFilter(filter: RowFilter): FilteredRead | undefined {
-    if (this.#reads === undefined) return undefined;
-    this.#queries ??= new FilteredReads(this.#context, () => this.#snapshot);
-    return this.#queries.add(filter);
+    return this.#reads && this.#filteredReads().add(filter);
+  }
+
+  #filteredReads(): FilteredReads {
+    return (this.#queries ??= new FilteredReads(this.#context, () => this.#snapshot));
   }
 
   /**

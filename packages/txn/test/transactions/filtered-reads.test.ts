@@ -1,6 +1,12 @@
 import { type Environment, sleep } from "@kvs/env";
-import { expect, test } from "vitest";
-import { type RowFilter, type Store, Transactions, simpleCommitLog } from "../../src/index.ts";
+import { describe, expect, test } from "vitest";
+import {
+  MAIN_TREE,
+  type RowFilter,
+  type Store,
+  Transactions,
+  simpleCommitLog,
+} from "../../src/index.ts";
 import { type Transaction } from "../../src/transactions/transaction.ts";
 import { bytes, newStorage, put, text, withStore } from "../fixture.ts";
 
@@ -23,7 +29,7 @@ interface Scene {
   readonly holdNext: () => () => void;
 }
 
-function scene(body: (scene: Scene) => Promise<void>): Promise<void> {
+function scene(body: (scene: Scene) => Promise<void>, windowKeysMax = 200_000): Promise<void> {
   return withStore(newStorage(), async (store, environment) => {
     await store.batch([put("r1", "red"), put("r2", "blue"), put("x", "0")]);
     let held: Promise<void> | undefined;
@@ -36,6 +42,7 @@ function scene(body: (scene: Scene) => Promise<void>): Promise<void> {
       source: store,
       log,
       preparedTree,
+      windowKeysMax,
     });
     const write: Scene["write"] = (key, value) =>
       transactions.write([{ key: bytes(key) }], () => [
@@ -221,3 +228,145 @@ test.each([
     expect(store.stats().openSnapshots).toBe(0);
   }),
 );
+
+/** Uses the first letter of each row. */
+const INITIAL: RowFilter = {
+  ...RED,
+  matches: () => true,
+  differs: (before, after) => before[0] !== after[0],
+};
+
+/** As `search`, for the row r1 alone. */
+async function lookUp(transactions: Transactions, filter = INITIAL): Promise<Transaction> {
+  const tx = transactions.begin();
+  await tx.read(bytes("r1"), MAIN_TREE, undefined, undefined, filter);
+  await tx.put(bytes(`own ${tx.id}`), bytes(""));
+  return tx;
+}
+
+describe.each<[string, typeof lookUp]>([
+  ["by key", lookUp],
+  ["by a scan", (transactions, filter) => search(transactions, ROWS, filter ?? INITIAL)],
+])("a part of a row that is read %s", (_how, begin) => {
+  test.each([
+    [["rose", "ruby"], "done"],
+    [["blue", "rose"], "done"],
+    [["rose", "blue"], "TXN_CONFLICT"],
+    [[undefined], "TXN_CONFLICT"],
+  ])("is compared with the newest of the published values %j", (values, outcome) =>
+    scene(async ({ transactions, write }) => {
+      const tx = await begin(transactions);
+
+      for (const value of values) await write("r1", value);
+
+      expect(await outcomeOf(tx.commit())).toBe(outcome);
+    }),
+  );
+
+  test.each([
+    ["rose", "ruby", "done"],
+    ["rose", "blue", "TXN_CONFLICT"],
+    ["rose", undefined, "TXN_CONFLICT"],
+    ["blue", "red", "TXN_CONFLICT"],
+  ])("is compared with both the published %s and the proposed %s", (published, proposed, outcome) =>
+    scene(async ({ transactions, environment, write, holdNext }) => {
+      const tx = await begin(transactions);
+      await write("r1", published);
+      const release = holdNext();
+      const written = write("r1", proposed);
+      await sleep(environment.clock, 1);
+
+      const committed = outcomeOf(tx.commit());
+      await sleep(environment.clock, 1);
+      release();
+      await written;
+
+      expect(await committed).toBe(outcome);
+    }),
+  );
+
+  test("is still watched after the transaction has moved to a newer snapshot", () =>
+    scene(async ({ transactions, write }) => {
+      const tx = await begin(transactions);
+      await Promise.all([write("r1", "rose"), write("x", "1")]);
+      await tx.put(bytes("x"), bytes("2"));
+
+      await write("r1", "blue");
+
+      expect(await outcomeOf(tx.commit())).toBe("TXN_CONFLICT");
+    }));
+
+  test.each([
+    ["is large", 200_000],
+    ["the window has forgotten", 100],
+  ])("is changed by a batch that %s", (_what, windowKeysMax) =>
+    scene(async ({ transactions, write }) => {
+      const tx = await begin(transactions);
+      const rows = [
+        put("r1", "blue"),
+        ...Array.from({ length: 4200 }, (_, at) => put(`zzzz${at}`, "")),
+      ];
+      const other = transactions.begin();
+      for (const { key } of rows) await other.put(key, bytes("blue"));
+
+      await other.commit();
+      for (let count = 0; count < 30; count++) await write("x", "1");
+
+      expect(await outcomeOf(tx.commit())).toBe("TXN_CONFLICT");
+    }, windowKeysMax),
+  );
+
+  test("counts as changed by a prepared write", () =>
+    scene(async ({ transactions }) => {
+      const [tx, other] = [await begin(transactions), transactions.begin()];
+      await other.put(bytes("r1"), bytes("blue"));
+
+      await transactions.prepared.prepare(other, "p", "");
+
+      expect(await outcomeOf(tx.commit())).toBe("TXN_CONFLICT");
+    }));
+
+  test("is guarded once its transaction is prepared", () =>
+    scene(async ({ transactions, write }) => {
+      await transactions.prepared.prepare(await begin(transactions), "p", "");
+
+      expect(await outcomeOf(write("r1", "blue"))).toBe("TXN_LOCK_TIMEOUT");
+    }));
+
+  test("is reserved for a retry only if it has changed", () =>
+    scene(async ({ transactions, write }) => {
+      const tx = await begin(transactions);
+      const before = tx.dependencies();
+
+      await write("r1", "rose");
+      expect(tx.dependencies()).toEqual({ points: [expect.stringContaining("own")], ranges: [] });
+      await write("r1", "blue");
+      expect(tx.dependencies().points).toEqual([expect.stringMatching(/r1$/u), ...before.points]);
+    }));
+
+  test("counts as the whole row if there is no memory for its test", () =>
+    scene(async ({ transactions, write }) => {
+      const tx = await begin(transactions, { ...INITIAL, sizeBytes: 2 << 20 });
+
+      await write("r1", "rose");
+
+      expect(await outcomeOf(tx.commit())).toBe("TXN_CONFLICT");
+    }));
+});
+
+test("a row that was read by key is compared once however often it was written, and else not at all", () =>
+  scene(async ({ transactions, write }) => {
+    let count = 0;
+    const counting = { ...INITIAL, differs: () => ++count < 0 };
+    const [first, second] = [
+      await lookUp(transactions, counting),
+      await lookUp(transactions, counting),
+    ];
+
+    await write("r2", "green");
+    await first.commit();
+    expect(count).toBe(0);
+    for (const value of ["rose", "ruby", "rust"]) await write("r1", value);
+    await second.commit();
+    expect(count).toBe(1);
+  }));

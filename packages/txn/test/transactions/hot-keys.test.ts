@@ -1,6 +1,6 @@
 import { type Clock, KvsError, isKvsError, sleep } from "@kvs/env";
 import { expect, test, vi } from "vitest";
-import { type Transaction, Transactions, simpleCommitLog } from "../../src/index.ts";
+import { MAIN_TREE, type Transaction, Transactions, simpleCommitLog } from "../../src/index.ts";
 import { bytes, codeIs, newStorage, put, text, withStore } from "../fixture.ts";
 
 const [HOT, OTHER] = [bytes("hot"), bytes("other")];
@@ -23,6 +23,18 @@ class Shop {
     const reader = this.transactions.begin();
     await reader.put(bytes(`order ${this.#orders++}`), HOT);
     await reader.get(HOT);
+    return reader;
+  }
+
+  /** As `reader`, and uses only one byte of the value. */
+  async readerOf(at: number): Promise<Transaction> {
+    const reader = this.transactions.begin();
+    await reader.put(bytes(`order ${this.#orders++}`), HOT);
+    await reader.read(HOT, MAIN_TREE, undefined, undefined, {
+      sizeBytes: 0,
+      matches: () => true,
+      differs: (before, after) => before[at] !== after[at],
+    });
     return reader;
   }
 
@@ -141,6 +153,25 @@ test("the writer of a hot key lets its readers commit first, and waits no longer
 
     expect((await committed).version).toBeLessThan(await writer.decided!);
     expect(await delay).toBeLessThan(20);
+  }));
+
+test("the reader of a part of a hot row neither holds up a writer of the rest, nor fails by it", () =>
+  withShop(async (shop) => {
+    const reader = await shop.readerOf(5);
+
+    expect(await shop.delayOf(await shop.writer(30))).toBe(0);
+
+    await reader.get(OTHER);
+    await reader.commit();
+  }));
+
+test("both rules apply to a write of the part of a hot row that was read", () =>
+  withShop(async (shop) => {
+    const reader = await shop.readerOf(0);
+
+    expect(await shop.delayOf(await shop.writer(30))).toBeGreaterThan(0);
+
+    await expect(reader.get(OTHER)).rejects.toEqual(codeIs("TXN_CONFLICT"));
   }));
 
 test("the writer of a key that is not hot does not wait", () =>

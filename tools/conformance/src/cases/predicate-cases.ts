@@ -123,7 +123,7 @@ async function itemsIn(database: Database, count: number): Promise<Collection<It
 }
 
 /** Runs a body in a transaction that also writes a key, and tells how its commit ends. */
-async function outcomeOf(
+export async function outcomeOf(
   database: Database,
   body: (tx: Transaction) => Promise<void>,
 ): Promise<string> {

@@ -19,7 +19,7 @@ import { sampleSize } from "./stream-stages.ts";
 export function needOf(call: StageCall | undefined): Need {
   if (call?.name === "$sample")
     return { sample: { size: sampleSize(call), random: call.run.scope.random } };
-  if (call?.name === "$project") return { paths: includedBy(call) };
+  if (call?.name === "$project") return includedBy(call);
   if (call?.name !== "$group" && call?.name !== "$sortByCount") return "whole";
   const { fields, name } = call;
   return {
@@ -55,17 +55,18 @@ function groupsOf(call: StageCall): GroupEnds | undefined {
 }
 
 /**
- * Returns the paths of a `$project` that includes exactly one field, and perhaps `_id`. A projection of several fields
- * does not qualify, because an index could give those fields in another order than the document has them.
+ * Returns the paths of a `$project` that only includes fields. An index may cover one field and `_id`. It could give
+ * several fields in another order than the document has them.
  */
-function includedBy({ operand }: StageCall): readonly string[] | undefined {
+function includedBy({ operand }: StageCall): Need {
   const members = new Map(entriesIn(operand));
   const id = members.has("_id") ? flagOf(members.get("_id")!) : true;
   members.delete("_id");
-  const [only, other] = members;
-  if (id === undefined || only === undefined || other !== undefined || flagOf(only[1]) !== true)
-    return undefined;
-  return id ? ["_id", only[0]] : [only[0]];
+  const isInclusion =
+    members.size > 0 && [...members.values()].every((given) => flagOf(given) === true);
+  if (id === undefined || !isInclusion) return "whole";
+  const paths = [...(id ? ["_id"] : []), ...members.keys()];
+  return members.size === 1 ? { paths } : { orderedPaths: paths };
 }
 
 /** The path in `"$path"` and in `{ name: "$path" }`. Both take a missing value for null, as an index does. */

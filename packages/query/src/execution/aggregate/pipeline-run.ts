@@ -171,10 +171,10 @@ export class PipelineRun extends ManyFields implements Turns {
       collation: () => undefined, // the pipeline has one for all its collections
       expressionScope: () => this.scope,
       open: async () => this.#whileOpen(collection),
-      byId: async (id) => {
+      byId: async (id, test) => {
         const view = this.#whileOpen(collection);
         const key = view && rowKeyOfId(view.space, id);
-        const found = key && (await view?.documentAt(key));
+        const found = key && (await view?.documentAt(key, test));
         return found === undefined && (await isSeries()) ? NO_ID_INDEX : found;
       },
     };
