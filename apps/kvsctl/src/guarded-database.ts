@@ -28,7 +28,9 @@ export function guardedDatabase(
     async begin(options) {
       const transaction = await inner.begin(options);
       return {
-        id: transaction.id,
+        get id() {
+          return transaction.id;
+        },
         get isOpen() {
           return transaction.isOpen;
         },

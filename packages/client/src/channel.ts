@@ -156,6 +156,9 @@ export class Channel extends ManyFields implements SiteState {
   #isProven = false;
   /** As in the server's `Welcome`. */
   takesAtCommit = false;
+  transactionPrefix: string | undefined;
+  /** Of the latest BEGIN_AHEAD. */
+  lastSerial = 0;
   #hasSessions = false;
   #takesTraces = false;
   /** Of the traced requests that are about to be sent, if there are any. */
@@ -499,6 +502,7 @@ export class Channel extends ManyFields implements SiteState {
     this.#expect(welcome.login);
     this.#hasSessions = welcome.hasSessions === true;
     this.takesAtCommit = welcome.takesAtCommit === true;
+    this.transactionPrefix = welcome.transactionPrefix;
     this.#takesTraces = welcome.takesTraces === true;
     this.isStandby = welcome.isStandby;
     this.timelineStart = welcome.timelineStart;

@@ -277,9 +277,22 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 
   beginOn(channel: Channel, kind: RequestKind, fields: number): FrameWriter {
-    if (this.#closing !== undefined) throw clientClosed();
-    if (!RELEASING_CODES.has(kind.code)) this.#pending.checkCapacity();
+    this.admit(kind);
     return this.beginAdmittedOn(channel, kind, fields);
+  }
+
+  /** The checks of `beginOn`. */
+  admit(kind: RequestKind): void {
+    this.requireOpen();
+    if (!RELEASING_CODES.has(kind.code)) this.#pending.checkCapacity();
+  }
+
+  /** A channel to the leader on which a request overtakes no earlier one; `undefined` if requests have to wait. */
+  readyChannel(): Channel | undefined {
+    if (this.#frames.isFilling) this.#flush();
+    if (this.#pacers.size > 0 || this.#frames.isWaiting(this.#environment.clock.monotonicMs()))
+      return undefined;
+    return this.#pickLeader();
   }
 
   /** As `beginOn`, for a call that has passed `checkCapacity` before. It works while the client closes. */
@@ -295,6 +308,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
 
   abortOn(channel: Channel): void {
     this.#pinned.abort(channel);
+    if (!channel.isAlive) this.#pinned.forget(channel);
   }
 
   /** Sends the requests buffered for this channel. @returns Whether there were any. */
@@ -356,8 +370,13 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
 
   /** @throws {KvsError} `CLIENT_CLOSED`, `OVERLOADED`. */
   checkCapacity(): void {
-    if (this.#closing !== undefined) throw clientClosed();
+    this.requireOpen();
     this.#pending.checkCapacity();
+  }
+
+  /** @throws {KvsError} `CLIENT_CLOSED`. */
+  requireOpen(): void {
+    if (this.#closing !== undefined) throw clientClosed();
   }
 
   /** Flushes at the end of the turn, or at once if the frame is large. */

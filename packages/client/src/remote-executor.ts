@@ -1,3 +1,4 @@
+import { encodeDocument } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import {
   type AnswerTo,
@@ -5,6 +6,7 @@ import {
   type DataRequest,
   type DatabaseExecutor,
   type FrameReader,
+  AHEAD_NUMBERS_FROM,
   type LiveAllRequest,
   type LiveRequest,
   REQUEST_FORMATS,
@@ -24,6 +26,7 @@ import { type RequestPath, ask, pathAs, pathAt, pathWithin } from "./request.ts"
 import { send } from "./send-request.ts";
 
 const BEGIN = requestKind(RequestCode.BEGIN)!;
+const BEGIN_AHEAD = { ...requestKind(RequestCode.BEGIN_AHEAD)!, name: BEGIN.name };
 /** How older releases refuse LIVE and LIVE_ALL: as an unknown code, or within RELAXED as a bad request. */
 const UNKNOWN_LIVE = /^PROTOCOL_.* request with code 9[68]\b/;
 const VERIFYING: ReadonlySet<string> = new Set(["verify", "verifyStatus", "repairNode"]);
@@ -85,10 +88,29 @@ export class RemoteExecutor implements DatabaseExecutor {
   /** Begins a transaction on any available connection. */
   async begin({ claims, ...options }: BeginOptions): Promise<TransactionExecutor> {
     const path = claims === undefined ? this.#dispatcher : pathAs(this.#dispatcher, claims);
-    const begun = await ask(path, BEGIN, 1, readBegun, (frame) =>
-      frame.document(transactionOptionsDocument(options)),
+    const [dispatcher, document] = [this.#dispatcher, transactionOptionsDocument(options)];
+    const begin = (): Promise<BegunTransaction> =>
+      ask(path, BEGIN, 1, readBegun, (frame) => frame.document(document));
+    const channel = options.isAhead === true ? dispatcher.readyChannel() : undefined;
+    if (channel?.transactionPrefix === undefined)
+      return new RemoteTransaction(dispatcher, await begin());
+    const serial = ++channel.lastSerial;
+    const id = `${channel.transactionPrefix}${serial}`;
+    const encodedClaims = claims && encodeDocument(claims);
+    const frame = dispatcher.beginOn(channel, BEGIN_AHEAD, 3);
+    frame.uint(serial);
+    frame.bytesIfAny(encodedClaims);
+    frame.document(document);
+    const transaction = new RemoteTransaction(dispatcher, {
+      id,
+      number: AHEAD_NUMBERS_FROM + serial,
+      channel,
+    });
+    transaction.awaitBegin(
+      dispatcher.submitOn(channel, BEGIN_AHEAD, () => undefined, id),
+      begin,
     );
-    return new RemoteTransaction(this.#dispatcher, begun);
+    return transaction;
   }
 }
 

@@ -2,6 +2,7 @@ import { type KvsError, type Span, isKvsError } from "@kvs/env";
 import {
   type AnswerTo,
   type DataRequest,
+  FRAME_TARGET_BYTES,
   type FrameWriter,
   NUMBER,
   RequestCode,
@@ -18,6 +19,7 @@ import { type AnswerReader } from "./pending-request.ts";
 import { ONCE_FIELDS } from "./request-frames.ts";
 import { type ChannelPath, type RequestPath, ask, copyOf, pathWithin } from "./request.ts";
 import { send } from "./send-request.ts";
+import { UnconfirmedBegin } from "./unconfirmed-begin.ts";
 
 const WITHIN = requestKind(RequestCode.WITHIN)!;
 const AT_COMMIT = requestKind(RequestCode.AT_COMMIT)!;
@@ -46,23 +48,36 @@ export interface BegunTransaction {
   readonly channel: Channel;
 }
 
+/** A request whose own fields are being written, from this offset of the frame. */
+interface WrittenRequest {
+  readonly frame: FrameWriter;
+  readonly from: number;
+  readonly fields: number;
+  readonly afterWrites: number | undefined;
+}
+
 /**
  * A transaction that a server holds for one connection. Its requests use that connection, in call order. An unanswered
  * request ends the transaction, which must not commit without it.
  */
 export class RemoteTransaction implements TransactionExecutor, RequestPath {
-  readonly id: string;
+  /** It changes, with number and channel, if its begin has to be repeated. */
+  id: string;
   readonly pinned: ChannelPath;
   /** The server generates the ids, since requests of a transaction are never resent. */
   readonly ids = undefined;
   readonly isRepeatable = false;
-  readonly #number: number;
-  readonly #channel: Channel;
+  #number: number;
+  #channel: Channel;
   readonly #dispatcher: Dispatcher;
   /** Why the transaction accepts no more requests. */
   #ended: string | undefined;
   /** The id under which it was prepared. */
   #preparedAs: string | undefined;
+  #unconfirmed: UnconfirmedBegin | undefined;
+  #written: WrittenRequest | undefined;
+  /** Why it could not begin. */
+  #failure: unknown;
 
   constructor(dispatcher: Dispatcher, begun: BegunTransaction) {
     this.id = begun.id;
@@ -70,6 +85,22 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     this.#channel = begun.channel;
     this.#dispatcher = dispatcher;
     this.pinned = dispatcher;
+  }
+
+  /** Lets it take requests while its BEGIN_AHEAD is unanswered. */
+  awaitBegin(begun: Promise<unknown>, begin: () => Promise<BegunTransaction>): void {
+    this.#unconfirmed = new UnconfirmedBegin({
+      begun,
+      abandon: () => this.#letGo(),
+      beginAgain: async () => {
+        ({ id: this.id, number: this.#number, channel: this.#channel } = await begin());
+      },
+      settle: (failure) => {
+        this.#unconfirmed = undefined;
+        this.#failure = failure;
+        if (failure !== undefined) this.#end("could not begin");
+      },
+    });
   }
 
   get isOpen(): boolean {
@@ -97,31 +128,44 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     return send(path, request);
   }
 
-  begin(kind: RequestKind, fields: number): FrameWriter {
+  /** @param afterWrites Of a write of `atCommit`. The first is admitted for all, or a client with a low limit could never commit. */
+  begin(kind: RequestKind, fields: number, afterWrites?: number): FrameWriter {
     this.#requireOpen();
-    const isWithin = isData(kind);
-    const frame = this.#dispatcher.beginOn(
-      this.#channel,
-      isWithin ? WITHIN : kind,
-      fields + (isWithin ? 2 : 1),
-    );
-    frame.uint(this.#number);
-    if (isWithin) frame.uint(kind.code);
+    if (!afterWrites) this.#dispatcher.admit(kind);
+    const frame = this.#writeHead(kind, fields, afterWrites);
+    if (this.#unconfirmed !== undefined)
+      this.#written = { frame, from: frame.sizeBytes, fields, afterWrites };
     return frame;
   }
 
-  /** The path for a write of `atCommit`. The first is admitted for all, or a client with a low limit could never commit. */
+  #writeHead(kind: RequestKind, fields: number, afterWrites: number | undefined): FrameWriter {
+    this.#dispatcher.requireOpen();
+    const head = [this.#number];
+    let outer = isData(kind) ? WITHIN : kind;
+    if (afterWrites !== undefined) {
+      this.#requireAtCommit();
+      head.push(afterWrites);
+      outer = AT_COMMIT;
+    }
+    if (outer !== kind) head.push(kind.code);
+    const frame = this.#dispatcher.beginAdmittedOn(this.#channel, outer, head.length + fields);
+    for (const field of head) frame.uint(field);
+    return frame;
+  }
+
+  /** A begin that was repeated may have reached an older node, which would commit without the writes. */
+  #requireAtCommit(): void {
+    if (this.takesAtCommit) return;
+    this.#letGo();
+    throw transactionLost(
+      this.id,
+      undefined,
+      `transaction ${this.id} has moved to an older server`,
+    );
+  }
+
   #pathAfter(writes: number): RequestPath {
-    const begin = ({ code }: RequestKind, fields: number): FrameWriter => {
-      this.#requireOpen();
-      if (writes === 0) this.#dispatcher.checkCapacity();
-      const frame = this.#dispatcher.beginAdmittedOn(this.#channel, AT_COMMIT, fields + 3);
-      frame.uint(this.#number);
-      frame.uint(writes);
-      frame.uint(code);
-      return frame;
-    };
-    return { ...copyOf(this), begin };
+    return { ...copyOf(this), begin: (kind, fields) => this.begin(kind, fields, writes) };
   }
 
   abort(error: unknown): boolean {
@@ -130,7 +174,36 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   }
 
   submit<T>(kind: RequestKind, read: AnswerReader<T>, span?: Span): Promise<T> {
-    return this.#submit(isData(kind) ? WITHIN : kind, read, span);
+    const outer = isData(kind) ? WITHIN : kind;
+    const submit = (): Promise<T> => this.#submit(outer, read, span);
+    const answer =
+      this.#unconfirmed === undefined
+        ? submit()
+        : this.#submitEarly(this.#unconfirmed, kind, submit);
+    answer.catch((error: unknown) => this.#failed(outer, error));
+    return answer;
+  }
+
+  /** Keeps the bytes of the request, since its caller may change its objects before it is sent again. */
+  #submitEarly<T>(
+    unconfirmed: UnconfirmedBegin,
+    kind: RequestKind,
+    submit: () => Promise<T>,
+  ): Promise<T> {
+    const { frame, from, fields, afterWrites } = this.#written!;
+    const bytes = frame.fieldsSince(from);
+    unconfirmed.hasCallers ||= afterWrites === undefined;
+    if (unconfirmed.hasFailed) this.#dispatcher.abortOn(this.#channel);
+    return unconfirmed.add(unconfirmed.hasFailed ? undefined : submit(), async () => {
+      if (bytes.length >= FRAME_TARGET_BYTES) this.#dispatcher.cutOn(this.#channel);
+      try {
+        this.#writeHead(kind, fields, afterWrites).copyFields(bytes);
+      } catch (error) {
+        this.#dispatcher.abortOn(this.#channel);
+        throw error;
+      }
+      return submit();
+    });
   }
 
   async #prepare(
@@ -138,6 +211,13 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     request: DataRequest & { readonly type: "prepare" },
   ): Promise<undefined> {
     this.#admitEnd();
+    if (this.#unconfirmed !== undefined) {
+      // A prepare outlives its connection, so it must not be sent twice.
+      this.#end("is being prepared");
+      await this.#unconfirmed.settled;
+      if (this.#failure === undefined) this.#ended = undefined;
+      this.#admitEnd();
+    }
     const prepared = send(path, request);
     this.#end("is being prepared");
     try {
@@ -174,16 +254,38 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     this.#ended = how;
   }
 
-  /**
-   * Sends the commit and refuses further requests. If the answer is lost and the cluster has sessions, asks it for the
-   * outcome.
-   */
-  async #requestCommit(span: Span | undefined, afterWrites: number): Promise<number> {
-    const dispatcher = this.#dispatcher;
-    const { session, hasSessions } = dispatcher;
+  /** Sends the commit and refuses further requests. */
+  #requestCommit(span: Span | undefined, afterWrites: number): Promise<number> {
     if (afterWrites === 0) this.#admitEnd();
     else this.#requireOpen();
     this.#end("is being committed");
+    const commit = (): Promise<number> => this.#sendCommit(span, afterWrites);
+    return this.#unconfirmed === undefined
+      ? commit()
+      : this.#commitEarly(this.#unconfirmed, commit);
+  }
+
+  /** A commit follows an unanswered begin only if its outcome can be asked for, and no caller would be left without an answer. */
+  async #commitEarly(
+    unconfirmed: UnconfirmedBegin,
+    commit: () => Promise<number>,
+  ): Promise<number> {
+    const { session, hasSessions } = this.#dispatcher;
+    if (hasSessions && session.isOpen && !unconfirmed.hasFailed && !unconfirmed.hasCallers) {
+      const committed = commit();
+      if (!(await unconfirmed.hasStopped(committed))) return committed;
+    }
+    await unconfirmed.settled;
+    if (this.#failure !== undefined) throw this.#failure;
+    return commit();
+  }
+
+  /** If the answer is lost and the cluster has sessions, asks it for the outcome. */
+  async #sendCommit(span: Span | undefined, afterWrites: number): Promise<number> {
+    const dispatcher = this.#dispatcher;
+    const { session, hasSessions } = dispatcher;
+    dispatcher.requireOpen(); // or its connection could close before the answer
+    if (afterWrites > 0) this.#requireAtCommit();
     const fields = afterWrites === 0 ? [this.#number] : [this.#number, afterWrites];
     if (!hasSessions) {
       const frame = dispatcher.beginAdmittedOn(this.#channel, COMMIT, fields.length);
@@ -253,14 +355,13 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   }
 
   #requireOpen(): void {
+    if (this.#failure !== undefined) throw this.#failure;
     if (this.#ended !== undefined) throw transactionEnded(this.id, this.#ended, this.#preparedAs);
   }
 
   #submit<T>(kind: RequestKind, read: AnswerReader<T>, span: Span | undefined): Promise<T> {
     if (span !== undefined) this.#dispatcher.traceOn(this.#channel, span);
-    const answer = this.#dispatcher.submitOn(this.#channel, kind, read, this.id);
-    answer.catch((error: unknown) => this.#failed(kind, error));
-    return answer;
+    return this.#dispatcher.submitOn(this.#channel, kind, read, this.id);
   }
 
   #failed(kind: RequestKind, error: unknown): void {

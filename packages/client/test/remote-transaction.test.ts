@@ -141,7 +141,7 @@ test("a commit whose answer is lost is of unknown outcome, and never made twice"
   withEngine(async ({ connect, simulation, sleep }) => {
     await using db = await connect();
     const seen = new Set<string>();
-    for (let delayMs = 0; delayMs < 6; delayMs += 0.2) {
+    for (let delayMs = 0; delayMs < 6; delayMs += 0.05) {
       const key = `after ${delayMs}`;
       await db.kv.put(key, 0);
       let runs = 0;

@@ -4,6 +4,7 @@ import * as api from "../src/index.ts";
 test("the package exports these names", () => {
   expect(Object.keys(api).toSorted()).toMatchInlineSnapshot(`
     [
+      "AHEAD_NUMBERS_FROM",
       "BATCH_BYTES_MAX",
       "BATCH_OPERATIONS_MAX",
       "BulkWriteError",

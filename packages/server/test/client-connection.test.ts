@@ -26,6 +26,7 @@ test("a HELLO is answered with a version and a node", async () => {
       version: 1,
       nodeId: "n7",
       takesAtCommit: true,
+      transactionPrefix: expect.stringMatching(/^t-[0-9a-f]{16}-$/u) as string,
       connectionId: expect.stringMatching(/^[0-9a-f]{24}$/u) as string,
     });
   });

@@ -72,6 +72,49 @@ test("a handle for a user parses inserts and obeys the rules, whether with or as
   expect(await handle.collection("tasks").count({ n: 1 })).toBe(4);
 });
 
+test("atCommit has the types and the parsing of a definition, also across databases", async () => {
+  const app = defineDatabase({ collections: { things: { schema: Counted } } });
+  const [a, b] = [await opened(app), await opened(app)];
+
+  await transactionAcross([a, b], async (both) => {
+    for (const tx of both) tx.atCommit.collection("things").insert({});
+  });
+  const refused = transactionAcross([a, b], async ([first, second]) => {
+    first.atCommit.collection("things").updateMany({ n: 1 }, { $inc: { n: 1 } });
+    // @ts-expect-error -- a number
+    second.atCommit.collection("things").insert({ n: "one" });
+  });
+
+  await expect(refused).rejects.toThrow("SCHEMA_VIOLATION: write 0 of atCommit");
+  for (const db of [a, b])
+    expect(await db.collection("things").find().toArray()).toMatchObject([{ n: 1 }]);
+});
+
+test("atCommit writes in the step of a migration and at the finish of a job", async () => {
+  await using db = await open(":memory:");
+  const app = defineDatabase({
+    collections: { things: { schema: Counted } },
+    migrations: [
+      {
+        name: "fill",
+        run: (step) =>
+          step.transaction(async (tx) => tx.atCommit.collection("things").insert({ n: 5 })),
+      },
+    ],
+  });
+  const queue = db.with(app).queue("jobs");
+
+  await migrate(db, app);
+  await queue.add({});
+  await using _worker = queue.work((job) =>
+    job.finish(async (tx) => tx.atCommit.collection("things").insert({})),
+  );
+
+  await expect
+    .poll(() => db.collection("things").distinct("n"), { timeout: 30_000 })
+    .toEqual([1, 5]);
+});
+
 const Named = z.object({ _id: z.string().toLowerCase().default("first") });
 
 test.each([

@@ -13,6 +13,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { ALL_CASES } from "../src/all-cases.ts";
 import { readExamples } from "../src/api-page.ts";
 import { AGGREGATE_CASES } from "../src/cases/aggregate-cases.ts";
+import { AT_COMMIT_CASES } from "../src/cases/at-commit-cases.ts";
 import { CATALOG_CASES } from "../src/cases/catalog-cases.ts";
 import { CHANGE_CASES } from "../src/cases/change-cases.ts";
 import { DEFINITION_CASES } from "../src/cases/definition-cases.ts";
@@ -68,8 +69,8 @@ function stubGlobal(name: string, value: unknown): void {
 }
 
 // The limit is an alarm for imports that nobody meant. A feature that needs room raises it, and the figure in docs/browser.md.
-test("the file has at most 119,000 bytes after gzip, and needs nothing of Node.js", () => {
-  expect(gzipSync(code).length).toBeLessThanOrEqual(119_000);
+test("the file has at most 120,000 bytes after gzip, and needs nothing of Node.js", () => {
+  expect(gzipSync(code).length).toBeLessThanOrEqual(120_000);
   expect(code).not.toMatch(/\bimport\b|\bBuffer\.|\bprocess\.\w|\bsetImmediate\b|\bFunction\(/);
 });
 
@@ -82,6 +83,7 @@ describe("conformance", () => {
       ...[KEY_CASES, SCHEMA_CASES, CATALOG_CASES, PLAN_CASES, AGGREGATE_CASES].flat(),
       ...[INPUT_CASES, TRANSACTION_CASES, CHANGE_CASES, SEARCH_CASES, VECTOR_CASES].flat(),
       ...DEFINITION_CASES,
+      ...AT_COMMIT_CASES,
       ...KIND_CASES,
       ...LIVE_CASES,
       ...HISTORY_CASES,

@@ -33,6 +33,7 @@ import { type RunningNode, startNode } from "../src/make-data.ts";
 import { RELEASES, type Release, ReleasedProgram, whyAbsent } from "../src/released-program.ts";
 import { upgradeWithFallbacks } from "./fallback-forms.ts";
 import { useReleasedServer, workWhileHalfUpgraded } from "./leases-and-queues.ts";
+import { writeAtCommitWhileHalfUpgraded } from "./round-trips.ts";
 import { askReleasedUnderRules, setRulesWhileHalfUpgraded } from "./ruled-callers.ts";
 import {
   KVSCTL,
@@ -97,6 +98,8 @@ for (const release of RELEASES) {
           upgradeWithFallbacks(folder, releasedServer));
         test("rules for documents are refused until the last node is upgraded", () =>
           setRulesWhileHalfUpgraded(folder, releasedServer));
+        test("the writes of atCommit are all or nothing, whichever release leads", () =>
+          writeAtCommitWhileHalfUpgraded(folder, releasedServer));
         test("leases and queues lose nothing while a released node leads", () =>
           workWhileHalfUpgraded(folder, releasedServer));
       }

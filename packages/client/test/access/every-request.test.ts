@@ -215,6 +215,7 @@ const OF_CONNECTION: readonly Asked[] = [
   [RequestCode.CURSOR_CLOSE, 1],
   [RequestCode.FOLLOW_NEXT, 1],
   [RequestCode.BEGIN, encodeDocument({})],
+  [RequestCode.BEGIN_AHEAD, 1, null, encodeDocument({})],
   [RequestCode.WITHIN, 1, ...onWire("get")],
   [RequestCode.AT_COMMIT, 1, 0, ...onWire("put")],
   [RequestCode.OPEN_SESSION],
@@ -439,7 +440,7 @@ test("an account without rights opens the default database alone, and begins not
     expect(await codeOf(world.connect({ apiKey }, "_cluster"))).toBe("FORBIDDEN");
     expect(opened.code).toBe("ok");
     expect(codes.join(" ")).toBe(
-      "ok CURSOR_EXPIRED ok CURSOR_EXPIRED FORBIDDEN TXN_ENDED TXN_ENDED ok FORBIDDEN SESSION_EXPIRED FORBIDDEN FORBIDDEN FORBIDDEN",
+      "ok CURSOR_EXPIRED ok CURSOR_EXPIRED FORBIDDEN FORBIDDEN TXN_ENDED TXN_ENDED ok FORBIDDEN SESSION_EXPIRED FORBIDDEN FORBIDDEN FORBIDDEN",
     );
   }));
 

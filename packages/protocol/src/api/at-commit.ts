@@ -114,6 +114,7 @@ export class NotedWrites implements Executor {
   /** The writes that were ever noted, including those that were dropped. */
   count = 0;
   readonly #inner: TransactionExecutor;
+  readonly #sendsSingly: boolean;
   #writes: NotedWrite[] = [];
   #isClosed = false;
   /** Settles when each `rollbackTo` has dropped its writes, or has failed. */
@@ -121,7 +122,8 @@ export class NotedWrites implements Executor {
   /** Rule 3. */
   #ending: Promise<unknown> | undefined;
 
-  constructor(inner: TransactionExecutor) {
+  constructor(inner: TransactionExecutor, sendsSingly: boolean) {
+    this.#sendsSingly = sendsSingly;
     this.#inner = inner;
   }
 
@@ -176,13 +178,21 @@ export class NotedWrites implements Executor {
     }
   }
 
+  #canSendTogether(writes: readonly NotedWrite[]): boolean {
+    return (
+      this.#inner.takesAtCommit === true &&
+      !this.#sendsSingly &&
+      writes.every(({ isKept }) => isKept)
+    );
+  }
+
   async #send(
     writes: readonly NotedWrite[],
     end: DataRequest | undefined,
     context: RequestContext,
   ): Promise<unknown> {
     const inner = this.#inner;
-    const isTogether = inner.takesAtCommit === true && writes.every(({ isKept }) => isKept);
+    const isTogether = this.#canSendTogether(writes);
     const unanswered: Promise<unknown>[] = [];
     for (const [afterWrites, write] of writes.entries()) {
       if (unanswered.length === (isTogether ? UNANSWERED_MAX : 1)) await requireSuccess(unanswered);

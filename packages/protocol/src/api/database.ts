@@ -377,15 +377,31 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   transaction<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R> {
     const { clock, random } = this.#deps;
     // A program may replace `begin`, and then sees every attempt.
-    const begin: TransactionRunner["begin"] = (given, retryOf) =>
-      retryOf === undefined || this.begin !== ExecutorDatabase.prototype.begin
+    const begin: TransactionRunner["begin"] = (given, retryOf, failure) =>
+      this.begin !== ExecutorDatabase.prototype.begin
         ? this.begin(given)
-        : this.#beginAgain({ ...checkTransactionOptions(given), retryOf });
+        : this.#beginAttempt(given, retryOf, failure?.code);
     return runTransaction({ clock, random, begin }, body, options);
   }
 
-  async #beginAgain(options: BeginOptions): Promise<Transaction> {
-    return new ExecutorTransaction(await this.executor.begin(options));
+  /** A retry awaits its begin, which may wait for reservations and would use up the time of the first request. */
+  async #beginAttempt(
+    given: Isolation | TransactionOptions,
+    retryOf: string | undefined,
+    failure: string | undefined,
+  ): Promise<Transaction> {
+    try {
+      const options: BeginOptions = {
+        ...checkTransactionOptions(given),
+        retryOf,
+        isAhead: retryOf === undefined,
+      };
+      // A server whose limits cannot take the writes of `atCommit` together would refuse every attempt.
+      const sendsSingly = failure === "OVERLOADED" || failure === "RATE_LIMITED";
+      return new ExecutorTransaction(await this.executor.begin(options), sendsSingly);
+    } catch (error) {
+      throw withCallerStack(error);
+    }
   }
 
   lease(name: string, options?: LeaseOptions): Promise<Lease> {

@@ -22,8 +22,12 @@ interface Attempt extends Pick<Transaction, "id" | "rollback"> {
 export interface TransactionRunner<T extends Attempt = Transaction> {
   readonly clock: Clock;
   readonly random: Random;
-  /** @param retryOf As `BeginOptions.retryOf`. */
-  readonly begin: (options: Isolation | TransactionOptions, retryOf?: string) => Promise<T>;
+  /** @param retryOf As `BeginOptions.retryOf`. @param failure Why that attempt has failed. */
+  readonly begin: (
+    options: Isolation | TransactionOptions,
+    retryOf?: string,
+    failure?: KvsError,
+  ) => Promise<T>;
 }
 
 /**
@@ -45,14 +49,16 @@ export async function runTransaction<R, T extends Attempt = Transaction>(
   const endMs = runner.clock.monotonicMs() + deadlineMs;
   let pauseMs = PAUSE_MS_FIRST;
   let tx: T | undefined;
+  let failure: KvsError | undefined;
   for (let tries = 1; ; tries++) {
     try {
-      tx = await runner.begin(begin, tx?.id);
+      tx = await runner.begin(begin, tx?.id, failure);
       return await runOnce(tx, body);
     } catch (error) {
       const mayRepeat = isKvsError(error) && error.retryable && error.outcome === "none";
       const restMs = endMs - runner.clock.monotonicMs();
       if (!mayRepeat || restMs <= 0 || tries === attempts) throw error;
+      failure = error;
       await sleep(runner.clock, Math.min(restMs, pauseMs * runner.random.nextFloat()));
       pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX);
     }

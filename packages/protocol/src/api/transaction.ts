@@ -97,9 +97,10 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
     adviseOnMisnamedCalls(this.prototype, "tx");
   }
 
-  constructor(executor: TransactionExecutor) {
+  /** @param sendsSingly Whether each write of `atCommit` awaits the one before it. */
+  constructor(executor: TransactionExecutor, sendsSingly = false) {
     super(executor);
-    this.#writes = new NotedWrites(executor);
+    this.#writes = new NotedWrites(executor, sendsSingly);
     this.#kv = new ExecutorKeyValue(this.#writes);
     this.#calls = new CallerStackExecutor(this.#writes);
   }

@@ -55,6 +55,8 @@ export const CURSOR_IDLE_MS = 1_800_000;
 
 /** Open transactions of one connection: each holds locks, and its writes in memory. */
 export const TRANSACTIONS_MAX = 1000;
+/** The number of a transaction is this plus the serial of its BEGIN_AHEAD. The numbers that a server gives stay below. */
+export const AHEAD_NUMBERS_FROM: number = 2 ** 48;
 /** The default idle time after which a transaction is rolled back. */
 export const TRANSACTION_TIMEOUT_MS = 60_000;
 /** The longest idle timeout that a transaction may request. */

@@ -44,6 +44,10 @@ export interface BeginOptions extends TransactionOptions {
    * reserves what conflicted, for which `begin` may wait. An id that the database does not know is ignored.
    */
   readonly retryOf?: string | undefined;
+  /** Lets a client return the transaction before its server has answered. A failure to begin then fails its requests. */
+  readonly isAhead?: boolean | undefined;
+  /** The id that a server has promised for it. It has no form on the wire. */
+  readonly id?: string | undefined;
   /** As `RequestContext.claims`, for all requests of the transaction. */
   readonly claims?: Claims | undefined;
   /** The most that the transaction may store. It has no form on the wire. */

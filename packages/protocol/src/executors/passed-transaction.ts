@@ -7,14 +7,16 @@ import type { Executor, TransactionExecutor } from "./executor.ts";
  * transaction would stay in memory until the next full collection.
  */
 export class PassedTransaction implements TransactionExecutor {
-  readonly id: string;
   readonly execute: Executor["execute"];
   readonly #inner: InnerTransaction;
 
   constructor(inner: InnerTransaction, execute: Executor["execute"]) {
-    this.id = inner.id;
     this.execute = execute;
     this.#inner = inner;
+  }
+
+  get id(): string {
+    return this.#inner.id;
   }
 
   get isOpen(): boolean {

@@ -6,7 +6,7 @@
  *   50–59  requests that may be sent again, and reads that may be behind                 60–69  more of collections
  *   70–79  accounts and tenants         80–89  collections and databases as a whole                              90–99  changes
  *
- * A new request may also take a code from 100 to 127.
+ * A new request whose range is full may take any free code below 128.
  */
 import type { RequestCode } from "./requests.ts";
 
@@ -28,6 +28,7 @@ export interface ConnectionCodes {
   readonly CURSOR_NEXT: 16;
   readonly CURSOR_CLOSE: 17;
   readonly FOLLOW_NEXT: 18;
+  readonly BEGIN_AHEAD: 19;
   readonly BEGIN: 30;
   readonly WITHIN: 31;
   readonly OPEN_SESSION: 50;
@@ -46,6 +47,7 @@ export const CONNECTION_KINDS: readonly RequestKind[] = [
   kind(16, "cursor-next", "bound"),
   kind(17, "cursor-close", "bound"),
   kind(18, "follow-next", "bound"),
+  kind(19, "begin-ahead", "bound"),
   kind(30, "begin"),
   kind(31, "within", "bound"),
   kind(50, "open-session", "bound"),

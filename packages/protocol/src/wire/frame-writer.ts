@@ -120,6 +120,15 @@ export class FrameWriter {
     if (session !== undefined) writeUint64(buffer, at + 2, session);
   }
 
+  /** A copy of what was written since `sizeBytes` was `from`, for `copyFields`. */
+  fieldsSince(from: number): Uint8Array {
+    return new Uint8Array(this.#writer.buffer.subarray(from, this.sizeBytes));
+  }
+
+  copyFields(fields: Uint8Array): void {
+    this.#writer.bytes(fields);
+  }
+
   /** Ends the current message. */
   end(): void {
     assert(this.#isOpen, "only what was begun is ended");

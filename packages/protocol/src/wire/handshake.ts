@@ -82,6 +82,8 @@ export interface Welcome extends SiteState {
   readonly takesTraces?: boolean;
   /** Whether the server knows AT_COMMIT, and the count of writes in a COMMIT. Default: false. */
   readonly takesAtCommit?: boolean;
+  /** Present if the server takes BEGIN_AHEAD. The id of such a transaction is this text and its serial. */
+  readonly transactionPrefix?: string | undefined;
   /** The server's id for this connection. Any client that knows it can end the connection in a later HELLO. */
   readonly connectionId?: string;
   /** The `suspects` that are alive: their requests wait until the server has capacity. */
@@ -121,13 +123,20 @@ export function welcomeDocument(welcome: Welcome): DocumentObject {
     nodeId,
     ...(hasSessions ? { hasSessions } : {}),
     ...(welcome.takesTraces === true ? { takesTraces: true } : {}),
-    ...(welcome.takesAtCommit === true ? { takesAtCommit: true } : {}),
+    ...transactionsDocument(welcome),
     ...(connectionId === undefined ? {} : { connectionId }),
     ...(held.length > 0 ? { held } : {}),
     ...(welcome.compression === undefined ? {} : { compression: welcome.compression }),
     ...siteDocument(welcome),
     ...(welcome.challenge === undefined ? {} : { challenge: welcome.challenge }),
     ...(welcome.login === undefined ? {} : { login: definedMembers(welcome.login) }),
+  };
+}
+
+function transactionsDocument({ takesAtCommit, transactionPrefix }: Welcome): DocumentObject {
+  return {
+    ...(takesAtCommit === true && { takesAtCommit }),
+    ...(transactionPrefix !== undefined && { transactionPrefix }),
   };
 }
 
@@ -224,6 +233,7 @@ const WELCOME = new MessageSchema<Welcome>("the answer to a HELLO", HANDSHAKE, {
   hasSessions: ifKnown(z.literal(true)),
   takesTraces: ifKnown(z.literal(true)),
   takesAtCommit: ifKnown(z.literal(true)),
+  transactionPrefix: ifKnown(z.string()),
   connectionId: ifKnown(z.string()),
   held: ids,
   compression: ifKnown(z.enum(["fast", "zstd"])),

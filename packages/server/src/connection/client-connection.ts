@@ -16,7 +16,7 @@
  * 4. The database is released when the connection is closed and no request is in flight.
  * 5. Before its login a client opens no database, and none of its long frames is read.
  */
-import { type DocumentObject, toHex } from "@kvs/codec";
+import { type DocumentObject, encodeUtf8, toHex } from "@kvs/codec";
 import {
   AssertionFailure,
   CancelSource,
@@ -31,6 +31,7 @@ import {
   type TurnBudget,
 } from "@kvs/env";
 import {
+  ExecutorDatabase,
   FrameReader,
   HELLO_BYTES_MAX,
   type ClusterStatus,
@@ -522,10 +523,12 @@ export class ClientConnection extends ManyFields {
     const replica = access === undefined ? own : access.replicaFor(principal, own);
     const executor = cluster.inFrontOf(hostedExecutor(lease.database));
     const takesTraces = environment.tracer !== undefined;
+    const transactionPrefix = this.#transactionPrefix(lease);
     this.#exchange = new Exchange({
       executor: guarded(executor, guards, caller),
       replica,
       principal,
+      transactionPrefix,
       limits,
       admission,
       metrics,
@@ -548,7 +551,13 @@ export class ClientConnection extends ManyFields {
     const held = suspects.filter((each) => this.#host.find(each)?.isHolding === true);
     const compression = this.#outbox.compression?.choose(hello.compression);
     const site = siteOf(cluster.status());
-    const agreed = { hasSessions, takesTraces, takesAtCommit: true, compression };
+    const agreed = {
+      hasSessions,
+      takesTraces,
+      takesAtCommit: true,
+      transactionPrefix,
+      compression,
+    };
     this.#answerHello(id, { ...welcome, ...agreed, connectionId, held, ...site });
     if (takesNotes === true && replica !== undefined) {
       const members = (): number => cluster.membersVersion;
@@ -559,6 +568,13 @@ export class ClientConnection extends ManyFields {
       this.#outbox.compression!.begin();
     }
     this.#proceed();
+  }
+
+  /** Other callers see ids, so the connection's secret is hashed. A program that replaces `begin` makes ids of its own. */
+  #transactionPrefix({ database }: DatabaseLease): string | undefined {
+    if (database.begin !== ExecutorDatabase.prototype.begin) return undefined;
+    const hash = this.#host.environment.hashes?.sha256(encodeUtf8(this.connectionId));
+    return hash && `t-${toHex(hash.subarray(0, 8))}-`;
   }
 
   /** @throws {KvsError} `RATE_LIMITED`. */

@@ -15,7 +15,7 @@ import {
  * when the one before it has ended. Other transactions of the connection do not wait for it.
  */
 export class ClientTransaction implements Executor {
-  readonly #inner: TransactionExecutor;
+  #inner: TransactionExecutor;
   #pending = 0;
   /** Settles with the last of the calls made so far. */
   #tail: Promise<void> = Promise.resolve();
@@ -30,6 +30,19 @@ export class ClientTransaction implements Executor {
 
   constructor(inner: TransactionExecutor) {
     this.#inner = inner;
+  }
+
+  /**
+   * One whose calls wait until it has begun. Only a rollback and the opening of a walk pass the queue, and so meet the
+   * stand-in. If it fails to begin, all calls get that error from the stand-in.
+   */
+  static ahead(id: string, beginning: Promise<TransactionExecutor>): ClientTransaction {
+    const execute = async (request: DataRequest, context: RequestContext): Promise<unknown> =>
+      (await beginning).execute(request, context);
+    const standIn = { id, isOpen: true, isAwaited: false, execute };
+    const transaction = new ClientTransaction(standIn as TransactionExecutor);
+    void transaction.#enqueue(async () => (transaction.#inner = await beginning));
+    return transaction;
   }
 
   get id(): string {

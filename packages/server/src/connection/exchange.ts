@@ -43,6 +43,7 @@ import { type ClientTransaction } from "./client-transaction.ts";
 import { CursorTable } from "./cursor-table.ts";
 import { type FrameReservation } from "./frame-reservation.ts";
 import { type AnswerWriter, type HandledRequest, type Poll, handlerOf } from "./handlers.ts";
+import { type InFlight, InFlightList } from "./in-flight-list.ts";
 import { type Outbox } from "./outbox.ts";
 import { TransactionTable } from "./transaction-table.ts";
 import { WriteFence } from "./write-fence.ts";
@@ -60,61 +61,6 @@ export const DRAIN_POLL_MS = 5;
 /** A closing port waits for a client that steps its cursor, unless it pauses for this long. */
 export const CURSOR_PAUSE_MS = 500;
 
-/** A request that waits for the database. */
-interface InFlight {
-  readonly id: number;
-  readonly kind: RequestKind;
-  /** Its number, if it is a numbered write outside a transaction; else 0. */
-  readonly sequence: number;
-  readonly bytes: number;
-  readonly arrivedMs: number;
-  readonly deadlineMs: number;
-  /** The transaction to roll back at the request's deadline. */
-  readonly transaction: ClientTransaction | undefined;
-  /** The memory of the long frame that carried it. */
-  readonly reservation: FrameReservation | undefined;
-  /** Ends the work for an answer that nobody waits for. */
-  readonly cancel: (() => void) | undefined;
-  /** Whether it was answered at its deadline. Its late result is then dropped. */
-  isAnswered: boolean;
-  /** Its neighbours in `InFlightList`. */
-  before: InFlight | undefined;
-  next: InFlight | undefined;
-}
-
-/** Requests in the order in which they began. A map would give each a hash, and be rebuilt all the time. */
-class InFlightList {
-  size = 0;
-  #first: InFlight | undefined;
-  #last: InFlight | undefined;
-
-  add(request: InFlight): void {
-    request.before = this.#last;
-    if (this.#last === undefined) this.#first = request;
-    else this.#last.next = request;
-    this.#last = request;
-    this.size++;
-  }
-
-  delete(request: InFlight): void {
-    const { before, next } = request;
-    assert(before !== undefined || this.#first === request, "a request leaves once");
-    if (before === undefined) this.#first = next;
-    else before.next = next;
-    if (next === undefined) this.#last = before;
-    else next.before = before;
-    request.before = undefined;
-    request.next = undefined;
-    this.size--;
-  }
-
-  toArray(): InFlight[] {
-    const all: InFlight[] = [];
-    for (let each = this.#first; each !== undefined; each = each.next) all.push(each);
-    return all;
-  }
-}
-
 /** A read of one value, which can be repeated in place of keeping its answer. */
 interface Repeatable<T> {
   readonly request: InFlight;
@@ -126,6 +72,7 @@ export interface ExchangeDependencies {
   readonly executor: DatabaseExecutor;
   readonly replica: HostedReplica | undefined;
   readonly principal: Principal;
+  readonly transactionPrefix?: string | undefined;
   readonly clock: Clock;
   /** The share of a turn for all connections together. Each handles at least one request. */
   readonly budget: TurnBudget;
@@ -167,6 +114,7 @@ export class Exchange extends ManyFields implements HandledRequest {
   readonly transactions: TransactionTable;
   readonly itemsMax: number;
   afterWrites: number | undefined;
+  serial: number | undefined;
   readonly #deps: ExchangeDependencies;
   readonly #inFlight = new InFlightList();
   readonly #fence = new WriteFence();
@@ -219,6 +167,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     });
     this.transactions = new TransactionTable({
       transactionsMax: limits.transactionsMax,
+      prefix: deps.transactionPrefix,
       timeoutMsMax: limits.transactionTimeoutMsMax,
     });
   }
@@ -544,14 +493,14 @@ export class Exchange extends ManyFields implements HandledRequest {
     this.#consistency = undefined;
     this.#at = undefined;
     this.afterWrites = undefined;
+    this.serial = undefined;
     this.#claims = undefined;
     this.#number = undefined;
     this.#traceparent = this.#deps.traces?.take(reader.id);
     let kind = requestKind(reader.code);
     if (kind === undefined) throw unknownCode(reader.code);
     const remainingMs = reader.uint();
-    if (kind.code === RequestCode.ONCE) kind = this.#readOnce(reader);
-    else if (kind.code === RequestCode.AS) kind = this.readAs(reader);
+    kind = this.#unwrap(kind, reader);
     this.#kind = kind;
     this.#deadlineMs = this.#arrivedMs + remainingMs;
     this.#asked = undefined;
@@ -566,6 +515,17 @@ export class Exchange extends ManyFields implements HandledRequest {
     else handler(this, reader);
   }
 
+  /** BEGIN_AHEAD serial, claims?, options → as BEGIN. */
+  #unwrap(kind: RequestKind, reader: FrameReader): RequestKind {
+    if (kind.code === RequestCode.ONCE) return this.#readOnce(reader);
+    if (kind.code === RequestCode.AS) return this.readAs(reader);
+    if (kind.code !== RequestCode.BEGIN_AHEAD) return kind;
+    this.serial = reader.uint();
+    const claims = reader.bytesIfAny();
+    this.#claims = claims && decodeClaims(claims);
+    return requestKind(RequestCode.BEGIN)!;
+  }
+
   #renew(reader: FrameReader): void {
     const welcome = this.#deps.renew(reader.bytes());
     if (welcome === undefined) throw secondHello();
@@ -578,6 +538,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     const asked = { id: reader.id, kind, bytes: reader.wholeBytes, deadlineMs: this.#deadlineMs };
     if (this.#isNeverLimited(kind)) throttle.payBytes(Math.max(0, asked.bytes - FREE_BYTES));
     else if (kind.code === RequestCode.OPEN_SESSION) throttle.admitSession(this.#nowMs);
+    else if (this.serial !== undefined) throttle.admitNow(asked, this.#nowMs);
     else if (kind.isBound) this.#asked = asked;
     else throttle.admit(asked, this.#nowMs);
     if (!this.#isNeverLimited(kind)) throttle.meter?.countRequest(asked.bytes);

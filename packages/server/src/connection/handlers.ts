@@ -52,6 +52,8 @@ export interface HandledRequest {
   readonly context: RequestContext;
   /** Becomes the member of `context` with this name. */
   afterWrites: number | undefined;
+  /** Of a BEGIN_AHEAD. */
+  readonly serial: number | undefined;
   readonly replica: HostedReplica | undefined;
   readonly cursors: CursorTable;
   readonly transactions: TransactionTable;
@@ -233,7 +235,9 @@ const handleBegin: Handler = (handled, reader) => {
   const given = readTransactionOptions(decodeDocument(reader.bytes()));
   const { claims } = handled.context;
   const options = claims === undefined ? given : { ...given, claims };
-  handled.later(handled.transactions.begin(handled.executor, options), BEGUN);
+  const { transactions, executor, serial } = handled;
+  if (serial === undefined) handled.later(transactions.begin(executor, options), BEGUN);
+  else handled.later(transactions.beginAhead(executor, options, serial), BEGUN);
 };
 
 const BEGUN: AnswerWriter<BegunTransaction> = {

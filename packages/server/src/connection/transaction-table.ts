@@ -1,5 +1,6 @@
 import { FreshMap, KvsError } from "@kvs/env";
 import {
+  AHEAD_NUMBERS_FROM,
   type DatabaseExecutor,
   TRANSACTION_TIMEOUT_MS,
   type TransactionOptions,
@@ -11,6 +12,8 @@ export interface TransactionTableOptions {
   readonly transactionsMax: number;
   /** The longest idle timeout that a client may ask for. */
   readonly timeoutMsMax: number;
+  /** As `Welcome.transactionPrefix`. */
+  readonly prefix?: string | undefined;
 }
 
 /** A transaction that was begun, and its number on the connection. */
@@ -20,7 +23,7 @@ export interface BegunTransaction {
 }
 
 /**
- * The transactions of one connection. Numbers are 1, 2, 3 …, and never used again.
+ * The transactions of one connection. Numbers are 1, 2, 3 …, or follow from the client's serials. They are never used again.
  *
  * A transaction that ended by a timeout or a conflict stays until its slot is needed, so that a late call learns why.
  */
@@ -29,6 +32,7 @@ export class TransactionTable {
   readonly #transactions = new FreshMap<number, ClientTransaction>();
   #beginning = 0;
   #lastNumber = 0;
+  #lastSerial = 0;
   #isOver = false;
 
   constructor(options: TransactionTableOptions) {
@@ -51,12 +55,10 @@ export class TransactionTable {
   /** @throws {KvsError} `TOO_MANY_TRANSACTIONS` (retryable), and as `Database.begin`. */
   async begin(database: DatabaseExecutor, options: TransactionOptions): Promise<BegunTransaction> {
     this.#ensureCapacity();
-    const { timeoutMs = TRANSACTION_TIMEOUT_MS } = options;
-    const bounded = Math.min(timeoutMs, this.#options.timeoutMsMax);
     this.#beginning++;
     try {
       const transaction = new ClientTransaction(
-        await database.begin({ ...options, timeoutMs: bounded }),
+        await database.begin({ ...options, timeoutMs: this.#timeoutOf(options) }),
       );
       if (this.#isOver) await transaction.rollback();
       const number = ++this.#lastNumber;
@@ -65,6 +67,37 @@ export class TransactionTable {
     } finally {
       this.#beginning--;
     }
+  }
+
+  /** As `begin`, but the transaction takes requests at once. They wait in its queue. */
+  async beginAhead(
+    database: DatabaseExecutor,
+    options: TransactionOptions,
+    serial: number,
+  ): Promise<BegunTransaction> {
+    const { prefix } = this.#options;
+    if (prefix === undefined || serial <= this.#lastSerial || serial >= AHEAD_NUMBERS_FROM) {
+      const message =
+        "BEGIN_AHEAD needs a transactionPrefix from the server, and a rising serial below 2^48";
+      throw protocolError("PROTOCOL_BAD_REQUEST", message);
+    }
+    this.#lastSerial = serial;
+    this.#ensureCapacity();
+    const [number, id] = [AHEAD_NUMBERS_FROM + serial, `${prefix}${serial}`];
+    const beginning = database.begin({ ...options, id, timeoutMs: this.#timeoutOf(options) });
+    this.#transactions.set(number, ClientTransaction.ahead(id, beginning));
+    if (this.#isOver) this.discard(number);
+    try {
+      await beginning;
+    } catch (error) {
+      this.remove(number);
+      throw error;
+    }
+    return { number, id };
+  }
+
+  #timeoutOf({ timeoutMs = TRANSACTION_TIMEOUT_MS }: TransactionOptions): number {
+    return Math.min(timeoutMs, this.#options.timeoutMsMax);
   }
 
   find(number: number): ClientTransaction | undefined {

@@ -178,6 +178,18 @@ export class Throttle {
     pay(shares, 1, 0, nowMs);
   }
 
+  /**
+   * Pays for a request that its client repeats in another form, so that no turn can be promised to it.
+   *
+   * @throws {KvsError} `RATE_LIMITED`.
+   */
+  admitNow({ bytes }: Asked, nowMs: number): void {
+    const { refusals, shares } = this.#deps;
+    const excess = this.#turn?.excess ?? excessOf(shares, nowMs);
+    if (excess !== undefined) throw refusals.refuse(excess);
+    pay(shares, 1, bytes, nowMs);
+  }
+
   /** Pays for bytes that are not refused: an answer, or a request that is never limited. */
   payBytes(bytes: number): void {
     pay(this.#deps.shares, 0, bytes, this.#deps.clock.monotonicMs());

@@ -29,6 +29,8 @@ export interface TransactionOptions {
   readonly locksOnlyChanges?: boolean;
   /** The id of the failed attempt that it repeats, whose priority it inherits. An unknown id is ignored. */
   readonly retryOf?: string | undefined;
+  /** An id that no other transaction has, in place of one of the store's own. Such a transaction cannot be joined. */
+  readonly id?: string | undefined;
   /** Who may repeat it: a retry with the same name here. Without one, no retry inherits from it. */
   readonly database?: string | undefined;
   /** The owner, as `MemoryBudget` takes it, whose shares of the open transactions and of their memory it uses. */
@@ -40,7 +42,8 @@ export interface TransactionOptions {
 const TIMEOUT_MS_DEFAULT = 60_000;
 export const LOCK_TIMEOUT_MS_DEFAULT = 5000;
 
-export type ResolvedTransactionOptions = Required<Omit<TransactionOptions, "retryOf">>;
+export type ResolvedTransactionOptions = Required<Omit<TransactionOptions, "retryOf" | "id">> &
+  Pick<TransactionOptions, "id">;
 
 export function resolveTransactionOptions(
   options: TransactionOptions | Isolation = {},
@@ -50,6 +53,7 @@ export function resolveTransactionOptions(
   const { timeoutMs = TIMEOUT_MS_DEFAULT, lockTimeoutMs = LOCK_TIMEOUT_MS_DEFAULT } = given;
   const { locksOnlyChanges = false, database, shareOwner, writeBytesMax } = given;
   return {
+    id: given.id,
     isolation,
     mode,
     readOnly,

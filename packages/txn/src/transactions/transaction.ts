@@ -137,7 +137,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   get id(): string {
-    return this.#context.nameOf(this.number);
+    return this.options.id ?? this.#context.nameOf(this.number);
   }
 
   get shareOwner(): string | undefined {

@@ -1,0 +1,78 @@
+/**
+ * The requests of a transaction that were sent behind its BEGIN_AHEAD, before the answer to that.
+ *
+ *   sent ──(begun)────────────────────────────────▶ the callers get the answers
+ *     └──(refused or lost)──▶ failed ──(BEGIN)───▶ the requests are sent again, in order
+ *                                └──(fails too)──▶ the callers get that error
+ *
+ * 1. No caller sees an answer before the begin is confirmed. So a new leader or a stale connection costs no attempt.
+ * 2. Nothing is sent again while the first copy may be committed.
+ */
+import { isKvsError } from "@kvs/env";
+
+interface EarlyRequest {
+  /** Absent for a request that was made after the failure. */
+  readonly answer: Promise<unknown> | undefined;
+  readonly sendAgain: () => Promise<unknown>;
+  readonly resolve: (answer: unknown) => void;
+}
+
+export interface BeginSteps {
+  readonly begun: Promise<unknown>;
+  /** Rolls back what the first begin may have left. */
+  readonly abandon: () => void;
+  readonly beginAgain: () => Promise<void>;
+  /** Called before any caller gets its answer. */
+  readonly settle: (failure: unknown) => void;
+}
+
+export class UnconfirmedBegin {
+  hasFailed = false;
+  /** Whether a caller may await an answer. Only the commit awaits the writes of `atCommit`. */
+  hasCallers = false;
+  /** Never rejects. */
+  readonly settled: Promise<void>;
+  readonly #requests: EarlyRequest[] = [];
+  #mayBeCommitted: Promise<boolean> | undefined;
+
+  constructor(steps: BeginSteps) {
+    this.settled = this.#confirm(steps);
+  }
+
+  /** The answer that the caller of a request gets. */
+  add<T>(answer: Promise<T> | undefined, sendAgain: () => Promise<T>): Promise<T> {
+    answer?.catch(() => undefined); // it is dropped if the begin fails
+    return new Promise<unknown>(
+      (resolve) => void this.#requests.push({ answer, sendAgain, resolve }),
+    ) as Promise<T>;
+  }
+
+  /** Whether a commit that was sent behind the begin has had no effect because the begin has failed. */
+  async hasStopped(commit: Promise<unknown>): Promise<boolean> {
+    this.#mayBeCommitted = commit.then(
+      () => true,
+      (error: unknown) => !isKvsError(error) || error.outcome !== "none",
+    );
+    if (await this.#mayBeCommitted) return false;
+    await this.settled;
+    return this.hasFailed;
+  }
+
+  async #confirm(steps: BeginSteps): Promise<void> {
+    let failure: unknown;
+    try {
+      await steps.begun;
+    } catch (error) {
+      this.hasFailed = true;
+      steps.abandon();
+      const mayRepeat = isKvsError(error) && error.retryable && error.code !== "DEADLINE_EXCEEDED";
+      if (!mayRepeat || (await this.#mayBeCommitted) === true) failure = error;
+      else failure = await steps.beginAgain().catch((next: unknown) => next);
+    }
+    steps.settle(failure);
+    for (const { answer, sendAgain, resolve } of this.#requests) {
+      if (failure === undefined) resolve(this.hasFailed ? sendAgain() : answer);
+      else resolve(Promise.reject(failure));
+    }
+  }
+}
