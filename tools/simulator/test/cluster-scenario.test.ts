@@ -43,3 +43,23 @@ test(
     }
   },
 );
+
+test(
+  "transactions that read fields by projections are serializable",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    const calm = { plan: NO_FAULTS, cutsMs: undefined, diskBytes: undefined, canRoll: false };
+    const overrides = {
+      ...calm,
+      hasFieldLists: true,
+      hasIndexes: false,
+      thinkMs: 5,
+      safetyMs: 2000,
+    };
+
+    const { violations, probes } = await new ClusterRun(1, {}, overrides).run();
+
+    expect(violations).toEqual([]);
+    expect(probes.get("cluster.field-appended")).toBeGreaterThan(50);
+  },
+);

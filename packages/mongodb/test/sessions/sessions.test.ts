@@ -133,6 +133,32 @@ test("an error, an abort, a higher number and the end of the session each end a 
     ]);
   }));
 
+test.each([
+  { ...FIND, filter: { _id: 1 }, projection: { tax: 1 }, limit: 1, singleBatch: true },
+  { ...FIND, projection: { sales: 0 } },
+  {
+    aggregate: "things",
+    pipeline: [{ $match: { tax: null } }, { $group: { _id: 1, n: { $sum: 1 } } }],
+    cursor: {},
+  },
+])("a transaction conflicts only with writes of the fields that it reads by %j", (read) =>
+  withNode(async (ask, cluster) => {
+    await ask(insert(1));
+    for (const [field, outcome] of [
+      ["sales", OK],
+      ["tax", "WriteConflict"],
+    ] as const) {
+      const session = cluster.session();
+      await play(ask, [
+        [{ ...read, ...session.start(1) }, OK],
+        [{ insert: "things", documents: [{ _id: field }], ...session.within(1) }, OK],
+        [{ update: "things", updates: [{ q: { _id: 1 }, u: { $inc: { [field]: 1 } } }] }, { n: 1 }],
+        [session.commit(1), outcome],
+      ]);
+    }
+  }),
+);
+
 test("a locked document fails another transaction, and holds an autocommit write until the transaction's time is over", () =>
   withNode(async (ask, cluster) => {
     const [first, second] = [cluster.session(), cluster.session()];

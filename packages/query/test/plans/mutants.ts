@@ -145,7 +145,10 @@ export const mutants = [
     file: "packages/query/src/plans/read-fields.ts",
     find: "computed?.reads ?? []",
     replace: "[]",
-    tests: { "packages/query/test/plans/read-fields.test.ts": "same answer at the commit" },
+    tests: {
+      "tools/simulator/test/cluster-scenario.test.ts": "read fields by projections",
+      "packages/query/test/plans/read-fields.test.ts": "same answer at the commit",
+    },
   },
   {
     id: "query.fields-without-index",

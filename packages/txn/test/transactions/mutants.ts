@@ -395,7 +395,10 @@ export const mutants = [
     file: "packages/txn/src/transactions/filtered-reads.ts",
     find: "if (inBatch ?? entry.timestamp > source.publishedTs) return lockKey;",
     replace: "",
-    tests: { "packages/txn/test/transactions/filtered-reads.test.ts": "is compared with both" },
+    tests: {
+      "tools/simulator/test/cluster-scenario.test.ts": "read fields by projections",
+      "packages/txn/test/transactions/filtered-reads.test.ts": "is compared with both",
+    },
   },
   {
     id: "txn.part-skips-published",
@@ -404,6 +407,7 @@ export const mutants = [
     find: "if (matters(test, key, before, published)) return lockKey;",
     replace: "",
     tests: {
+      "tools/simulator/test/cluster-scenario.test.ts": "read fields by projections",
       "packages/txn/test/transactions/filtered-reads.test.ts": "is compared with the newest",
     },
   },

@@ -10,6 +10,8 @@ import { FLOOD_FAULT } from "./disk-space.ts";
 
 /** One in so many seeds verifies its copies during the faults. */
 const SEEDS_PER_SCHEDULE = 5;
+/** One in so many seeds has the workload `FieldLists`. */
+const SEEDS_PER_FIELD_LISTS = 8;
 
 /** Whole clusters of the real server, with the real client, under every fault that connections endure. */
 export const clusterScenario: Scenario = {
@@ -46,5 +48,6 @@ export const clusterScenario: Scenario = {
   run: (seed, options) =>
     new ClusterRun(seed, options, {
       verifies: seed % SEEDS_PER_SCHEDULE === SEEDS_PER_SCHEDULE - 1,
+      hasFieldLists: seed % SEEDS_PER_FIELD_LISTS === 0,
     }).run(),
 };

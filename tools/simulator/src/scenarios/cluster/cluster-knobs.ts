@@ -48,6 +48,8 @@ export interface ClusterKnobs {
   readonly focus?: FocusName;
   /** Whether clients also make many writes of one key at once. */
   readonly hasHotKeys: boolean;
+  /** Whether transactions also read the fields of shared documents by projections. */
+  readonly hasFieldLists?: boolean;
   /** Whether scheduled verifications run during the faults. */
   readonly verifies?: boolean;
   /** What a leader may have proposed and not committed. With little, it refuses some writes and takes the next. */

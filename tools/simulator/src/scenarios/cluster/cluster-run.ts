@@ -30,6 +30,7 @@ import { auditReplicas } from "./replica-audit.ts";
 import { RollingRestart } from "./rolling-restart.ts";
 import { RunDriver } from "./run-driver.ts";
 import { type Workload } from "./workload.ts";
+import { FieldLists } from "./workloads/field-lists.ts";
 import { HotKeys } from "./workloads/hot-keys.ts";
 import { LongValues } from "./workloads/long-values.ts";
 import { createWorkloads } from "./workloads/workloads.ts";
@@ -320,5 +321,6 @@ function workloadsOf(knobs: ClusterKnobs, seed: number, isFull: () => boolean): 
     ...createWorkloads().toSpliced(1, 0, ...indexed),
     ...(requestBytes === undefined ? [] : [new LongValues()]),
     ...(hasHotKeys ? [new HotKeys()] : []),
+    ...(knobs.hasFieldLists === true ? [new FieldLists()] : []),
   ];
 }
