@@ -158,6 +158,7 @@ export {
   entriesOf,
   isDocument,
   memberOf,
+  setMember,
 } from "./value-type.ts";
 export { VARINT_MAX_BYTES, readVarint, varintLength, writeVarint } from "./varint.ts";
 export { type ReadNotes, UnfitValue, exactNumber, parseIsoDate } from "./json/exact-text.ts";

@@ -148,6 +148,7 @@ test("the package exports these names", () => {
       "readValueKey",
       "readVarint",
       "rewriteCount",
+      "setMember",
       "takeMember",
       "takeMemberInTurns",
       "textMember",

@@ -7,7 +7,6 @@ import {
   appendMembers,
   compareValues,
   decodeExactListedSoon,
-  decodeObjectInto,
   decodedSizeInTurns,
   encodeDocument,
   isShortDocument,
@@ -31,12 +30,12 @@ import {
   readMember,
 } from "../language/document-path.ts";
 import { isArray, isObject } from "../language/filter/value-kind.ts";
-import { applyProjection } from "../language/projection/apply-projection.ts";
 import type { Projection } from "../language/projection/parse-projection.ts";
 import { projectStored } from "../language/projection/project-in-turns.ts";
+import { selectedObject } from "../language/projection/select-members.ts";
 import { queryError } from "../language/query-error.ts";
 import { ExternalSorter, type SortSpace } from "../language/sort/external-sorter.ts";
-import { type StoredDocument, bytesOfAll, headOf } from "../language/sort/sorted-runs.ts";
+import { type StoredDocument, bytesOfAll } from "../language/sort/sorted-runs.ts";
 import { withMembers } from "../language/stored-members.ts";
 import { type DocumentSource, isInTransaction } from "../plans/collection-view.ts";
 import { describeIdOf } from "../rows/document-id.ts";
@@ -165,17 +164,8 @@ class FoundDocuments implements Batches<FoundDocument> {
   #project(document: StoredDocument): FoundDocument | Promise<FoundDocument> {
     const { projection } = this.#execution.plan;
     if (projection === undefined) return document;
-    const { data } = document;
-    if (this.#decodes && projection.computed === undefined) {
-      return {
-        data,
-        whole: applyProjection(
-          projection,
-          document.whole ?? decodeObjectInto(data, headOf(document)),
-        ),
-      };
-    }
     if (projection.computed !== undefined) return this.#compute(projection, document);
+    if (this.#decodes) return { data: document.data, whole: selectedObject(projection, document) };
     const bytes = projectStored(projection, document, this.#execution);
     return bytes instanceof Promise ? bytes.then((long) => ({ data: long })) : { data: bytes };
   }

@@ -295,7 +295,10 @@ function badOperand(at: string, problem: string, mongoCode?: number): Error {
 
 /** The dotted paths that a tree names. */
 export function pathsIn(tree: ProjectionTree, above = ""): string[] {
-  return [...tree].flatMap(([name, branch]) =>
-    branch === "all" ? above + name : pathsIn(branch, `${above}${name}.`),
-  );
+  const paths: string[] = [];
+  for (const [name, branch] of tree) {
+    if (branch === "all") paths.push(above + name);
+    else paths.push(...pathsIn(branch, `${above}${name}.`));
+  }
+  return paths;
 }

@@ -19,6 +19,7 @@ import { type StoredDocument, exactInTurns, headOf } from "../sort/sorted-runs.t
 import { applyProjection, isKept, projectValue } from "./apply-projection.ts";
 import { type ComputedFields } from "./computed-fields.ts";
 import { type Projection, type ProjectionTree } from "./parse-projection.ts";
+import { selectedBytes } from "./select-members.ts";
 import { metaOf, withMeta } from "../document-meta.ts";
 
 /** The encoded projection of a stored document, with the widths of its numbers and the order of its names. A promise only for a long one. */
@@ -29,6 +30,7 @@ export function projectStored(
 ): Soon<Uint8Array> {
   if (!isShortDocument(document.data.length, turns))
     return projectInTurns(projection, document, turns);
+  if (projection.computed === undefined) return selectedBytes(projection, document);
   const whole = withMeta(decodeExactInto(document.data, headOf(document)), metaOf(document));
   return encodeDocument(applyProjection(projection, whole));
 }

@@ -14,8 +14,6 @@ import { Mongo, updateError } from "./update-error.ts";
 const SLICE_BYTES: number = 256 << 10;
 /** A shorter run is copied without the cost of a generator. */
 const SHORT_COPY_BYTES = 1024;
-/** A shorter run is copied byte by byte, which costs less than a view of it. */
-const LOOP_BYTES_MAX = 64;
 
 /**
  * Storage for rewriting short documents, used again and again: allocating it costs as much as the rest of a small
@@ -109,15 +107,14 @@ export class Rewrite extends Effort {
 
   /** Appends a few bytes. */
   write(source: Uint8Array, from = 0, to: number = source.length): void {
-    const offset = this.#claim(to - from) - from;
-    const { buffer } = this.#writer;
-    if (to - from > LOOP_BYTES_MAX) buffer.set(source.subarray(from, to), offset + from);
-    else for (let at = from; at < to; at++) buffer[offset + at] = source[at]!;
+    if (this.#writer.position + to - from > this.#maxBytes) throw tooLarge();
+    this.#writer.bytesOf(source, from, to);
   }
 
   /** Appends one byte so many times. */
   fill(byte: number, count: number): void {
-    const at = this.#claim(count);
+    if (this.#writer.position + count > this.#maxBytes) throw tooLarge();
+    const at = this.#writer.claim(count);
     this.#writer.buffer.fill(byte, at, at + count);
   }
 
@@ -125,11 +122,6 @@ export class Rewrite extends Effort {
   recount(position: number, count: number): void {
     rewriteCount(this.#writer, position, count);
     if (this.#writer.position > this.#maxBytes) throw tooLarge();
-  }
-
-  #claim(count: number): number {
-    if (this.#writer.position + count > this.#maxBytes) throw tooLarge();
-    return this.#writer.claim(count);
   }
 }
 
