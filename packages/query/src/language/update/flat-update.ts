@@ -83,8 +83,10 @@ export class FlatUpdate implements CompiledUpdate {
       const { isSum, operand } = missing[at]!;
       missing[at] = missing.at(-1)!;
       missing.pop();
-      const value = isSum ? changedSum(operand as number, walk) : operand;
+      const before = isSum ? walk.exactValue() : undefined;
+      const value = isSum ? plainSum(operand as number, before) : operand;
       if (value === undefined) return false;
+      if (value === before) continue;
       rewrite.write(document, copied, walk.from);
       const from = rewrite.position;
       rewrite.encode(value);
@@ -92,16 +94,20 @@ export class FlatUpdate implements CompiledUpdate {
       copied = walk.to;
     }
     rewrite.write(document, copied);
-    if (missing.length === 0) return true;
-    if (missing.length > 1) missing.sort((a, b) => compareNames(a.name, b.name));
-    for (const { name, operand } of missing) {
-      rewrite.encode(name);
-      rewrite.encode(operand);
-    }
-    rewrite.recount(0, walk.count + missing.length);
-    rewrite.isModified = true;
+    if (missing.length > 0) append(rewrite, missing, walk.count);
     return true;
   }
+}
+
+/** Adds the fields that a document of `count` members lacks. */
+function append(rewrite: Rewrite, missing: Assignment[], count: number): void {
+  if (missing.length > 1) missing.sort((a, b) => compareNames(a.name, b.name));
+  for (const { name, operand } of missing) {
+    rewrite.encode(name);
+    rewrite.encode(operand);
+  }
+  rewrite.recount(0, count + missing.length);
+  rewrite.isModified = true;
 }
 
 /** `undefined` unless the update is flat. */
@@ -141,9 +147,9 @@ function indexOfName(assignments: readonly Assignment[], name: string): number {
   return -1;
 }
 
-/** The sum with the member's value. `undefined` unless both that value and the sum are plain numbers, and differ. */
-function changedSum(operand: number, walk: MemberWalk): number | undefined {
-  const before = walk.exactValue();
+/** `undefined` unless both the old value and the sum are plain numbers. -0 is none: it equals 0, but has another type. */
+function plainSum(operand: number, before: DocumentValue | undefined): number | undefined {
+  if (Object.is(before, -0) || Object.is(operand, -0)) return undefined;
   const after = typeof before === "number" ? addNumbers(operand, before) : undefined;
-  return typeof after === "number" && after !== before ? after : undefined;
+  return typeof after === "number" ? after : undefined;
 }

@@ -79,6 +79,14 @@ test("an update that changes no byte is no modification", () => {
   );
 });
 
+test("adding 0 to one of several fields needs no general update", () => {
+  const update = flat({ $inc: { a: 0, b: 0, c: 1 } }, () => expect.unreachable())!;
+
+  expect(update.apply(stored({ a: 0, b: 5, c: 1 }), contextOf())).toEqual(
+    stored({ a: 0, b: 5, c: 2 }),
+  );
+});
+
 test("a traced flat update tells its paths, and still upserts", async () => {
   const update = traced(flat({ $set: { a: 2 }, $inc: { n: 1 } })!);
 
