@@ -433,7 +433,9 @@ export class CommitPipeline {
 
   /** Locks one key for a transaction. A pessimistic one calls this as it writes. `undefined` if it holds the lock now. */
   lockFor(owner: Transaction, key: string): Promise<void> | undefined {
-    const { locks, callSite: site } = this.#deps;
+    const { locks, callSite } = this.#deps;
+    // Only a deadlock names the site, and a transaction without locks causes none.
+    const site = owner.heldKeys && callSite;
     const timeoutMs = owner.options.lockTimeoutMs;
     return locks.acquire({ owner, key, timeoutMs, retriesOnTimeout: owner.isAutocommit, site });
   }
