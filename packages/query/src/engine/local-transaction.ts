@@ -1,6 +1,7 @@
 import {
   type AnswerTo,
   type Answers,
+  type Batch,
   type Batches,
   type DataRequest,
   Encoded,
@@ -144,10 +145,11 @@ export class LocalTransaction
   /** Opening a scan or cursor reads nothing yet, so each of its steps takes a place among the calls. */
   #inOrder<T>(batches: Batches<T>): Batches<T> {
     return {
-      next: async (itemsMax, bytesMax) => {
-        if (this.#calls.isFree(true)) this.#calls.enter(true);
-        else await this.#calls.enterLater(true);
-        return this.#leaveAfter(batches.next(itemsMax, bytesMax));
+      next: (itemsMax, bytesMax) => {
+        const step = (): Promise<Batch<T>> => this.#leaveAfter(batches.next(itemsMax, bytesMax));
+        if (!this.#calls.isFree(true)) return this.#calls.enterLater(true).then(step);
+        this.#calls.enter(true);
+        return step();
       },
       close: () => batches.close(),
     };

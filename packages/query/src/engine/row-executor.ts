@@ -177,7 +177,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     return this.#deps.queues.add(this.documents, request, context);
   }
 
-  fetch({ collection, id }: RequestOf<"fetch">): Promise<Answers["fetch"]> {
+  fetch({ collection, id }: RequestOf<"fetch">): Answers["fetch"] | Promise<Answers["fetch"]> {
     return this.documents.fetch(collection, id);
   }
 

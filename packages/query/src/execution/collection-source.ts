@@ -3,6 +3,7 @@
  * only if the name has the same space afterwards, and is otherwise repeated in the new space.
  */
 import { type DocumentValue } from "@kvs/codec";
+import { type Soon, andThen } from "@kvs/env";
 import {
   type RequestContext,
   type RowWitness,
@@ -59,10 +60,11 @@ export function sourceOf(
     isSeries: () => spaces.isSeriesFor(rows, database, collection),
     open: () => open(resolver, collection),
     untilCommit: rows.type === "store" ? rows.untilCommit : undefined,
-    byId: async (id, test) => {
+    byId: (id, test) => {
       const idKey = idKeyOf(id);
-      const found = idKey && (await readById(resolver, collection, idKey, { test }));
-      return found === undefined || found === NO_ID_INDEX ? found : documentIn(found.value, id);
+      return andThen(idKey && readById(resolver, collection, idKey, { test }), (found) =>
+        found === undefined || found === NO_ID_INDEX ? found : documentIn(found.value, id),
+      );
     },
   };
 }
@@ -130,35 +132,49 @@ async function open(
 }
 
 /** The row of the document with this key, or `NO_ID_INDEX` if the collection is a time series. */
-export async function readById(
+export function readById(
   resolver: CollectionResolver,
   collection: string,
   idKey: Uint8Array,
-  {
-    witness,
-    test,
-  }: { readonly witness?: RowWitness | undefined; readonly test?: RowTest | undefined } = {},
-): Promise<VersionedValue | undefined | typeof NO_ID_INDEX> {
+  { witness, test }: ReadByIdOptions = {},
+): Soon<RowById> {
   const { rows, spaces } = resolver;
-  let space = await resolver.space(collection);
-  while (space !== undefined) {
-    const reading = rows.read(rowKey(space, idKey), test);
-    const found = reading instanceof Promise ? await reading : reading;
-    const now = spaces.isNamed(space, collection) ? space : await resolver.space(collection);
-    // A time series has no row under the key of an `_id`, so only a miss needs to ask for the type.
-    if (found === undefined) {
-      // A read-only transaction has the names of its own moment, which the cache of names may lack.
-      const isSeries =
-        rows.type === "transaction" && rows.isReadOnly
-          ? await spaces.isSeriesFor(rows, resolver.database, collection)
-          : spaces.isSeries(now);
-      if (isSeries) return NO_ID_INDEX;
-    }
-    witness?.found(rowKey(space, idKey), witnessed(found));
-    if (now === space) return found;
-    space = now;
-  }
-  return undefined;
+  const readIn = (space: number | undefined): Soon<RowById> => {
+    if (space === undefined) return undefined;
+    const key = rowKey(space, idKey);
+    const accept = (found: VersionedValue | undefined, now: number | undefined): Soon<RowById> =>
+      // A time series has no row under the key of an `_id`, so only a miss needs to ask for the type.
+      andThen(found === undefined && isSeriesIn(resolver, collection, now), (isSeries) => {
+        if (isSeries) return NO_ID_INDEX;
+        witness?.found(key, witnessed(found));
+        return now === space ? found : readIn(now);
+      });
+    return andThen(rows.read(key, test), (found) =>
+      spaces.isNamed(space, collection)
+        ? accept(found, space)
+        : andThen(resolver.space(collection), (now) => accept(found, now)),
+    );
+  };
+  return andThen(resolver.space(collection), readIn);
+}
+
+type RowById = VersionedValue | undefined | typeof NO_ID_INDEX;
+
+interface ReadByIdOptions {
+  readonly witness?: RowWitness | undefined;
+  /** As for `RowAccess.read`. */
+  readonly test?: RowTest | undefined;
+}
+
+/** A read-only transaction has the names of its own moment, which the cache of names may lack. */
+function isSeriesIn(
+  { rows, spaces, database }: CollectionResolver,
+  collection: string,
+  space: number | undefined,
+): Soon<boolean> {
+  return rows.type === "transaction" && rows.isReadOnly
+    ? spaces.isSeriesFor(rows, database, collection)
+    : spaces.isSeries(space);
 }
 
 /** The document in a row that was found by this `_id`. */

@@ -1,6 +1,5 @@
 import {
-  ByteSlabs,
-  ByteWriter,
+  type ByteSlabs,
   type DocumentObject,
   type DocumentValue,
   compareValues,
@@ -83,13 +82,12 @@ export class DocumentRows {
   readonly catalogs: Catalogs;
   readonly resolver: CollectionResolver;
   /** The memory for new rows. */
-  readonly memory: ByteSlabs = new ByteSlabs();
+  readonly memory: ByteSlabs;
   /** Counts all that is written through this object, if that is a part of a longer write. */
   readonly part: PartSize | undefined;
   readonly ruling: Ruling | undefined;
   readonly #spaces: SpaceList;
   readonly #bypassesValidation: boolean;
-  #spareEncoder: ByteWriter | undefined;
 
   constructor(deps: DocumentRowsDependencies) {
     this.rows = deps.rows;
@@ -100,6 +98,7 @@ export class DocumentRows {
       deps.spaces,
       deps.unnamedSpace,
     );
+    this.memory = deps.spaces.catalogs.scratch.memory;
     this.part = deps.part;
     this.ruling = deps.ruling;
     this.#spaces = deps.spaces;
@@ -219,17 +218,6 @@ export class DocumentRows {
     return this.#spaces.isLogging ? traced(update) : update;
   }
 
-  /** Lends an insert its encoder. Inserts that do not pause all get the same one, which spares them an allocation. */
-  borrowEncoder(): ByteWriter {
-    const encoder = this.#spareEncoder ?? new ByteWriter({ initialBytes: 1024 });
-    this.#spareEncoder = undefined;
-    return encoder;
-  }
-
-  returnEncoder(encoder: ByteWriter): void {
-    this.#spareEncoder = encoder;
-  }
-
   async indexes(collection: string): Promise<IndexDescription[]> {
     const view = await this.source(collection).open();
     try {
@@ -239,12 +227,14 @@ export class DocumentRows {
     }
   }
 
-  async fetch(collection: string, id: DocumentValue): Promise<FoundDocument | undefined> {
-    const found = await this.#readById(collection, id);
-    if (found === NO_ID_INDEX) throw notById(collection);
-    if (found === undefined) return undefined;
-    if (found.value.length > LONG_BYTES) await this.rows.budget.begin(); // its answer has a turn of its own
-    return documentIn(found.value, id);
+  fetch(collection: string, id: DocumentValue): Soon<FoundDocument | undefined> {
+    return andThen(this.#readById(collection, id), (found) => {
+      if (found === NO_ID_INDEX) throw notById(collection);
+      if (found === undefined) return undefined;
+      const document = documentIn(found.value, id);
+      if (found.value.length <= LONG_BYTES) return document;
+      return andThen(this.rows.budget.begin(), () => document); // its answer has a turn of its own
+    });
   }
 
   /** The document together with its version and the time of its last write. */

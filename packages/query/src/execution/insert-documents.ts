@@ -68,7 +68,7 @@ export class DocumentInsertion {
     const bytes = this.#areEncoded ? rowBytesOf(request.documents) : 0;
     const isMuch = request.documents.length > AT_ONCE_DOCUMENTS_MAX || bytes > AT_ONCE_BYTES_MAX;
     this.#mayPause = this.#areEncoded && isMuch;
-    this.#encoder = documents.borrowEncoder();
+    this.#encoder = documents.catalogs.scratch.borrowEncoder();
     this.#insertion = new Insertion(this.#encoder, documents.rows.uuids, request.ids);
     this.#keys = new NewKeys(this.#encoder);
     this.#encoder.reserve(bytes);
@@ -112,7 +112,7 @@ export class DocumentInsertion {
     const pause = this.#encodeRows() ?? this.#makeKeys();
     if (pause !== undefined) return pause;
     this.#isPrepared = true;
-    this.#call.documents.returnEncoder(this.#encoder);
+    this.#call.documents.catalogs.scratch.returnEncoder(this.#encoder);
     return undefined;
   }
 

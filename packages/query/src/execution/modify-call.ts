@@ -1,5 +1,5 @@
 import { type DocumentValue } from "@kvs/codec";
-import { KvsError, andThen, isKvsError } from "@kvs/env";
+import { KvsError, type Soon, andThen, isKvsError } from "@kvs/env";
 import {
   BATCH_OPERATIONS_MAX,
   Encoded,
@@ -13,6 +13,7 @@ import {
 } from "@kvs/protocol";
 import { type Evaluation, type Mutation } from "@kvs/txn";
 import { withMeta } from "../language/document-meta.ts";
+import { projectStored } from "../language/projection/project-in-turns.ts";
 import { type StoredDocument, wholeBytes } from "../language/sort/sorted-runs.ts";
 import { type UpdateContext } from "../language/update/compile-update.ts";
 import { type DocumentSource } from "../plans/collection-view.ts";
@@ -197,10 +198,17 @@ export class ModifyCall {
     };
   }
 
-  /** A document as the request returns it. A query that can find only this document applies the projection. */
-  async project(operation: WriteOperation, document: StoredDocument): Promise<Uint8Array> {
+  /** A document as the request returns it. */
+  project(operation: WriteOperation, document: StoredDocument): Soon<Uint8Array> {
+    const { projection } = operation;
+    if (projection === undefined) return wholeBytes(document);
+    if (projection.computed !== undefined) return this.#projectByQuery(operation, document);
+    return projectStored(projection, document, this.documents.rows.budget);
+  }
+
+  /** A query that can find only this document applies the projection. */
+  async #projectByQuery(operation: WriteOperation, document: StoredDocument): Promise<Uint8Array> {
     const { projecting } = operation;
-    if (projecting === undefined) return wholeBytes(document);
     const { collection } = this.request;
     const matched = withMeta({ ...document }, operation.plan.indexSearch?.lastMeta);
     const byId = async (): Promise<StoredDocument> => matched;

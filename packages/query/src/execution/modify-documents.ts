@@ -16,7 +16,14 @@
  * caller cuts if it is refused. A `Modifier` does what depends on the type of the collection.
  */
 import { type DocumentValue } from "@kvs/codec";
-import { type Soon, ignoreFailure, isKvsError, throwIfCanceled, unreachable } from "@kvs/env";
+import {
+  type Soon,
+  andThen,
+  ignoreFailure,
+  isKvsError,
+  throwIfCanceled,
+  unreachable,
+} from "@kvs/env";
 import {
   Encoded,
   type Modification,
@@ -186,13 +193,23 @@ export class ModifyDocuments implements NamedWrite<ModifyAnswer> {
   }
 
   /** Runs one operation within a transaction, with its upsert if nothing matches. */
-  async #runWithin(
+  #runWithin(
     within: DocumentRows,
     modifier: Modifier,
     operation: WriteOperation,
   ): Promise<ModifyAnswer> {
-    const answer = await modifier.writeMatches(within, operation);
-    if (answer.matched !== 0) return answer;
+    return modifier
+      .writeMatches(within, operation)
+      .then((answer) =>
+        answer.matched === 0 ? this.#runUnmatched(within, modifier, operation) : answer,
+      );
+  }
+
+  async #runUnmatched(
+    within: DocumentRows,
+    modifier: Modifier,
+    operation: WriteOperation,
+  ): Promise<ModifyAnswer> {
     const none = await operation.nothingFound();
     const update = await operation.update();
     if (operation.given.upsert !== true || update === undefined) return none;
@@ -314,7 +331,8 @@ export class ModifyDocuments implements NamedWrite<ModifyAnswer> {
     const total = new Total();
     for (const [index, given] of operations.entries()) {
       this.#doneCount = index;
-      await within.rows.budget.wait();
+      const pause = within.rows.budget.wait();
+      if (pause !== undefined) await pause;
       throwIfCanceled(this.#call.context.kill);
       try {
         total.add(await this.#runListed(within, modifier, given), index);
@@ -327,20 +345,21 @@ export class ModifyDocuments implements NamedWrite<ModifyAnswer> {
     return total.answer;
   }
 
-  async #runListed(
+  #runListed(
     within: DocumentRows,
     modifier: Modifier | undefined,
     given: Modification,
-  ): Promise<ModifyAnswer> {
+  ): Soon<ModifyAnswer> {
     if (given.type === "insert")
-      return { inserted: [[0, await this.#insert(within, given.content!)]] };
-    const compiled = await WriteOperation.of(given, within.rows);
-    if (modifier === undefined) return compiled.nothingFound();
-    const { space, collation } = modifier.collection;
-    const operation = compiled.under(collation);
-    const run = (): Promise<ModifyAnswer> => this.#runWithin(within, modifier, operation);
-    // The list may go on after a write of many documents has failed half way, so that write gets a savepoint.
-    return given.isMany === true ? within.rows.atomically({ space }, {}, run) : run();
+      return this.#insert(within, given.content!).then((id) => ({ inserted: [[0, id]] }));
+    return andThen(WriteOperation.of(given, within.rows), (compiled) => {
+      if (modifier === undefined) return compiled.nothingFound();
+      const { space, collation } = modifier.collection;
+      const operation = compiled.under(collation);
+      const run = (): Promise<ModifyAnswer> => this.#runWithin(within, modifier, operation);
+      // The list may go on after a write of many documents has failed half way, so that write gets a savepoint.
+      return given.isMany === true ? within.rows.atomically({ space }, {}, run) : run();
+    });
   }
 
   /** Whether the request is a list that its caller cuts if it is refused. */

@@ -72,10 +72,14 @@ export class ModifyRows implements Modifier {
     return this.#call.atomically(this.collection, isPart, body);
   }
 
-  async writeMatches(documents: DocumentRows, operation: WriteOperation): Promise<ModifyAnswer> {
-    const batch = { documents, operation, isWithin: true };
+  writeMatches(documents: DocumentRows, operation: WriteOperation): Promise<ModifyAnswer> {
     const key = this.keyOf(operation);
-    if (key !== undefined) return this.#write({ ...batch, keys: [key], isOnlyKey: true });
+    if (key === undefined) return this.#writeFound(documents, operation);
+    return this.#write({ documents, operation, keys: [key], isOnlyKey: true, isWithin: true });
+  }
+
+  async #writeFound(documents: DocumentRows, operation: WriteOperation): Promise<ModifyAnswer> {
+    const batch = { documents, operation, isWithin: true };
     const total = new Total();
     for (let isSettled = false; !isSettled;) {
       isSettled = true;

@@ -152,7 +152,12 @@ async function withIndexes(
   changes: readonly DocumentChange[],
 ): Promise<DependentWrite> {
   if (catalog.packed.length > 0) return withPackedIndexes(target, catalog, changes);
-  const secondary = new IndexChanges(target.rows, catalog.unpacked, catalog.members);
+  const secondary = new IndexChanges(
+    target.rows,
+    catalog.unpacked,
+    catalog.members,
+    target.catalogs.scratch.indexKeys,
+  );
   await secondary.find(changes, target.part);
   return {
     catalog,
@@ -168,7 +173,10 @@ async function withPackedIndexes(
 ): Promise<DependentWrite> {
   const { rows, catalogs, part } = target;
   const { unpacked, members } = catalog;
-  const entries = unpacked.length === 0 ? undefined : new IndexChanges(rows, unpacked, members);
+  const entries =
+    unpacked.length === 0
+      ? undefined
+      : new IndexChanges(rows, unpacked, members, catalogs.scratch.indexKeys);
   if (entries !== undefined) await entries.find(changes, part);
   else if (part !== undefined) for (const change of changes) part.addDocument(change);
   const secondary = new PendingWrites(rows, catalogs.backlogs, entries);

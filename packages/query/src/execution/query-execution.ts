@@ -10,7 +10,17 @@ import {
   decodeObjectInto,
   isShortDocument,
 } from "@kvs/codec";
-import { KvsError, ManyFields, type Soon, andThen, assert, throwIfCanceled } from "@kvs/env";
+import {
+  KvsError,
+  ManyFields,
+  type Soon,
+  type Steps,
+  andThen,
+  assert,
+  awaited,
+  finish,
+  throwIfCanceled,
+} from "@kvs/env";
 import { Encoded, type Explanation, type FindQuery, decodeQuerySoon } from "@kvs/protocol";
 import { takeGeoRule } from "../indexes/geo/pairs-first.ts";
 import { planForSource } from "../indexes/series/sorted-meta.ts";
@@ -178,7 +188,7 @@ export class QueryExecution extends ManyFields implements Turns {
   async *found(need: Need = "whole"): AsyncGenerator<readonly StoredDocument[], void, undefined> {
     const meter = this.#meter;
     try {
-      const search = await this.#begin(need);
+      const search = await finish(this.#begin(need));
       if (search === undefined) return;
       if (!search.isSorted) {
         const next = async (): Promise<Step | undefined> =>
@@ -217,7 +227,7 @@ export class QueryExecution extends ManyFields implements Turns {
       return this.#meter.documentsReturned;
     }
     try {
-      const search = await this.#begin("count");
+      const search = await finish(this.#begin("count"));
       if (search === undefined) return 0;
       const { skip, limit } = this.plan;
       let found = 0;
@@ -310,20 +320,20 @@ export class QueryExecution extends ManyFields implements Turns {
   }
 
   /** Takes the moment of the query, and chooses its plan. `undefined` if its limit leaves nothing to find. */
-  async #begin(need: Need): Promise<DocumentSearch | undefined> {
+  *#begin(need: Need): Steps<DocumentSearch | undefined> {
     this.#meter.start();
-    if (this.#plan instanceof Encoded) await this.#planEncoded(this.#plan);
+    if (this.#plan instanceof Encoded) yield this.#planEncoded(this.#plan);
     this.#holdFilter();
     this.#plan = underRule(this.plan, this.#source.rule);
     const { under } = this.plan;
     const finding = under && this.#source.collation?.();
-    const own = finding instanceof Promise ? await finding : finding;
+    const own = finding instanceof Promise ? yield* awaited(finding) : finding;
     if (own !== undefined) {
       this.#plan = under!(own);
       this.#fillScope();
     }
     const fitting = planForSource(this.plan, this.#source);
-    this.#plan = fitting instanceof Promise ? await fitting : fitting;
+    this.#plan = fitting instanceof Promise ? yield* awaited(fitting) : fitting;
     this.#beginPaging(need);
     const search = new DocumentSearch(this.plan, need, {
       source: this.#source,
@@ -332,14 +342,13 @@ export class QueryExecution extends ManyFields implements Turns {
       sink: this.#sink,
     });
     this.#search = search;
-    if (this.plan.limit > 0) await search.open();
+    if (this.plan.limit > 0) yield search.open();
     // Indexing the lists may pause. It comes after `open`, so that the query sees the moment of its start.
-    if (this.plan.lists.length > 0) await this.#index();
+    if (this.plan.lists.length > 0) yield* this.#index();
     if (this.plan.limit <= 0) return undefined;
-    const ruling = takeGeoRule(this.plan, () => search.catalog());
-    if (ruling !== undefined) await ruling;
-    if (this.#paging !== undefined) await this.#planPage(this.#paging, search);
-    await search.choose(this.#explains);
+    yield takeGeoRule(this.plan, () => search.catalog());
+    if (this.#paging !== undefined) yield this.#planPage(this.#paging, search);
+    yield search.choose(this.#explains);
     this.#check();
     return search;
   }
@@ -463,15 +472,15 @@ export class QueryExecution extends ManyFields implements Turns {
   }
 
   /** Prepares the lists of the filter. It runs even if no document is tested, so that an invalid regular expression is always an error. */
-  async #index(): Promise<void> {
+  *#index(): Steps {
     const { plan } = this;
     if (plan.lists.length === 0) return;
-    for (const list of plan.lists) await list.indexInTurns(this);
+    for (const list of plan.lists) yield list.indexInTurns(this);
     this.#plan = { ...plan, lists: [], testCost: costOf(plan.filter, plan.lists, plan.collation) };
   }
 
   async #test(documents: readonly StoredDocument[]): Promise<Match[]> {
-    if (this.plan.lists.length > 0) await this.#index();
+    if (this.plan.lists.length > 0) await finish(this.#index());
     const { names, testCost, decoding } = this.plan;
     const { turns } = this.#source;
     const found: Match[] = [];
@@ -562,10 +571,11 @@ export class QueryExecution extends ManyFields implements Turns {
   }
 
   /**
-   * Whether to decode all of a document for its test, which pays if the document is then returned. Without a sort that is likely
+   * Whether to decode all of a document for its test, which pays if it is then returned whole. Without a sort that is likely
    * while most documents match. A sort with a limit returns few. Any other sort keeps decoded documents up to `WHOLE_BYTES_MAX`.
    */
   #isWorthWhole(bytes: number): boolean {
+    if (this.plan.projection !== undefined) return false;
     if (this.plan.sort.length === 0) return this.#matched * 2 > this.#tested;
     if (this.plan.limit !== Infinity || this.#wholeBytes > WHOLE_BYTES_MAX) return false;
     this.#wholeBytes += bytes;

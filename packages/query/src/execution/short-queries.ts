@@ -32,10 +32,11 @@ export interface EqualityQuery {
   readonly limit: number | undefined;
 }
 
-/** The `_id` of a query that asks for nothing else, if it is of a usual type. Such a query needs no plan. */
+/** The `_id` of a query with no other option than a projection, if it is of a usual type. Its document is found without a plan. */
 export function soleId(query: FindQuery, shortcut: Shortcut): DocumentValue | undefined {
   if (!shortcut.isOn) return undefined;
-  if (soleName(query.filter) !== "_id" || Object.keys(query).length !== 1) return undefined;
+  const optionCount = Object.keys(query).length - Number(Object.hasOwn(query, "projection"));
+  if (soleName(query.filter) !== "_id" || optionCount !== 1) return undefined;
   const { _id: id } = query.filter as { readonly _id: unknown };
   const isUsual = isDocumentId(id)
     ? id.isWellFormed()

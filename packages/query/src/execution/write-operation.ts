@@ -33,6 +33,7 @@ import {
   compileEncodedReplacement,
   compileUpdate,
 } from "../language/update/compile-update.ts";
+import { type Projection, parseProjection } from "../language/projection/parse-projection.ts";
 import { FlatUpdate } from "../language/update/flat-update.ts";
 import { versionMismatch } from "../rows/document-id.ts";
 import { splitReplacementSoon } from "../rows/document-input.ts";
@@ -49,7 +50,9 @@ export class WriteOperation {
   readonly id: DocumentValue | undefined;
   /** Whether the document with that `_id` matches whatever it holds. */
   readonly isById: boolean;
-  /** The query that gives a returned document its form; `undefined`: it is returned whole. */
+  /** The form of a returned document; `undefined`: it is returned whole. */
+  readonly projection: Projection | undefined;
+  /** The query that applies `projection`, if that computes something. */
   readonly projecting: QueryPlan | undefined;
   /** Whether any one document that matches will do, whatever its version and its place in an order. */
   readonly isOfAny: boolean;
@@ -80,8 +83,11 @@ export class WriteOperation {
     this.id = soleId(query, means.shortcuts["write-by-id"]);
     this.isById = this.id !== undefined;
     if (this.id !== undefined) {
-      this.#selection = { filter: idFilter(this.id) };
-      return;
+      const filter = idFilter(this.id);
+      this.#selection = { filter };
+      if (query.projection === undefined || query.projection === null) return;
+      this.projection = parseProjection(query.projection, { filter });
+      if (this.projection.computed === undefined) return;
     }
     const { projection, skip: _skip, limit: _limit, ...finding } = query;
     const plan = planOf(given.isMany === true ? finding : { ...finding, limit: 1 });
@@ -95,20 +101,8 @@ export class WriteOperation {
     this.id = plan.hint === undefined ? plan.id : undefined;
     this.isById = this.id !== undefined && plan.filter.type === "field";
     if (projection === undefined) return;
-    // The positional `$` needs the filter, which only the document before the write is known to match.
-    const { sort: _sort, hint: _hint, ...before } = finding;
-    const { indexSearch } = plan;
-    const after = {
-      ...before,
-      filter: indexSearch?.filter ?? {},
-    };
-    const shared = { projection, ...(plan.variables && { let: plan.variables }) };
-    const projecting =
-      returns === "before"
-        ? planOf({ ...before, ...shared }, plan)
-        : planOf({ ...after, ...shared });
-    // The document has matched by the rules of its collection. A second test without those rules could refuse it.
-    this.projecting = { ...projecting, filter: { type: "and", filters: [] }, matches: () => true };
+    this.projecting = projectingPlan({ ...finding, projection }, plan, returns);
+    this.projection = this.projecting.projection;
   }
 
   /** The operation as it applies to a collection with this default collation. A collation in the query takes precedence. */
@@ -218,6 +212,23 @@ export class WriteOperation {
     if (flat !== undefined) shortcut.noteTaken();
     return flat ?? andThen(decodeExactSoon(bytes, COUNTED_LIMITS, this.#turns), compile);
   }
+}
+
+/** @param plan The one that finds the document. */
+function projectingPlan(
+  query: FindQuery,
+  plan: QueryPlan,
+  returns: ModifyRequest["returns"],
+): QueryPlan {
+  const { sort: _sort, hint: _hint, ...rest } = query;
+  const shared = { ...rest, ...(plan.variables && { let: plan.variables }) };
+  // The positional `$` needs the filter, which only the document before the write is known to match.
+  const projecting =
+    returns === "before"
+      ? planOf(shared, plan)
+      : planOf({ ...shared, filter: plan.indexSearch?.filter ?? {} });
+  // The document has matched by the rules of its collection. A second test without those rules could refuse it.
+  return { ...projecting, filter: { type: "and", filters: [] }, matches: () => true };
 }
 
 function isOfAny({ isMany, ifVersion }: Modification, { sort }: FindQuery): boolean {

@@ -26,6 +26,7 @@ import { ID_INDEX, compileIndex } from "./index-definition.ts";
 import { namesOf } from "./indexed-members.ts";
 import type { Index, IndexPlanner, NamedDefinition } from "./index-kind.ts";
 import { kindOf } from "./index-kinds.ts";
+import { WriteScratch } from "./write-scratch.ts";
 import { IndexReads } from "./index-reads.ts";
 import { type OrderIndex, Sequences, isOrderDefinition } from "./natural/order-index.ts";
 import { capOf } from "./natural/order-options.ts";
@@ -193,7 +194,8 @@ const PREPARED_LOOK_MS = 20;
  *    of the collection, or has read any: a rename or a drop would change what it was told.
  * 4. A query reads the catalog at its own moment, on whatever node.
  */
-export class Catalogs {
+export class Catalogs extends ManyFields {
+  readonly scratch: WriteScratch = new WriteScratch();
   readonly reads: IndexReads;
   readonly pending: PendingCache;
   readonly backlogs: Backlogs;
@@ -215,6 +217,7 @@ export class Catalogs {
   onChanged: ((space: number) => void) | undefined;
 
   constructor(rows: RowStore, databaseOf: DatabaseOf = () => undefined) {
+    super();
     this.#rows = rows;
     this.#databaseOf = databaseOf;
     this.reads = new IndexReads(() => rows.clock.wallMs());

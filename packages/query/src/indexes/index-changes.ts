@@ -36,14 +36,20 @@ export class IndexChanges implements SecondaryWrites {
   readonly #rows: RowAccess;
   readonly #indexes: readonly Index[];
   readonly #names: MemberNames | "all";
-  readonly #entries = new IndexKeys();
+  readonly #entries: IndexKeys;
   readonly #flags: FoundFlags[];
   readonly #mutations: Mutation[] = [];
   readonly #released: Claim[] = [];
   readonly #claimed: Claim[] = [];
 
   /** @param names The members that the indexes read. */
-  constructor(rows: RowAccess, indexes: readonly Index[], names: MemberNames | "all") {
+  constructor(
+    rows: RowAccess,
+    indexes: readonly Index[],
+    names: MemberNames | "all",
+    entries: IndexKeys = new IndexKeys(),
+  ) {
+    this.#entries = entries;
     this.#rows = rows;
     this.#indexes = indexes;
     this.#names = names;

@@ -1,5 +1,5 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
-import { type CancelSignal, type Clock, type Shortcuts } from "@kvs/env";
+import { type CancelSignal, type Clock, type Shortcuts, type Soon } from "@kvs/env";
 import { type QueryObserver } from "@kvs/protocol";
 import { type RowTest } from "@kvs/txn";
 import { type ExpressionScope } from "../language/expression/compile-expression.ts";
@@ -42,7 +42,7 @@ export interface DocumentSource {
   /** As `StoreAccess.untilCommit`. Absent within a transaction. */
   readonly untilCommit?: StoreAccess["untilCommit"] | undefined;
   /** @param test As for `RowAccess.read`. */
-  byId(id: DocumentValue, test?: RowTest): Promise<StoredDocument | undefined | typeof NO_ID_INDEX>;
+  byId(id: DocumentValue, test?: RowTest): Soon<StoredDocument | undefined | typeof NO_ID_INDEX>;
   /** For a ruled caller: what it may read. `byId` applies it. */
   readonly rule?: QueryPlan | undefined;
   /**

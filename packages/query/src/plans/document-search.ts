@@ -1,5 +1,5 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
-import { ManyFields } from "@kvs/env";
+import { ManyFields, type Soon, andThen } from "@kvs/env";
 import { type IndexAdvice, type ObservedQuery, type PlanDescription } from "@kvs/protocol";
 import {
   type AccessPath,
@@ -136,19 +136,24 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
   }
 
   /** Takes the moment that the query sees. */
-  async open(): Promise<void> {
-    const { source, meter } = this.#deps;
-    const fields = this.#isById && isInTransaction(source) ? this.#readFields() : undefined;
-    const test = fields && rowTestOf(this.#query, fields);
-    const only = this.#isById ? await source.byId(this.#query.id!, test) : NO_ID_INDEX;
-    if (only === NO_ID_INDEX) {
-      this.#isById = false;
-      this.#view = await source.open(this.#query.rule);
-      return;
-    }
+  open(): Soon<undefined> {
+    if (!this.#isById) return this.#openView();
+    const { source } = this.#deps;
+    const fields = isInTransaction(source) ? this.#readFields() : undefined;
+    return andThen(source.byId(this.#query.id!, fields && rowTestOf(this.#query, fields)), (only) =>
+      only === NO_ID_INDEX ? this.#openView() : this.#openOnly(only),
+    );
+  }
+
+  async #openView(): Promise<undefined> {
+    this.#isById = false;
+    this.#view = await this.#deps.source.open(this.#query.rule);
+  }
+
+  #openOnly(only: StoredDocument | undefined): undefined {
     this.#only = only;
     this.#onlyBytes = this.#only?.data.length ?? 0;
-    meter.documentsExamined += Number(this.#only !== undefined);
+    this.#deps.meter.documentsExamined += Number(this.#only !== undefined);
     // The sort finds what is wrong with the document, such as parallel arrays.
     this.isSorted = this.#query.sort.length === 0;
   }
@@ -175,9 +180,12 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
   }
 
   /** @throws {KvsError} `QUERY_BAD_HINT`. */
-  async choose(explains: boolean): Promise<void> {
-    let view = this.#view;
-    if (view === undefined) return this.#beginWithoutView(explains);
+  choose(explains: boolean): Promise<void> | undefined {
+    return this.#view === undefined ? this.#beginWithoutView(explains) : this.#choosePath(explains);
+  }
+
+  async #choosePath(explains: boolean): Promise<void> {
+    let view = this.#view!;
     const { indexSearch, hint } = this.#query;
     const seeing = view.catalog();
     const catalog = seeing instanceof Promise ? await seeing : seeing;
@@ -213,7 +221,7 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
   }
 
   /** The query names one `_id`, or its collection does not exist. */
-  #beginWithoutView(explains: boolean): void {
+  #beginWithoutView(explains: boolean): undefined {
     this.#deps.source.observer?.begin(this);
     const missing = this.#isById ? undefined : this.#query.indexSearch?.missingIndex();
     if (missing !== undefined) throw missing;
@@ -232,7 +240,8 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
     }
     const only = this.#only;
     this.#only = undefined;
-    return only && { documents: [only], isDecided: false };
+    // A filter of one field is the equality of `_id`, which the key has decided.
+    return only && { documents: [only], isDecided: this.#query.filter.type === "field" };
   }
 
   #takeHeld(): Step | undefined {

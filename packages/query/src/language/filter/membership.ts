@@ -1,4 +1,5 @@
 import { Decimal128, compareValues, type DocumentValue, type Turns } from "@kvs/codec";
+import { type Steps, awaited, finish } from "@kvs/env";
 import { type Collation } from "../collation/collation.ts";
 import { type ValueQuestion } from "../document-path.ts";
 import { sortInTurns } from "../sort/sort-in-turns.ts";
@@ -15,7 +16,7 @@ export interface Preparation {
   /** The regular expressions that it has compiled. */
   readonly expressions: readonly CompiledRegex[];
   index(): void;
-  indexInTurns(turns: Turns): Promise<void>;
+  indexInTurns(turns: Turns): Promise<void> | undefined;
 }
 
 /**
@@ -58,16 +59,20 @@ export class Membership implements Preparation {
   }
 
   /** As `index`, over as many turns as it takes: 100,000 texts take 20 ms, and objects several times as long. */
-  async indexInTurns(turns: Turns): Promise<void> {
-    if (this.#isIndexed) return;
+  indexInTurns(turns: Turns): Promise<void> | undefined {
+    return this.#isIndexed ? undefined : finish(this.#indexSteps(turns));
+  }
+
+  *#indexSteps(turns: Turns): Steps<undefined> {
     const { values, expressions } = this.#test;
     for (let from = 0; from < values.length; from += SLICE_VALUES) {
-      await turns.wait();
+      yield turns.wait();
       this.#add(values.slice(from, from + SLICE_VALUES));
     }
-    this.#others = await sortInTurns(this.#others, compareValues, turns);
+    if (this.#others.length > 1)
+      this.#others = yield* awaited(sortInTurns(this.#others, compareValues, turns));
     for (const expression of expressions) {
-      await turns.wait();
+      yield turns.wait();
       this.expressions.push(new CompiledRegex(expression));
     }
     this.#isIndexed = true;
