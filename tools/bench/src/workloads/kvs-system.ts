@@ -1,18 +1,29 @@
 import { connect } from "@kvs/client";
-import { type Database, type Collection as Handle, type Transaction } from "@kvs/protocol";
+import {
+  type BulkOperation,
+  type Database,
+  type Collection as Handle,
+  type Transaction,
+  type WritesAtCommit,
+} from "@kvs/protocol";
 import { open } from "@kvs/query";
 import { inNewFolder } from "../documents/document-stores.ts";
 import { KvsServer } from "../servers/kvs-server.ts";
 import { shortcutsOff } from "../shortcuts-off.ts";
 import {
+  type AllCalls,
   CACHE_MB,
+  type Change,
   type Collection,
   type Document,
   type OpenSystem,
   type Operations,
   RETRY_MS,
   type System,
+  type Writes,
   operatorsOf,
+  oneByOne,
+  pipelined,
 } from "./system.ts";
 
 /** A server with its own client. */
@@ -20,18 +31,21 @@ export const openKvsServer: OpenSystem = inNewFolder(async (folder) => {
   const server = await KvsServer.start(folder, "--memory", `${CACHE_MB}MB`);
   const database = await connect(server.url("app"));
   return {
-    ...systemOn(database),
+    ...systemOn(database, pipelined),
     pid: server.pid,
     close: () => database.close().then(() => server.stop()),
   };
 });
 
 export const openKvsEmbedded: OpenSystem = inNewFolder(async (folder) =>
-  systemOn(await open(folder, { memoryBytes: CACHE_MB * 2 ** 20, shortcutsOff: shortcutsOff() })),
+  systemOn(
+    await open(folder, { memoryBytes: CACHE_MB * 2 ** 20, shortcutsOff: shortcutsOff() }),
+    oneByOne,
+  ),
 );
 
 /** Transactions have the defaults: they are serializable, and lock what they write. */
-function systemOn(database: Database): System {
+function systemOn(database: Database, all: AllCalls): System {
   return {
     ...operationsOn(database),
     create: async ({ name, index }) => {
@@ -41,12 +55,43 @@ function systemOn(database: Database): System {
     },
     settle: () => database.checkpoint(),
     transaction: (access, body) =>
-      database.transaction((transaction) => body(operationsOn(transaction)), {
-        readOnly: access === "read",
-        deadlineMs: RETRY_MS,
-      }),
+      database.transaction(
+        (tx) =>
+          body({
+            ...operationsOn(tx),
+            all,
+            atCommit: writesOn(({ name }) => tx.atCommit.collection(name)),
+          }),
+        {
+          readOnly: access === "read",
+          deadlineMs: RETRY_MS,
+        },
+      ),
     close: () => database.close(),
   };
+}
+
+function writesOn(
+  of: (collection: Collection<Document>) => WritesAtCommit<Handle<Document>>,
+): Writes<void> {
+  return {
+    insert: (collection, documents) => of(collection).insertMany(documents),
+    update: (collection, change) =>
+      of(collection).updateOne({ _id: change.id }, operatorsOf(change)),
+    updateEach: (collection, changes) => of(collection).bulkWrite(changes.map(bulkUpdateOf)),
+  };
+}
+
+function bulkUpdateOf<T>(change: Change<T>): BulkOperation<never> {
+  return { updateOne: { filter: { _id: change.id }, update: operatorsOf(change) } };
+}
+
+/** Adds the collection's projection to the options of a read. */
+function reading<const Options extends object>(
+  { projection }: Collection<Document>,
+  options: Options,
+): Options {
+  return projection ? Object.assign(options, { projection }) : options;
 }
 
 function operationsOn(scope: Database | Transaction): Operations {
@@ -56,19 +101,34 @@ function operationsOn(scope: Database | Transaction): Operations {
     return handles.get(name) as Handle<T>;
   };
   return {
-    get: (collection, id) => of(collection).get(id),
+    get: (collection, _id) => {
+      const { projection } = collection;
+      return projection ? of(collection).findOne({ _id }, { projection }) : of(collection).get(_id);
+    },
     getMany: (collection, ids) =>
       of(collection)
-        .find({ filter: { _id: { $in: ids } } })
+        .find(reading(collection, { filter: { _id: { $in: ids } } }))
         .toArray(),
     range: (collection, { from, to, limit }) =>
       of(collection)
-        .find({ filter: { _id: { $gte: from, $lt: to } }, sort: { _id: 1 }, limit })
+        .find(
+          reading(collection, {
+            filter: { _id: { $gte: from, $lt: to } },
+            sort: { _id: 1 },
+            limit,
+          }),
+        )
         .toArray(),
     lookUp: (collection, { value, direction, limit }) => {
       const { equal, order } = collection.index!;
       return of(collection)
-        .find({ filter: { [equal]: value }, sort: { [order]: direction }, limit })
+        .find(
+          reading(collection, {
+            filter: { [equal]: value },
+            sort: { [order]: direction },
+            limit,
+          }),
+        )
         .toArray();
     },
     countBelow: (collection, ids, field, bound) =>
@@ -77,15 +137,12 @@ function operationsOn(scope: Database | Transaction): Operations {
     update: async (collection, change) =>
       (await of(collection).updateOne({ _id: change.id }, operatorsOf(change))).matchedCount === 1,
     updateAndGet: async (collection, change) =>
-      (await of(collection).findOneAndUpdate({ _id: change.id }, operatorsOf(change), {
-        returnDocument: "after",
-      }))!,
-    updateEach: (collection, changes) =>
-      of(collection).bulkWrite(
-        changes.map((change) => ({
-          updateOne: { filter: { _id: change.id }, update: operatorsOf(change) },
-        })),
-      ),
+      (await of(collection).findOneAndUpdate(
+        { _id: change.id },
+        operatorsOf(change),
+        reading(collection, { returnDocument: "after" }),
+      ))!,
+    updateEach: (collection, changes) => of(collection).bulkWrite(changes.map(bulkUpdateOf)),
     delete: (collection, ids) => of(collection).deleteMany({ _id: { $in: ids } }),
   };
 }

@@ -1,4 +1,4 @@
-import type { ClientSession, Db, Collection as Handle } from "mongodb";
+import type { AnyClientBulkWriteModel, ClientSession, Db, Collection as Handle } from "mongodb";
 import { inNewFolder, startMongodb } from "../documents/document-stores.ts";
 import {
   CACHE_MB,
@@ -7,9 +7,12 @@ import {
   type Document,
   type OpenSystem,
   type Operations,
+  type Writes,
   operatorsOf,
+  oneByOne,
 } from "./system.ts";
 
+const DATABASE = "app";
 /** MongoDB's strongest level, which is snapshot isolation. TPC-C has no anomaly at that level. */
 const TRANSACTION = {
   readConcern: { level: "snapshot" },
@@ -27,7 +30,7 @@ function openMongodb(isReplicaSet: boolean): OpenSystem {
     const server = await startMongodb(folder, isReplicaSet, ...cache);
     if (typeof server === "string") return server;
     const { client } = server;
-    const database = client.db("app");
+    const database = client.db(DATABASE);
     return {
       ...operationsOn(database),
       note: server.note,
@@ -38,15 +41,45 @@ function openMongodb(isReplicaSet: boolean): OpenSystem {
       settle: () => client.db("admin").command({ fsync: 1 }),
       transaction: (_access, body) =>
         client.withSession((session) =>
-          session.withTransaction(() => body(operationsOn(database, session)), TRANSACTION),
+          session.withTransaction(async () => {
+            const last: AnyClientBulkWriteModel<Document>[] = [];
+            const result = await body({
+              ...operationsOn(database, session),
+              atCommit: writesInto(last),
+              all: oneByOne,
+            });
+            if (last.length > 0)
+              await client.bulkWrite<Record<string, Document>>(last, { session });
+            return result;
+          }, TRANSACTION),
         ),
       close: () => server.close(),
     };
   });
 }
 
+/** One `bulkWrite` of the client takes writes of several collections. The commit needs a request of its own. */
+function writesInto(models: AnyClientBulkWriteModel<Document>[]): Writes<void> {
+  const update: Writes<void>["update"] = ({ name }, change) => {
+    const target = { namespace: `${DATABASE}.${name}`, filter: { _id: change.id } };
+    models.push({ name: "updateOne", ...target, update: operatorsOf(change) });
+  };
+  return {
+    insert: ({ name }, documents) => {
+      for (const document of documents)
+        models.push({ name: "insertOne", namespace: `${DATABASE}.${name}`, document });
+    },
+    update,
+    updateEach: (collection, changes) => {
+      for (const change of changes) update(collection, change);
+    },
+  };
+}
+
 function operationsOn(database: Db, session?: ClientSession): Operations {
   const options = session === undefined ? {} : { session };
+  const reading = ({ projection }: Collection<Document>): object =>
+    projection ? { ...options, projection } : options;
   const handles = new Map<string, Handle<Document>>();
   const of = ({ name }: Collection<Document>): Handle<Document> => {
     if (!handles.has(name)) handles.set(name, database.collection<Document>(name));
@@ -59,11 +92,11 @@ function operationsOn(database: Db, session?: ClientSession): Operations {
     { limit, sort = {} }: { readonly limit: number; readonly sort?: Record<string, 1 | -1> },
   ): Promise<T[]> =>
     of(collection)
-      .find<T>(filter, { ...options, sort, limit, batchSize: limit + 1 })
+      .find<T>(filter, { ...reading(collection), sort, limit, batchSize: limit + 1 })
       .toArray();
   return {
     get: async <T extends Document>(collection: Collection<T>, _id: string) =>
-      (await of(collection).findOne<T>({ _id }, options)) ?? undefined,
+      (await of(collection).findOne<T>({ _id }, reading(collection))) ?? undefined,
     getMany: (collection, ids) => find(collection, { _id: { $in: ids } }, { limit: ids.length }),
     range: (collection, { from, to, limit }) =>
       find(collection, { _id: { $gte: from, $lt: to } }, { sort: { _id: 1 }, limit }),
@@ -80,9 +113,12 @@ function operationsOn(database: Db, session?: ClientSession): Operations {
     update: async (collection, change) =>
       (await of(collection).updateOne({ _id: change.id }, operatorsOf(change), options))
         .matchedCount === 1,
-    updateAndGet: async <T extends Document>(collection: Collection<T>, change: Change<T>) =>
+    updateAndGet: async <T extends Document, Whole>(
+      collection: Collection<T>,
+      change: Change<Whole>,
+    ) =>
       (await of(collection).findOneAndUpdate({ _id: change.id }, operatorsOf(change), {
-        ...options,
+        ...reading(collection),
         returnDocument: "after",
       })) as T,
     updateEach: (collection, changes) =>

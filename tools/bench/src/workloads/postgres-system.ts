@@ -11,6 +11,8 @@ import {
   type OpenSystem,
   type Operations,
   RETRY_MS,
+  type Transaction,
+  pipelined,
 } from "./system.ts";
 
 const SETTINGS = {
@@ -38,7 +40,12 @@ export const openPostgres: OpenSystem = async () => {
   if (typeof server === "string") return server;
   const { client } = server;
   const pg = await import("pg");
-  const pool = new pg.Pool({ ...server.address, max: CONNECTIONS, idleTimeoutMillis: 0 });
+  const pool = new pg.Pool({
+    ...server.address,
+    max: CONNECTIONS,
+    idleTimeoutMillis: 0,
+    pipeline: true,
+  });
   const names = new Map<string, string>();
   const { rows } = await client.query<{ server_version: string }>("show server_version");
   return {
@@ -49,7 +56,8 @@ export const openPostgres: OpenSystem = async () => {
     transaction: async (access, body) => {
       const connection = await pool.connect();
       try {
-        return await serializably(connection, access, () => body(operationsOn(connection, names)));
+        const operations = operationsOn(connection, names);
+        return await retried(() => attempt(connection, operations, access, body));
       } finally {
         connection.release();
       }
@@ -74,27 +82,48 @@ function definitionOf({ name, index }: Collection<Document>): string {
 }
 
 /** Pauses between attempts as MongoDB's driver does. Without that, most attempts on one warehouse fail. */
-async function serializably<R>(
-  connection: PoolClient,
-  access: Access,
-  body: () => Promise<R>,
-): Promise<R> {
+async function retried<R>(transaction: () => Promise<R>): Promise<R> {
   const deadlineMs = performance.now() + RETRY_MS;
   for (let pauseMs = 5; ; pauseMs = Math.min(1.5 * pauseMs, 500)) {
-    await connection.query(
-      `begin isolation level serializable ${access === "read" ? "read only" : "read write"}`,
-    );
     try {
-      const result = await body();
-      await connection.query("commit");
-      return result;
+      return await transaction();
     } catch (error) {
-      await connection.query("rollback");
       const isConflict = CONFLICTS.has((error as { code?: unknown }).code);
       if (!isConflict || performance.now() > deadlineMs) throw error;
     }
     await sleep(Math.random() * pauseMs);
   }
+}
+
+/**
+ * The driver's pipeline sends the first statement right behind `begin`, and `commit` right behind the last writes. After a
+ * statement has failed, PostgreSQL refuses those that follow, and takes `commit` for a rollback.
+ */
+async function attempt<R>(
+  connection: PoolClient,
+  operations: Operations,
+  access: Access,
+  body: (transaction: Transaction) => Promise<R>,
+): Promise<R> {
+  const last: (() => Promise<unknown>)[] = [];
+  const atCommit: Transaction["atCommit"] = {
+    insert: (...given) => void last.push(() => operations.insert(...given)),
+    update: (...given) => void last.push(() => operations.update(...given)),
+    updateEach: (...given) => void last.push(() => operations.updateEach(...given)),
+  };
+  const mode = access === "read" ? "read only" : "read write";
+  const [, result] = await Promise.all([
+    connection.query(`begin isolation level serializable ${mode}`),
+    body({ ...operations, atCommit, all: pipelined }),
+  ]).catch(async (error: unknown) => {
+    await connection.query("rollback");
+    throw error;
+  });
+  const sent = [...last.map((write) => write()), connection.query("commit")];
+  for (const answer of await Promise.allSettled(sent)) {
+    if (answer.status === "rejected") throw answer.reason;
+  }
+  return result;
 }
 
 /** @param names The name of each statement by its text. The driver prepares a name once on each connection. */
@@ -108,23 +137,21 @@ function operationsOn(connection: Pool | PoolClient, names: Map<string, string>)
   };
   const documents = async <T>(text: string, ...values: unknown[]): Promise<T[]> =>
     (await run<{ doc: T }>(text, ...values)).rows.map(({ doc }) => doc);
+  const select = <T extends Document>(
+    collection: Collection<T>,
+    rest: string,
+    ...values: unknown[]
+  ): Promise<T[]> =>
+    documents(`select ${resultOf(collection)} from ${collection.name} ${rest}`, ...values);
   return {
-    get: async <T extends Document>({ name }: Collection<T>, id: string) =>
-      (await documents<T>(`select doc from ${name} where id = $1`, id))[0],
-    getMany: ({ name }, ids) => documents(`select doc from ${name} where id = any($1)`, ids),
-    range: ({ name }, { from, to, limit }) =>
-      documents(
-        `select doc from ${name} where id >= $1 and id < $2 order by id limit $3`,
-        from,
-        to,
-        limit,
-      ),
-    lookUp: ({ name }, { value, direction, limit }) =>
-      documents(
-        `select doc from ${name} where by_equal = $1 order by by_order ${direction === 1 ? "asc" : "desc"} limit $2`,
-        value,
-        limit,
-      ),
+    get: async (collection, id) => (await select(collection, "where id = $1", id))[0],
+    getMany: (collection, ids) => select(collection, "where id = any($1)", ids),
+    range: (collection, { from, to, limit }) =>
+      select(collection, "where id >= $1 and id < $2 order by id limit $3", from, to, limit),
+    lookUp: (collection, { value, direction, limit }) => {
+      const sorted = `order by by_order ${direction === 1 ? "asc" : "desc"}`;
+      return select(collection, `where by_equal = $1 ${sorted} limit $2`, value, limit);
+    },
     countBelow: async ({ name }, ids, field, bound) => {
       const text = `select count(*)::int from ${name} where id = any($1) and (doc -> '${field}')::int < $2`;
       return (await run<{ count: number }>(text, ids, bound)).rows[0]!.count;
@@ -138,8 +165,11 @@ function operationsOn(connection: Pool | PoolClient, names: Map<string, string>)
       const text = `update ${name} set doc = ${changed(change, "$2::jsonb")} where id = $1`;
       return (await run(text, change.id, JSON.stringify(change))).rowCount === 1;
     },
-    updateAndGet: async <T extends Document>({ name }: Collection<T>, change: Change<T>) => {
-      const text = `update ${name} set doc = ${changed(change, "$2::jsonb")} where id = $1 returning doc`;
+    updateAndGet: async <T extends Document, Whole>(
+      collection: Collection<T>,
+      change: Change<Whole>,
+    ) => {
+      const text = `update ${collection.name} set doc = ${changed(change, "$2::jsonb")} where id = $1 returning ${resultOf(collection)}`;
       return (await documents<T>(text, change.id, JSON.stringify(change)))[0]!;
     },
     updateEach: ({ name }, changes) =>
@@ -149,6 +179,11 @@ function operationsOn(connection: Pool | PoolClient, names: Map<string, string>)
       ),
     delete: ({ name }, ids) => run(`delete from ${name} where id = any($1)`, ids),
   };
+}
+
+function resultOf({ fields }: Collection<Document>): string {
+  const members = fields?.map((field) => `'${field}', doc -> '${field}'`);
+  return members ? `json_build_object('_id', id, ${members.join(", ")}) as doc` : "doc";
 }
 
 /** The expression for a document after a change with these fields. `source` is an expression for that change as JSON. */

@@ -13,6 +13,8 @@ import {
   type Document,
   type OpenSystem,
   type Operations,
+  type Writes,
+  oneByOne,
 } from "./system.ts";
 
 const IN_LIST = "id in (select value from json_each(?))";
@@ -27,7 +29,10 @@ export const openSqlite: OpenSystem = inNewFolder(async (folder) => {
     if (!statements.has(text)) statements.set(text, database.prepare(text));
     return statements.get(text)!;
   };
-  const operations = operationsOn(prepared);
+  const writes = writesOn(prepared);
+  const operations = operationsOn(prepared, writes);
+  // There is no round trip to save, so the last writes of a transaction are made at once.
+  const transaction = { ...operations, atCommit: writes, all: oneByOne };
   // SQLite has one writer at a time, and its calls block, so further connections in this thread would gain nothing.
   const connection = new Mutex();
   return {
@@ -45,7 +50,7 @@ export const openSqlite: OpenSystem = inNewFolder(async (folder) => {
       connection.run(async () => {
         prepared(access === "read" ? "begin" : "begin immediate").run();
         try {
-          const result = await body(operations);
+          const result = await body(transaction);
           prepared("commit").run();
           return result;
         } catch (error) {
@@ -57,50 +62,81 @@ export const openSqlite: OpenSystem = inNewFolder(async (folder) => {
   };
 });
 
-function operationsOn(prepared: (text: string) => StatementSync): Operations {
-  const documents = <T>(text: string, ...values: SQLInputValue[]): T[] =>
-    prepared(text)
-      .all(...values)
-      .map(({ doc }) => JSON.parse(doc as string) as T);
-  const update = <T>(name: string, change: Change<T>): boolean =>
+function writesOn(prepared: (text: string) => StatementSync): Writes<unknown> {
+  const update = <T extends Document>({ name }: Collection<T>, change: Change<T>): boolean =>
     prepared(updateOf(name, change)).run(...valuesOf(change)).changes === 1;
   return {
-    get: async <T extends Document>({ name }: Collection<T>, id: string) =>
-      documents<T>(`select doc from ${name} where id = ?`, id)[0],
-    getMany: async ({ name }, ids) =>
-      documents(`select doc from ${name} where ${IN_LIST}`, JSON.stringify(ids)),
-    range: async ({ name }, { from, to, limit }) =>
-      documents(
-        `select doc from ${name} where id >= ? and id < ? order by id limit ?`,
-        from,
-        to,
-        limit,
-      ),
-    lookUp: async ({ name, index }, { value, direction, limit }) => {
-      const order = `${member(index!.order)} ${direction === 1 ? "asc" : "desc"}`;
-      const text = `select doc from ${name} where ${member(index!.equal)} = ? order by ${order} limit ?`;
-      return documents(text, value, limit);
-    },
-    countBelow: async ({ name }, ids, field, bound) => {
-      const text = `select count(*) as n from ${name} where ${IN_LIST} and ${member(field)} < ?`;
-      return Number(prepared(text).get(JSON.stringify(ids), bound)!["n"]);
-    },
-    insert: async ({ name }, list) => {
+    insert: ({ name }, list) => {
       const insert = prepared(`insert into ${name} values (?, ?)`);
       // A savepoint is a transaction if there is none around it.
       if (list.length > 1) prepared("savepoint batch").run();
       for (const document of list) insert.run(document._id, JSON.stringify(document));
       if (list.length > 1) prepared("release batch").run();
     },
-    update: async ({ name }, change) => update(name, change),
-    updateAndGet: async <T extends Document>({ name }: Collection<T>, change: Change<T>) =>
-      documents<T>(`${updateOf(name, change)} returning doc`, ...valuesOf(change))[0]!,
-    updateEach: async ({ name }, changes) => {
-      for (const change of changes) update(name, change);
+    update,
+    updateEach: (collection, changes) => {
+      for (const change of changes) update(collection, change);
     },
+  };
+}
+
+function operationsOn(
+  prepared: (text: string) => StatementSync,
+  writes: Writes<unknown>,
+): Operations {
+  const documents = <T extends Document>(
+    collection: Collection<T>,
+    text: string,
+    values: SQLInputValue[],
+  ): T[] =>
+    prepared(text)
+      .all(...values)
+      .map(({ doc }) => documentOf(collection, doc as string));
+  const select = <T extends Document>(
+    collection: Collection<T>,
+    rest: string,
+    ...values: SQLInputValue[]
+  ): T[] =>
+    documents(collection, `select ${resultOf(collection)} from ${collection.name} ${rest}`, values);
+  return {
+    get: async (collection, id) => select(collection, "where id = ?", id)[0],
+    getMany: async (collection, ids) => select(collection, `where ${IN_LIST}`, JSON.stringify(ids)),
+    range: async (collection, { from, to, limit }) =>
+      select(collection, "where id >= ? and id < ? order by id limit ?", from, to, limit),
+    lookUp: async (collection, { value, direction, limit }) => {
+      const { equal, order } = collection.index!;
+      const sorted = `order by ${member(order)} ${direction === 1 ? "asc" : "desc"}`;
+      return select(collection, `where ${member(equal)} = ? ${sorted} limit ?`, value, limit);
+    },
+    countBelow: async ({ name }, ids, field, bound) => {
+      const text = `select count(*) as n from ${name} where ${IN_LIST} and ${member(field)} < ?`;
+      return Number(prepared(text).get(JSON.stringify(ids), bound)!["n"]);
+    },
+    insert: async (collection, list) => writes.insert(collection, list),
+    update: async (collection, change) => writes.update(collection, change) === true,
+    updateAndGet: async (collection, change) => {
+      const text = `${updateOf(collection.name, change)} returning ${resultOf(collection)}`;
+      return documents(collection, text, valuesOf(change))[0]!;
+    },
+    updateEach: async (collection, changes) => writes.updateEach(collection, changes),
     delete: async ({ name }, ids) =>
       prepared(`delete from ${name} where ${IN_LIST}`).run(JSON.stringify(ids)),
   };
+}
+
+/** Given several paths, `json_extract` parses the document once, and returns their values as one array. */
+function resultOf({ fields }: Collection<Document>): string {
+  return fields === undefined
+    ? "doc"
+    : `json_extract(doc, '$._id', '$.${fields.join("', '$.")}') as doc`;
+}
+
+function documentOf<T extends Document>({ fields }: Collection<T>, result: string): T {
+  if (fields === undefined) return JSON.parse(result) as T;
+  const values = JSON.parse(result) as unknown[];
+  const document: Record<string, unknown> = { _id: values[0] };
+  for (let at = 0; at < fields.length; at++) document[fields[at]!] = values[at + 1];
+  return document as T;
 }
 
 function member(field: string): string {

@@ -12,7 +12,7 @@ export interface System extends Subject, Operations {
   /** Does what a bulk load leaves to do: a checkpoint, and statistics for a planner that uses them. */
   settle(): Promise<unknown>;
   /** Commits what `body` does, and repeats it after a conflict. An error of `body` rolls it back, and is passed on. */
-  transaction<R>(access: Access, body: (operations: Operations) => Promise<R>): Promise<R>;
+  transaction<R>(access: Access, body: (transaction: Transaction) => Promise<R>): Promise<R>;
 }
 
 /** Starts a system, or tells why it cannot be had. */
@@ -20,8 +20,37 @@ export type OpenSystem = (context: RunContext) => Promise<System | string>;
 
 export type Access = "read" | "write";
 
-/** Each call is one request to a server. Lists of ids, documents and changes are not empty. */
-export interface Operations {
+export interface Transaction extends Operations {
+  /** The last writes, whose results the body does not need. Each system sends them in as few round trips as it can. */
+  readonly atCommit: Writes<void>;
+  /** Makes calls in their order, of which none needs the result of another. It is `pipelined` or `oneByOne`. */
+  readonly all: AllCalls;
+}
+
+export type AllCalls = <Results extends readonly unknown[] | []>(calls: {
+  readonly [At in keyof Results]: () => Promise<Results[At]>;
+}) => Promise<Results>;
+
+/** Sends each call without waiting for the one before. */
+export const pipelined: AllCalls = (calls) => Promise.all(calls.map((call) => call())) as never;
+
+/** For a system that has no round trips, or whose transactions take one call at a time. */
+export const oneByOne: AllCalls = async (calls) => {
+  const results: unknown[] = [];
+  for (const call of calls) results.push(await call());
+  return results as never;
+};
+
+/** Lists of documents and changes are not empty. */
+export interface Writes<Result> {
+  insert<T extends Document>(collection: Collection<T>, documents: readonly T[]): Result;
+  update<T extends Document>(collection: Collection<T>, change: Change<T>): Result;
+  /** The changes are of different documents, and all name the same fields. */
+  updateEach<T extends Document>(collection: Collection<T>, changes: readonly Change<T>[]): Result;
+}
+
+/** Each call is one request to a server. Lists of ids are not empty. */
+export interface Operations extends Writes<Promise<unknown>> {
   get<T extends Document>(collection: Collection<T>, id: string): Promise<T | undefined>;
   /** Those that exist, in any order. */
   getMany<T extends Document>(collection: Collection<T>, ids: readonly string[]): Promise<T[]>;
@@ -36,16 +65,13 @@ export interface Operations {
     field: keyof T & string,
     bound: number,
   ): Promise<number>;
-  insert<T extends Document>(collection: Collection<T>, documents: readonly T[]): Promise<unknown>;
   /** Returns whether the document exists. */
   update<T extends Document>(collection: Collection<T>, change: Change<T>): Promise<boolean>;
   /** Returns the document as it is afterwards. It must exist. */
-  updateAndGet<T extends Document>(collection: Collection<T>, change: Change<T>): Promise<T>;
-  /** The changes are of different documents, and all name the same fields. */
-  updateEach<T extends Document>(
-    collection: Collection<T>,
-    changes: readonly Change<T>[],
-  ): Promise<unknown>;
+  updateAndGet<T extends Document, Whole>(
+    collection: Collection<T> & { readonly whole?: Whole },
+    change: Change<NoInfer<Whole>>,
+  ): Promise<T>;
   delete(collection: Collection<Document>, ids: readonly string[]): Promise<unknown>;
 }
 
@@ -57,8 +83,21 @@ export interface Collection<T extends Document> {
   readonly name: string;
   /** Its one index beside that of `_id`. Both fields hold texts that never change. */
   readonly index?: { readonly equal: string; readonly order: string };
+  /** The fields that a read returns beside `_id`; default: all. */
+  readonly fields?: readonly string[];
+  /** The same fields, in the language of KVS and MongoDB. */
+  readonly projection?: Readonly<Record<string, 1>>;
   /** Never set: it only carries the type. */
   readonly document?: T;
+}
+
+/** The same collection, of which reads return only `_id` and these fields. */
+export function only<T extends Document, const Field extends keyof T & string>(
+  { name, index }: Collection<T>,
+  fields: readonly Field[],
+): Collection<Pick<T, Field | "_id">> & { readonly whole?: T } {
+  const projection = Object.fromEntries(fields.map((field) => [field, 1] as const));
+  return { name, ...(index && { index }), fields, projection };
 }
 
 /** The first `limit` documents with `from <= _id < to`. */

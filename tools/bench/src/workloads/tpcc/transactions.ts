@@ -3,13 +3,21 @@
  *
  * The specification leaves the order of the steps open. A transaction here first writes the document that others want too,
  * so that it waits or fails before it has done other work. All write in the same order of collections and ids, which
- * rules out deadlocks.
+ * rules out deadlocks. Each read asks for the fields that its clause retrieves.
  */
 import { assert } from "@kvs/env";
-import { AFTER_IDS, type Change, type Operations } from "../system.ts";
+import {
+  AFTER_IDS,
+  type Change,
+  type Collection,
+  type Document,
+  type Operations,
+  type Transaction,
+  type Writes,
+  only,
+} from "../system.ts";
 import {
   CUSTOMERS,
-  type Customer,
   DISTRICTS,
   HISTORY,
   ITEMS,
@@ -51,32 +59,72 @@ const FAMILY_MAX = 3000;
 const CUSTOMER_DATA_MAX = 500;
 const RECENT_ORDERS = 20;
 
+const FOR_NEW_ORDER = {
+  warehouses: only(WAREHOUSES, ["tax"]),
+  districts: only(DISTRICTS, ["tax", "nextOrder"]),
+  customers: only(CUSTOMERS, ["discount", "last", "credit"]),
+  items: only(ITEMS, ["price", "name", "data"]),
+  stocks: only(STOCKS, ["quantity", "districtInfos", "data"]),
+};
+const FOR_PAYMENT = {
+  warehouses: only(WAREHOUSES, ["name", "address"]),
+  districts: only(DISTRICTS, ["name", "address"]),
+  customers: only(CUSTOMERS, [
+    "first",
+    "middle",
+    "last",
+    "address",
+    "phone",
+    "since",
+    "credit",
+    "creditLimit",
+    "discount",
+    "balance",
+  ]),
+  badCredits: only(CUSTOMERS, ["data"]),
+};
+const FOR_ORDER_STATUS = {
+  customers: only(CUSTOMERS, ["balance", "first", "middle", "last"]),
+  orders: only(ORDERS, ["enteredAt", "carrier", "lines"]),
+};
+const FOR_DELIVERY = { orders: only(ORDERS, ["customer", "lines"]) };
+const FOR_STOCK_LEVEL = {
+  districts: only(DISTRICTS, ["nextOrder"]),
+  orders: only(ORDERS, ["lines"]),
+};
+
 /**
  * Enters an order, and returns its total and which of its lines are of a brand.
  *
  * @throws UnusedItem after all the work for the other lines, which clause 2.4.2.3 forbids to skip.
  */
 export async function newOrder(
-  tx: Operations,
+  tx: Transaction,
   input: NewOrderInput,
 ): Promise<{ readonly total: number; readonly areBrands: readonly boolean[] }> {
-  const district = await tx.updateAndGet(DISTRICTS, {
-    id: parentOf(input.customer),
-    add: { nextOrder: 1 },
-  });
-  const warehouse = (await tx.get(WAREHOUSES, parentOf(district._id)))!;
-  const customer = (await tx.get(CUSTOMERS, input.customer))!;
-  const items = byId(await tx.getMany(ITEMS, distinct(input.lines.map(({ item }) => item))));
+  const districtId = parentOf(input.customer);
+  const byStock = Map.groupBy(input.lines, ({ supplier, item }) => stockId(supplier, item));
+  const [district, warehouse, customer, items, stocks] = await tx.all([
+    () => tx.updateAndGet(FOR_NEW_ORDER.districts, { id: districtId, add: { nextOrder: 1 } }),
+    async () => (await tx.get(FOR_NEW_ORDER.warehouses, parentOf(districtId)))!,
+    async () => (await tx.get(FOR_NEW_ORDER.customers, input.customer))!,
+    () => tx.getMany(FOR_NEW_ORDER.items, distinct(input.lines.map(({ item }) => item))).then(byId),
+    () => tx.getMany(FOR_NEW_ORDER.stocks, [...byStock.keys()]).then(byId),
+  ]);
   const wanted = input.lines.filter(({ item }) => items.has(item));
-  const byStock = Map.groupBy(wanted, ({ supplier, item }) => stockId(supplier, item));
-  const stockIds = [...byStock.keys()].toSorted();
-  const stocks = byId(await tx.getMany(STOCKS, stockIds));
-  await tx.updateEach(
+  const stockIds = [...stocks.keys()].toSorted();
+  const isValid = wanted.length === input.lines.length;
+  // An order that is rolled back never reaches its commit, and has to make its writes all the same.
+  const writes: Writes<unknown> = isValid ? tx.atCommit : tx;
+  await writes.updateEach(
     STOCKS,
     stockIds.map((id) => withdrawal(stocks.get(id)!, byStock.get(id)!, warehouse._id)),
   );
 
-  const stockOf = ({ supplier, item }: (typeof wanted)[number]): Stock =>
+  const stockOf = ({
+    supplier,
+    item,
+  }: (typeof wanted)[number]): Pick<Stock, "districtInfos" | "data"> =>
     stocks.get(stockId(supplier, item))!;
   const lines = wanted.map((line): OrderLine => ({
     item: line.item,
@@ -95,9 +143,9 @@ export async function newOrder(
     isAllLocal: input.lines.every(({ supplier }) => supplier === warehouse._id),
     lines,
   };
-  await tx.insert(ORDERS, [order]);
-  await tx.insert(NEW_ORDERS, [{ _id: order._id }]);
-  if (lines.length < input.lines.length) throw new UnusedItem("an item number is not valid");
+  await writes.insert(ORDERS, [order]);
+  await writes.insert(NEW_ORDERS, [{ _id: order._id }]);
+  if (!isValid) throw new UnusedItem("an item number is not valid");
 
   const factor = (1 - customer.discount / 10_000) * (1 + (warehouse.tax + district.tax) / 10_000);
   return {
@@ -109,7 +157,11 @@ export async function newOrder(
 }
 
 /** Takes the quantities of these lines from their stock, which is refilled when fewer than ten would remain. */
-function withdrawal(stock: Stock, lines: NewOrderInput["lines"], home: string): Change<Stock> {
+function withdrawal(
+  stock: Pick<Stock, "_id" | "quantity">,
+  lines: NewOrderInput["lines"],
+  home: string,
+): Change<Stock> {
   let { quantity } = stock;
   let ytd = 0;
   for (const line of lines) {
@@ -122,19 +174,23 @@ function withdrawal(stock: Stock, lines: NewOrderInput["lines"], home: string): 
 }
 
 /** Books a payment, and returns the customer's new balance. */
-export async function payment(tx: Operations, input: PaymentInput): Promise<number> {
+export async function payment(tx: Transaction, input: PaymentInput): Promise<number> {
   const { amount } = input;
   const add = { ytd: amount };
-  const warehouse = await tx.updateAndGet(WAREHOUSES, { id: parentOf(input.district), add });
-  const district = await tx.updateAndGet(DISTRICTS, { id: input.district, add });
-  const customer = await findCustomer(tx, input.customer);
-  const data = `${customer._id} ${district._id} ${amount} ${customer.data}`;
-  await tx.update(CUSTOMERS, {
+  const [warehouse, district, customer] = await tx.all([
+    () => tx.updateAndGet(FOR_PAYMENT.warehouses, { id: parentOf(input.district), add }),
+    () => tx.updateAndGet(FOR_PAYMENT.districts, { id: input.district, add }),
+    () => findCustomer(tx, FOR_PAYMENT.customers, input.customer),
+  ]);
+  const bad =
+    customer.credit === "BC" ? await tx.get(FOR_PAYMENT.badCredits, customer._id) : undefined;
+  const data = bad && `${customer._id} ${district._id} ${amount} ${bad.data}`;
+  tx.atCommit.update(CUSTOMERS, {
     id: customer._id,
     add: { balance: -amount, ytdPayment: amount, paymentCount: 1 },
-    ...(customer.credit === "BC" && { set: { data: data.slice(0, CUSTOMER_DATA_MAX) } }),
+    ...(data !== undefined && { set: { data: data.slice(0, CUSTOMER_DATA_MAX) } }),
   });
-  await tx.insert(HISTORY, [
+  tx.atCommit.insert(HISTORY, [
     {
       _id: input.id,
       customer: customer._id,
@@ -148,37 +204,44 @@ export async function payment(tx: Operations, input: PaymentInput): Promise<numb
 }
 
 /** Returns a customer's latest order. */
-export async function orderStatus(tx: Operations, choice: CustomerChoice): Promise<Order> {
-  const customer = await findCustomer(tx, choice);
-  const [order] = await tx.lookUp(ORDERS, { value: customer._id, direction: -1, limit: 1 });
-  assert(order?.customer === customer._id, "every customer has an order");
+export async function orderStatus(tx: Operations, choice: CustomerChoice): Promise<Partial<Order>> {
+  const customer = await findCustomer(tx, FOR_ORDER_STATUS.customers, choice);
+  const [order] = await tx.lookUp(FOR_ORDER_STATUS.orders, {
+    value: customer._id,
+    direction: -1,
+    limit: 1,
+  });
+  assert(order !== undefined, "every customer has an order");
   return order;
 }
 
 /** Delivers the oldest new order of each district that has one, and returns the ids of these orders. */
 export async function delivery(
-  tx: Operations,
+  tx: Transaction,
   warehouse: string,
   carrier: number,
 ): Promise<string[]> {
-  const ids: string[] = [];
-  for (const from of districtsOf(warehouse)) {
-    const [oldest] = await tx.range(NEW_ORDERS, { from, to: from + AFTER_IDS, limit: 1 });
-    if (oldest !== undefined) ids.push(oldest._id);
-  }
+  const oldest = await tx.all(
+    districtsOf(warehouse).map(
+      (from) => () => tx.range(NEW_ORDERS, { from, to: from + AFTER_IDS, limit: 1 }),
+    ),
+  );
+  const ids = oldest.flat().map(({ _id }) => _id);
   if (ids.length === 0) return ids;
-  await tx.delete(NEW_ORDERS, ids);
-  const found = byId(await tx.getMany(ORDERS, ids));
+  const [, found] = await tx.all([
+    () => tx.delete(NEW_ORDERS, ids),
+    () => tx.getMany(FOR_DELIVERY.orders, ids).then(byId),
+  ]);
   const orders = ids.map((id) => found.get(id)!);
   const deliveredAt = Date.now();
-  await tx.updateEach(
+  tx.atCommit.updateEach(
     ORDERS,
     orders.map(({ _id, lines }) => ({
       id: _id,
       set: { carrier, lines: lines.map((line) => ({ ...line, deliveredAt })) },
     })),
   );
-  await tx.updateEach(
+  tx.atCommit.updateEach(
     CUSTOMERS,
     orders.map((order) => ({
       id: order.customer,
@@ -194,8 +257,8 @@ export async function stockLevel(
   district: string,
   threshold: number,
 ): Promise<number> {
-  const { nextOrder } = (await tx.get(DISTRICTS, district))!;
-  const orders = await tx.range(ORDERS, {
+  const { nextOrder } = (await tx.get(FOR_STOCK_LEVEL.districts, district))!;
+  const orders = await tx.range(FOR_STOCK_LEVEL.orders, {
     from: orderId(district, nextOrder - RECENT_ORDERS),
     to: orderId(district, nextOrder),
     limit: RECENT_ORDERS,
@@ -207,14 +270,18 @@ export async function stockLevel(
 }
 
 /** Of the customers with one last name, it is the middle one in the order of first names. */
-async function findCustomer(tx: Operations, choice: CustomerChoice): Promise<Customer> {
-  if ("id" in choice) return (await tx.get(CUSTOMERS, choice.id))!;
-  const all = await tx.lookUp(CUSTOMERS, { value: choice.family, direction: 1, limit: FAMILY_MAX });
+async function findCustomer<T extends Document>(
+  tx: Operations,
+  customers: Collection<T>,
+  choice: CustomerChoice,
+): Promise<T> {
+  if ("id" in choice) return (await tx.get(customers, choice.id))!;
+  const all = await tx.lookUp(customers, { value: choice.family, direction: 1, limit: FAMILY_MAX });
   assert(all.length > 0, "every last name has a customer");
   return all[Math.ceil(all.length / 2) - 1]!;
 }
 
-function amountOf({ lines }: Order): number {
+function amountOf({ lines }: Pick<Order, "lines">): number {
   return lines.reduce((sum, { amount }) => sum + amount, 0);
 }
 
