@@ -8,6 +8,8 @@ export interface Turn {
 
 /** Pairs of a full comparison: the median of five survives two disturbed ones. */
 export const PAIRS_FULL = 5;
+/** A comparison whose ratio contradicts its two medians gets five more pairs at a time, up to so many. */
+export const PAIRS_MAX = 20;
 /** Pairs of a quick comparison: shows that it works, no more. */
 export const PAIRS_QUICK = 1;
 

@@ -7,7 +7,7 @@ import {
   unknownName,
 } from "./command-line.ts";
 import { describeMachine } from "./machine.ts";
-import { type Report, toJson, toText } from "./report.ts";
+import { type Row, headingOf, linesOf, toJson } from "./report.ts";
 import { listRows } from "./row-list.ts";
 import { rowIdsOf, runMeasures } from "./runner.ts";
 import { withShortcutsOff } from "./shortcuts-off.ts";
@@ -39,11 +39,7 @@ export async function bench(
       console.print(listRows(suite, (id) => matchesFilters(id, request.filters)));
       return 0;
     }
-    const report = await withShortcutsOff(request.shortcutsOff, () =>
-      runRequest(request, suite, console),
-    );
-    console.print(toText(report));
-    if (request.jsonPath !== undefined) writeFileSync(request.jsonPath, toJson(report));
+    await withShortcutsOff(request.shortcutsOff, () => runRequest(request, suite, console));
     return 0;
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
@@ -53,26 +49,42 @@ export async function bench(
   }
 }
 
+/** Prints and saves each row when it ends, so that an interrupted run keeps its figures. */
 async function runRequest(
   request: BenchRequest,
   { measures }: Suite,
   console: BenchConsole,
-): Promise<Report> {
+): Promise<void> {
   const { filters, peers, isQuick } = request;
   checkPeers(peers ?? [], [
     ...new Set(measures.flatMap((measure) => (measure.peers ?? []).map(({ name }) => name))),
   ]);
-  const machine = describeMachine();
-  const result = await runMeasures(measures, {
+  const report = { suite: request.suite, machine: describeMachine(), isQuick, rows: [] as Row[] };
+  const save = (): void => {
+    if (request.jsonPath !== undefined) writeFileSync(request.jsonPath, toJson(report));
+  };
+  const wantsRow = (id: string): boolean => matchesFilters(id, filters);
+  const idWidth = Math.max(
+    ...rowIdsOf(measures)
+      .filter(wantsRow)
+      .map(({ length }) => length),
+  );
+  save();
+  console.print(headingOf(report, idWidth));
+  await runMeasures(measures, {
     isQuick,
     samples: request.samples,
     losses: request.losses,
     scale: request.scale,
-    wantsRow: (id) => matchesFilters(id, filters),
+    wantsRow,
     wantsPeer: (name) => peers === undefined || peers.includes(name),
     progress: (id) => console.warn(`measuring ${id}\n`),
+    onRow: (row) => {
+      console.print(linesOf(row, idWidth));
+      if ("value" in row) report.rows.push(row);
+      save();
+    },
   });
-  return { suite: request.suite, machine, isQuick, ...result };
 }
 
 function checkFilters(filters: readonly string[], ids: readonly string[]): void {

@@ -14,6 +14,8 @@ export interface Row {
   readonly ratio?: number;
   /** Least and greatest: of the ratio on rows with a peer, of the value on the others. */
   readonly spread?: readonly [low: number, high: number];
+  /** The pairs of samples of a row with a peer. */
+  readonly pairs?: number;
   /** Processor time of our process in microseconds per operation. */
   readonly cpuMicrosPerOp?: number;
   /** The main thread's part of it. */
@@ -37,7 +39,6 @@ export interface Report {
   readonly machine: Machine;
   readonly isQuick: boolean;
   readonly rows: readonly Row[];
-  readonly skipped: readonly Skipped[];
 }
 
 /** The report as scripts read it. */
@@ -54,31 +55,40 @@ const COLUMNS = [
   "peer",
   "ratio",
   "spread",
+  "pairs",
   "cpu µs/op",
   "main %",
   "p50 ms",
   "p99 ms",
 ];
 
-/** The report as people read it: a header, a table, what was skipped. */
-export function toText(report: Report): string {
-  const { machine } = report;
+/** The least width of each column after the first. A row is printed before the figures of later rows are known. */
+const WIDTHS = [10, 6, 10, 6, 21, 5, 9, 6, 7, 7];
+
+/** The lines above the table. @param idWidth The length of the longest id. */
+export function headingOf({ suite, machine, isQuick }: Report, idWidth: number): string {
   const lines = [
-    `suite ${report.suite}, commit ${machine.commit}, Node ${machine.node}`,
+    `suite ${suite}, commit ${machine.commit}, Node ${machine.node}`,
     `${machine.machine}; load ${machine.loadBefore.toFixed(1)} before the run`,
-    ...(report.isQuick ? ["QUICK: small sizes and few samples, no figures to quote"] : []),
+    ...(isQuick ? ["QUICK: small sizes and few samples, no figures to quote"] : []),
     "",
-    ...alignColumns([COLUMNS, ...report.rows.map(cellsOf)]),
-    ...report.rows.flatMap(({ id, note }) => (note === undefined ? [] : [`${id}: ${note}`])),
-    ...report.skipped.map(({ id, reason }) => `skipped ${id}: ${reason}`),
+    aligned(COLUMNS, idWidth),
   ];
   return `${lines.join("\n")}\n`;
+}
+
+/** A row of the table with its note, or the reason why it was skipped. */
+export function linesOf(row: Row | Skipped, idWidth: number): string {
+  if ("reason" in row) return `skipped ${row.id}: ${row.reason}\n`;
+  return `${aligned(cellsOf(row), idWidth)}\n${row.note === undefined ? "" : `  ${row.note}\n`}`;
 }
 
 function cellsOf(row: Row): string[] {
   const figures = [row.peerValue, row.ratio].map(formatFigure);
   const spread = row.spread === undefined ? "" : row.spread.map(formatFigure).join(" – ");
-  const costs = [row.cpuMicrosPerOp, row.mainPercent, row.p50, row.p99].map(formatFigure);
+  const costs = [row.pairs, row.cpuMicrosPerOp, row.mainPercent, row.p50, row.p99].map(
+    formatFigure,
+  );
   return [row.id, formatFigure(row.value), row.unit, ...figures, spread, ...costs];
 }
 
@@ -91,16 +101,8 @@ export function formatFigure(value: number | undefined): string {
     .replaceAll(/\B(?=(\d{3})+$)/g, ",");
 }
 
-function alignColumns(table: readonly (readonly string[])[]): string[] {
-  const widths = COLUMNS.map((_, column) =>
-    Math.max(...table.map((cells) => cells[column]!.length)),
-  );
-  return table.map((cells) =>
-    cells
-      .map((cell, column) =>
-        column === 0 ? cell.padEnd(widths[column]!) : cell.padStart(widths[column]!),
-      )
-      .join("  ")
-      .trimEnd(),
-  );
+function aligned([id, ...cells]: readonly string[], idWidth: number): string {
+  return [id!.padEnd(idWidth), ...cells.map((cell, at) => cell.padStart(WIDTHS[at]!))]
+    .join("  ")
+    .trimEnd();
 }

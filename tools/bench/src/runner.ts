@@ -1,6 +1,6 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { PAIRS_FULL, PAIRS_QUICK, alternate } from "./alternation.ts";
+import { PAIRS_FULL, PAIRS_MAX, PAIRS_QUICK, alternate } from "./alternation.ts";
 import { type Row, type Skipped } from "./report.ts";
 import { type Sample } from "./sample.ts";
 import { median, medianOfPresent, ratioOf, spreadOf } from "./statistics.ts";
@@ -30,36 +30,25 @@ export interface RunOptions {
   readonly wantsPeer: (name: string) => boolean;
   /** Hears what is about to run. */
   readonly progress: (line: string) => void;
-}
-
-/** Rows in the order of the measures, and what could not be measured. */
-export interface RunResult {
-  readonly rows: readonly Row[];
-  readonly skipped: readonly Skipped[];
+  /** Gets each row when it has ended, or has been skipped. */
+  readonly onRow: (row: Row | Skipped) => void;
 }
 
 /** Runs the wanted rows of `measures`, one after the other. */
 export async function runMeasures(
   measures: readonly Measure[],
   options: RunOptions,
-): Promise<RunResult> {
-  const rows: Row[] = [];
-  const skipped: Skipped[] = [];
+): Promise<void> {
   mkdirSync(FILES_FOLDER, { recursive: true });
   const folder = mkdtempSync(join(FILES_FOLDER, "kvs-bench-"));
   const subjects = new Subjects(options.isQuick);
   try {
-    for (const measure of measures) {
-      const run = new MeasureRun(measure, options, { folder, subjects });
-      const result = await run.run();
-      rows.push(...result.rows);
-      skipped.push(...result.skipped);
-    }
+    for (const measure of measures)
+      await new MeasureRun(measure, options, { folder, subjects }).run();
   } finally {
     await subjects.close();
     rmSync(folder, { recursive: true, force: true });
   }
-  return { rows, skipped };
 }
 
 /** What the measures of a run have in common. */
@@ -70,8 +59,6 @@ class MeasureRun {
   readonly #measure: Measure;
   readonly #options: RunOptions;
   readonly #place: RunPlace;
-  readonly #rows: Row[] = [];
-  readonly #skipped: Skipped[] = [];
 
   constructor(measure: Measure, options: RunOptions, place: RunPlace) {
     this.#measure = measure;
@@ -79,7 +66,7 @@ class MeasureRun {
     this.#place = place;
   }
 
-  async run(): Promise<RunResult> {
+  async run(): Promise<void> {
     const measure = this.#measure;
     const peers = (measure.peers ?? []).filter(
       (peer) => this.#options.wantsPeer(peer.name) && this.#options.wantsRow(rowId(measure, peer)),
@@ -94,7 +81,6 @@ class MeasureRun {
         }
       });
     }
-    return { rows: this.#rows, skipped: this.#skipped };
   }
 
   async #whilePrepared(
@@ -105,7 +91,7 @@ class MeasureRun {
     this.#options.progress(id);
     const prepared = await contender.prepare?.(this.#context(false));
     if (prepared?.type === "unavailable") {
-      this.#skipped.push({ id, reason: prepared.reason });
+      this.#options.onRow({ id, reason: prepared.reason });
       return;
     }
     try {
@@ -123,7 +109,7 @@ class MeasureRun {
       samples.push(await this.#sample(this.#measure));
     }
     const values = samples.map(({ value }) => value);
-    this.#rows.push({
+    this.#options.onRow({
       id,
       unit,
       value: median(values),
@@ -138,21 +124,20 @@ class MeasureRun {
     const ours: Sample[] = [];
     const theirs: Sample[] = [];
     await this.#warmUp(measure, peer);
-    for (const { side } of alternate(this.#pairs)) {
+    const isCountGiven =
+      this.#options.isQuick || (this.#options.samples ?? measure.samples) !== undefined;
+    const better = measure.better ?? "more";
+    for (const { side } of alternate(isCountGiven ? this.#pairs : PAIRS_MAX)) {
       if (side === "ours") ours.push(await this.#sample(measure));
       else theirs.push(await this.#sample(peer));
+      const isRoundEnd = ours.length === theirs.length && ours.length % this.#pairs === 0;
+      if (isRoundEnd && isConsistent(compared(ours, theirs, better), better)) break;
     }
-    const ratios = ours.map(({ value }, pair) =>
-      ratioOf(value, theirs[pair]!.value, measure.better ?? "more"),
-    );
-    this.#rows.push({
+    this.#options.onRow({
       id: rowId(measure, peer),
       unit: measure.unit,
-      value: median(ours.map(({ value }) => value)),
       peer: peer.name,
-      peerValue: median(theirs.map(({ value }) => value)),
-      ratio: median(ratios),
-      spread: spreadOf(ratios),
+      ...compared(ours, theirs, better),
       ...costsOf(ours),
       ...(note === undefined ? {} : { note }),
     });
@@ -169,7 +154,9 @@ class MeasureRun {
     // No row pays for the garbage of the one before. Any later collection would undo the warm-up of the
     // clients in this process: V8 drops the code that was compiled for classes without instances.
     globalThis.gc?.();
-    for (const contender of contenders) await this.#sample(contender, true);
+    for (let left = this.#measure.warmUps ?? 1; left > 0; left--) {
+      for (const contender of contenders) await this.#sample(contender, true);
+    }
   }
 
   async #sample(contender: Contender, isWarmUp = false): Promise<Sample> {
@@ -181,6 +168,29 @@ class MeasureRun {
     const { isQuick, losses, scale } = this.#options;
     return createContext({ isQuick, losses, scale, isWarmUp, ...this.#place });
   }
+}
+
+type Comparison = Required<Pick<Row, "value" | "peerValue" | "ratio" | "spread" | "pairs">>;
+
+function compared(
+  ours: readonly Sample[],
+  theirs: readonly Sample[],
+  better: "more" | "less",
+): Comparison {
+  const ratios = ours.map(({ value }, pair) => ratioOf(value, theirs[pair]!.value, better));
+  return {
+    value: median(ours.map(({ value }) => value)),
+    peerValue: median(theirs.map(({ value }) => value)),
+    ratio: median(ratios),
+    spread: spreadOf(ratios),
+    pairs: ratios.length,
+  };
+}
+
+/** Whether the ratio and the quotient of the two medians name the same winner, and differ by at most a fifth. */
+function isConsistent({ value, peerValue, ratio }: Comparison, better: "more" | "less"): boolean {
+  const quotient = ratioOf(value, peerValue, better);
+  return (ratio - 1) * (quotient - 1) >= 0 && Math.max(ratio / quotient, quotient / ratio) <= 1.2;
 }
 
 /** The id of a row: the measure's alone, or against a peer. */

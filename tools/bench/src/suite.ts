@@ -41,6 +41,8 @@ export interface Measure extends Contender {
   readonly better?: "more" | "less";
   /** Samples, or pairs of them, where the usual five would take too long. */
   readonly samples?: number;
+  /** How often each side warms up. Default: once. */
+  readonly warmUps?: number;
   /** Whether a sample waits until the process does nothing else: for reads, which put nothing off. */
   readonly beginsQuiet?: boolean;
   /** Who is measured against it, each in a row of its own. */

@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { bench } from "../src/bench.ts";
 import { matchesFilters } from "../src/command-line.ts";
 import { type Suite } from "../src/suite.ts";
@@ -73,6 +73,27 @@ test("a suite runs, prints its table and writes the JSON", async () => {
   } finally {
     rmSync(folder, { recursive: true });
   }
+});
+
+test("a run that breaks off has printed and saved the rows before", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "kvs-bench-test-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const broken = { id: "demo.broken", unit: "1/s", run: () => Promise.reject(new Error("gone")) };
+  let output = "";
+
+  const running = bench(
+    ["demo", "--json", "out.json"],
+    [{ ...demo, measures: [...demo.measures, broken] }],
+    {
+      folder,
+      print: (text) => void (output += text),
+      warn: () => undefined,
+    },
+  );
+
+  await expect(running).rejects.toThrow("gone");
+  expect(output).toContain("demo.put.1");
+  expect(JSON.parse(readFileSync(join(folder, "out.json"), "utf8")).rows).toHaveLength(3);
 });
 
 test("without peers only our own rows run", async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Report, formatFigure, toJson, toText } from "../src/report.ts";
+import { type Report, formatFigure, headingOf, linesOf, toJson } from "../src/report.ts";
 
 const report: Report = {
   suite: "demo",
@@ -15,7 +15,6 @@ const report: Report = {
     },
     { id: "demo.get.1@peer", unit: "1/s", value: 20, peer: "peer", peerValue: 10, ratio: 2 },
   ],
-  skipped: [{ id: "demo.get.1@other", reason: "other is not installed" }],
 };
 
 test("the JSON has exactly the agreed fields", () => {
@@ -38,7 +37,9 @@ test("the JSON has exactly the agreed fields", () => {
 });
 
 test("the table shows each row, what was skipped and why, and how busy the machine was", () => {
-  const text = toText(report);
+  const rows = [...report.rows, { id: "demo.get.1@other", reason: "other is not installed" }];
+
+  const text = headingOf(report, 20) + rows.map((row) => linesOf(row, 20)).join("");
 
   expect(text).toContain("commit abc123");
   expect(text).toContain("load 3.3");
@@ -49,7 +50,7 @@ test("the table shows each row, what was skipped and why, and how busy the machi
 });
 
 test("a quick run is marked", () => {
-  expect(toText({ ...report, isQuick: true })).toContain("QUICK");
+  expect(headingOf({ ...report, isQuick: true }, 20)).toContain("QUICK");
 });
 
 test("figures have three significant digits", () => {
@@ -60,10 +61,10 @@ test("figures have three significant digits", () => {
   expect(formatFigure(undefined)).toBe("");
 });
 
-test("a note follows the table, under the row's name", () => {
+test("a note follows its row", () => {
   const [row] = report.rows;
 
-  const text = toText({ ...report, rows: [{ ...row!, note: "page cache emptied" }] });
+  const text = linesOf({ ...row!, note: "page cache emptied" }, 20);
 
-  expect(text).toContain("demo.get.1: page cache emptied\n");
+  expect(text).toMatch(/^demo\.get\.1 .*\n {2}page cache emptied\n$/);
 });

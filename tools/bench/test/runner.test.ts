@@ -1,14 +1,24 @@
 import { existsSync } from "node:fs";
 import { expect, test } from "vitest";
+import { type Row, type Skipped } from "../src/report.ts";
 import { type RunOptions, runMeasures } from "../src/runner.ts";
 import { type Contender, type Measure } from "../src/suite.ts";
 
-const everything: RunOptions = {
+const everything: Omit<RunOptions, "onRow"> = {
   isQuick: false,
   wantsRow: () => true,
   wantsPeer: () => true,
   progress: () => undefined,
 };
+
+async function run(measures: Measure[], options: typeof everything) {
+  const all: (Row | Skipped)[] = [];
+  await runMeasures(measures, { ...options, onRow: (row) => void all.push(row) });
+  return {
+    rows: all.filter((row) => "value" in row),
+    skipped: all.filter((row) => "reason" in row),
+  };
+}
 
 /** Gives the values one after the other; notes who ran. */
 function contender(name: string, values: readonly number[], log: string[]): Contender {
@@ -25,7 +35,7 @@ test("a measure alone is warmed up, then sampled five times", async () => {
   const log: string[] = [];
   const measure: Measure = { id: "s.m", unit: "1/s", ...contender("A", [5, 1, 9, 4, 6], log) };
 
-  const { rows } = await runMeasures([measure], everything);
+  const { rows } = await run([measure], everything);
 
   expect(log).toEqual(["A-warm", "A", "A", "A", "A", "A"]);
   expect(rows).toEqual([{ id: "s.m", unit: "1/s", value: 5, spread: [1, 9], cpuMicrosPerOp: 3 }]);
@@ -40,8 +50,9 @@ test("a comparison alternates and divides within each pair", async () => {
     peers: [{ name: "peer", ...contender("B", [10, 10, 10, 10, 100], log) }],
   };
 
-  const { rows } = await runMeasures([measure], {
+  const { rows } = await run([measure], {
     ...everything,
+    samples: 5,
     wantsRow: (id) => id.includes("@"),
   });
 
@@ -55,9 +66,43 @@ test("a comparison alternates and divides within each pair", async () => {
       peerValue: 10,
       ratio: 2, // of 1, 2, 3, 4, 0.5
       spread: [0.5, 4],
+      pairs: 5,
       cpuMicrosPerOp: 3,
     },
   ]);
+});
+
+test.each([
+  ["agrees with its medians", [11], [10], 5],
+  [
+    "names another winner than its medians at first",
+    [91, 96, 99, 111, 111, 120, 120, 120, 120, 120],
+    [90, 95, 120, 100, 100],
+    10,
+  ],
+  ["stays far from the quotient of its medians", [10, 20, 30, 40, 50], [10, 10, 10, 10, 100], 20],
+])("a ratio that %s has as many pairs as it needs", async (_, ours, theirs, pairs) => {
+  const peers = [{ name: "peer", ...contender("B", theirs, []) }];
+  const measure = {
+    id: "s.m",
+    unit: "1/s",
+    ...contender("A", ours, []),
+    peers,
+    isOnlyBesidePeers: true,
+  };
+
+  expect((await run([measure], everything)).rows).toMatchObject([{ pairs }]);
+});
+
+test("a warmed row warms up as often as it says", async () => {
+  const log: string[] = [];
+
+  await run(
+    [{ id: "s.m", unit: "1/s", warmUps: 2, samples: 1, ...contender("A", [1], log) }],
+    everything,
+  );
+
+  expect(log).toEqual(["A-warm", "A-warm", "A"]);
 });
 
 test("for times the ratio is turned over", async () => {
@@ -69,7 +114,7 @@ test("for times the ratio is turned over", async () => {
     peers: [{ name: "peer", ...contender("B", [8], []) }],
   };
 
-  const { rows } = await runMeasures([measure], everything);
+  const { rows } = await run([measure], everything);
 
   expect(rows.map(({ id, ratio }) => [id, ratio])).toEqual([
     ["s.time", undefined],
@@ -92,7 +137,7 @@ test("a peer that is not there is named with its reason, and the rest goes on", 
     ],
   };
 
-  const { rows, skipped } = await runMeasures([measure], everything);
+  const { rows, skipped } = await run([measure], everything);
 
   expect(rows.map(({ id }) => id)).toEqual(["s.m", "s.m@there"]);
   expect(skipped).toEqual([{ id: "s.m@absent", reason: "not installed" }]);
@@ -112,7 +157,7 @@ test("what was prepared is undone, also when a sample fails", async () => {
     run: () => Promise.reject(new Error("a broken sample")),
   };
 
-  await expect(runMeasures([measure], everything)).rejects.toThrow("a broken sample");
+  await expect(run([measure], everything)).rejects.toThrow("a broken sample");
   expect(log).toEqual(["prepare", "true", "dispose"]);
   expect(existsSync(folder)).toBe(false);
 });
@@ -128,8 +173,8 @@ test("a quick run takes one sample of a thousandth of the size, cold", async () 
     },
   };
 
-  await runMeasures([measure], { ...everything, isQuick: true });
-  await runMeasures([measure], everything);
+  await run([measure], { ...everything, isQuick: true });
+  await run([measure], everything);
 
   expect(sizes).toEqual([1, 250, 1000, 1000, 1000, 1000, 1000]);
 });
@@ -143,7 +188,7 @@ test("a measure may ask for fewer samples, and one long sample tells its own spr
     run: async () => ({ value: 9, spread: [4, 9] }),
   };
 
-  const { rows } = await runMeasures([short, long], everything);
+  const { rows } = await run([short, long], everything);
 
   expect(rows).toEqual([
     { id: "s.two", unit: "ms", value: 2, spread: [1, 3], cpuMicrosPerOp: 3 },
@@ -160,7 +205,7 @@ test("what a contender found about this machine stands at its row", async () => 
     peers: [{ name: "peer", ...contender("B", [1], []) }],
   };
 
-  const { rows } = await runMeasures([measure], { ...everything, isQuick: true });
+  const { rows } = await run([measure], { ...everything, isQuick: true });
 
   expect(rows.map(({ note }) => note)).toEqual(["page cache emptied", "page cache emptied"]);
 });

@@ -9,12 +9,17 @@ import * as workloads from "../documents/workloads.ts";
 import { type Workload } from "../documents/workloads.ts";
 import { type Measure, type Suite } from "../suite.ts";
 
+/** These make 100,000 calls. The usual 2,500 leave much of the compiling of a write's code to the samples. */
+const WARM_UPS = 40;
+
 /** The rows that both the server and the embedded database have. Those with 64 in their name have as many callers, the others one. */
-const ROWS: readonly (readonly [name: string, unit: string, Workload])[] = [
+const ROWS: readonly (readonly [name: string, unit: string, Workload, warmUps?: number])[] = [
   ["get.64", "1/s", workloads.gets],
   ["equality.64", "1/s", workloads.equalities],
   ["insert.64", "1/s", workloads.inserts],
+  ["insert-warmed.64", "1/s", workloads.inserts, WARM_UPS],
   ["update.64", "1/s", workloads.updates],
+  ["update-warmed.64", "1/s", workloads.updates, WARM_UPS],
   ["scan", "docs/s", workloads.scans],
   ["read-all", "docs/s", workloads.readsOfAll],
   ["import", "docs/s", workloads.imports],
@@ -30,9 +35,10 @@ export const documentsSuite: Suite = {
   name: "documents",
   description: "collections and their indexes: a server beside MongoDB, embedded beside SQLite",
   measures: [
-    ...ROWS.map(([name, unit, workload]): Measure => ({
+    ...ROWS.map(([name, unit, workload, warmUps = 1]): Measure => ({
       id: `documents.${name}`,
       unit,
+      warmUps,
       ...contender(openKvsServer, workload),
       peers: [{ name: "mongodb", ...contender(openStandalone, workload) }],
     })),
@@ -48,9 +54,10 @@ export const documentsSuite: Suite = {
       better: "less",
       ...contender(openKvsServer, workloads.tenTimes),
     },
-    ...ROWS.map(([name, unit, workload]): Measure => ({
+    ...ROWS.map(([name, unit, workload, warmUps = 1]): Measure => ({
       id: `documents.embedded-${name}`,
       unit,
+      warmUps,
       ...contender(openKvsEmbedded, workload),
       peers: [{ name: "sqlite", ...contender(openSqliteDocuments, workload) }],
     })),
