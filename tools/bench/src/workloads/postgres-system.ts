@@ -119,10 +119,7 @@ async function attempt<R>(
     await connection.query("rollback");
     throw error;
   });
-  const sent = [...last.map((write) => write()), connection.query("commit")];
-  for (const answer of await Promise.allSettled(sent)) {
-    if (answer.status === "rejected") throw answer.reason;
-  }
+  await pipelined([...last, () => connection.query("commit")]);
   return result;
 }
 

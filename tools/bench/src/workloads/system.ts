@@ -31,8 +31,14 @@ export type AllCalls = <Results extends readonly unknown[] | []>(calls: {
   readonly [At in keyof Results]: () => Promise<Results[At]>;
 }) => Promise<Results>;
 
-/** Sends each call without waiting for the one before. */
-export const pipelined: AllCalls = (calls) => Promise.all(calls.map((call) => call())) as never;
+/** Sends each call without waiting for the one before. It throws the failure of the earliest, which has caused those of the others. */
+export const pipelined: AllCalls = async (calls) => {
+  const answers = await Promise.allSettled(calls.map((call) => call()));
+  return answers.map((answer) => {
+    if (answer.status === "rejected") throw answer.reason;
+    return answer.value;
+  }) as never;
+};
 
 /** For a system that has no round trips, or whose transactions take one call at a time. */
 export const oneByOne: AllCalls = async (calls) => {
