@@ -219,8 +219,12 @@ export class MemberWalk {
     this.to = offset + 1 + WIDTH_OF[bytes[offset]!]!;
   }
 
-  /** Moves to the next member with one of the names, unless more than `valuesMax` values lie before its end. */
-  find(valuesMax: number = Number.POSITIVE_INFINITY): "found" | "end" | "more" {
+  /**
+   * Moves to the next member with one of the names, unless more than `valuesMax` values lie before its end.
+   *
+   * @param valuesMax The default is no limit, since each value takes a byte. V8 would allocate `Infinity` for each member.
+   */
+  find(valuesMax: number = this.#bytes.length + 1): "found" | "end" | "more" {
     for (let allowed = valuesMax; allowed > 0;) {
       if (this.#valuesLeft === 0) {
         if (this.#membersLeft === 0) return "end";

@@ -29,16 +29,19 @@ export function readName(bytes: Uint8Array, from: number, to: number): string {
   const middle = bytes[from + (length >> 1)]!;
   const tail = bytes[to - 1]! + (bytes[to - 1 - (length >> 2)]! << 8); // field10 differs from field20
   const mixed = Math.imul(bytes[from]! + (middle << 8) + (tail << 16), 0x9e37_79b1);
-  const slot = ((mixed >>> 16) + length * 37) & 1023;
-  const kept = names[slot];
-  if (kept !== undefined && isSame(kept, bytes, from, length)) {
-    return isOwnCopy[slot] === 1 ? kept : keepOwnCopy(slot, kept);
+  // A name has two slots. With one, some two of a program's sixty names would most likely push each other out all the time.
+  const first = ((mixed >>> 16) + length * 37) & 1022;
+  for (let slot = first; slot <= first + 1; slot++) {
+    const kept = names[slot];
+    if (kept !== undefined && isSame(kept, bytes, from, length))
+      return isOwnCopy[slot] === 1 ? kept : keepOwnCopy(slot, kept);
   }
   const name = decodeUtf8(bytes, from, to);
-  if (name.length === length) {
-    names[slot] = name; // one byte a character: ASCII
-    isOwnCopy[slot] = 0;
-  }
+  if (name.length !== length) return name; // ASCII has one byte for each character
+  names[first + 1] = names[first];
+  isOwnCopy[first + 1] = isOwnCopy[first]!;
+  names[first] = name;
+  isOwnCopy[first] = 0;
   return name;
 }
 

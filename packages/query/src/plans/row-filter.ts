@@ -96,7 +96,11 @@ function sizeOf(value: unknown): number {
   if (typeof value !== "object" || value === null) return VALUE_BYTES;
   if (ArrayBuffer.isView(value)) return VALUE_BYTES + value.byteLength;
   let bytes = VALUE_BYTES;
-  const parts = value instanceof ListedObject ? entriesOf(value) : Object.values(value);
-  for (const part of value instanceof Map ? value : parts) bytes += sizeOf(part);
+  for (const part of partsOf(value)) bytes += sizeOf(part);
   return bytes;
+}
+
+function partsOf(value: object): Iterable<unknown> {
+  if (Array.isArray(value) || value instanceof Map) return value;
+  return value instanceof ListedObject ? entriesOf(value) : Object.values(value);
 }

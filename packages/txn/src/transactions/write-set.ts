@@ -24,6 +24,8 @@ const BEFORE = 2;
 const NUMBERS = 3;
 /** Writes for which there is memory at first: as many as V8 keeps on its own heap. */
 const FIRST_WRITES = 4;
+/** The room after that. Each further array lies outside the heap, and takes microseconds to get. */
+const SECOND_WRITES = 32;
 const GROWTH = 1.5;
 /** What a write takes besides key and value: its places in maps and lists, and its lock. */
 const WRITE_OVERHEAD_BYTES = 150;
@@ -275,7 +277,7 @@ export class WriteSet {
   #entriesFor(place: number): Int32Array {
     const entries = (this.#entries ??= new Int32Array(FIRST_WRITES * NUMBERS));
     if ((place + 1) * NUMBERS <= entries.length) return entries;
-    const grown = new Int32Array(Math.ceil(place * GROWTH) * NUMBERS);
+    const grown = new Int32Array(Math.max(SECOND_WRITES, Math.ceil(place * GROWTH)) * NUMBERS);
     grown.set(entries);
     this.#entries = grown;
     return grown;
