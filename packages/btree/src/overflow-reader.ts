@@ -21,7 +21,7 @@ import {
 import { type ValuePacking, unpackValue } from "./overflow-packing.ts";
 import { type PageReader } from "./page-writer.ts";
 
-/** Reads a long value, page by page; it survives page misses. */
+/** Reads a long value, page by page; it survives page misses, each of which asks for the rest of its extent. */
 export class OverflowReader {
   readonly #pages: PageReader;
   readonly #value: OverflowValue;
@@ -124,14 +124,14 @@ class ExtentBytes {
     for (; this.#extent < this.#extents.length; this.#extent++, this.#page = 0) {
       const extent = this.#extents[this.#extent]!;
       for (; this.#page < extent.count; this.#page++)
-        this.#copy((extent.first + this.#page) as PageId);
+        this.#copy((extent.first + this.#page) as PageId, extent.count - this.#page);
     }
     assert(this.#done === this.#target.length, "the extents hold exactly the bytes");
     return this.#target;
   }
 
-  #copy(id: PageId): void {
-    this.#pages.fetch(id, this.#view);
+  #copy(id: PageId, runPages: number): void {
+    this.#pages.fetch(id, this.#view, runPages);
     if (pageType(this.#view) !== PAGE_OVERFLOW) {
       throw damagedValue(`page ${id} is of another type`, { page: id });
     }

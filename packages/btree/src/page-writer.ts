@@ -77,7 +77,8 @@ export interface PageReader {
   /**
    * Points `view` at the page, and notes that it was used.
    *
+   * @param runPages As for `Pager.fetch`. Default: 1.
    * @throws {PageMiss}
    */
-  fetch(id: PageId, view: PageView): Frame;
+  fetch(id: PageId, view: PageView, runPages?: number): Frame;
 }

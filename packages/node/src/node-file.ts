@@ -149,7 +149,7 @@ class NodeFile extends ManyFields implements File {
     const startMs = performance.now();
     if (!this.#reads.mayBegin(startMs)) return undefined;
     const count = this.readAtSync(target, position);
-    this.#reads.note(startMs, performance.now());
+    this.#reads.note(startMs, performance.now(), count);
     return count;
   }
 

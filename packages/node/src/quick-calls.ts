@@ -1,5 +1,7 @@
 /** What it costs the event loop to hand a call to a thread, at least. */
 const HANDING_MS = 0.02;
+/** Copying from the system's memory is at least so fast. A long read that takes its time for that has not waited for the disk. */
+const COPIED_BYTES_PER_MS: number = 2 << 20;
 /** What fast calls may save up for slow ones. */
 const CREDIT_MS_MAX = 5;
 /** Once that is used up there is no call for so many times as long as the last one was too long. */
@@ -26,8 +28,8 @@ export class QuickCalls {
   }
 
   /** Notes how long a call took. */
-  note(startMs: number, endMs: number): void {
-    const creditMs = this.#creditMs + HANDING_MS - (endMs - startMs);
+  note(startMs: number, endMs: number, readBytes: number = 0): void {
+    const creditMs = this.#creditMs + HANDING_MS + readBytes / COPIED_BYTES_PER_MS - (endMs - startMs);
     this.#creditMs = Math.min(Math.max(creditMs, 0), CREDIT_MS_MAX);
     if (creditMs < 0) this.#pausedUntilMs = endMs - creditMs * PAUSE_FACTOR;
   }

@@ -21,6 +21,16 @@ test("fast calls go on for ever, and pay for a slow one now and then", () => {
   expect(calls.mayBegin(endMs + 2)).toBe(true);
 });
 
+test("long reads go on while they take only the time of a copy", () => {
+  const mayGoOn = [0.1, 0.6].map((tookMs) => {
+    const calls = new QuickCalls();
+    for (let nowMs = 0; nowMs < 100; nowMs++) calls.note(nowMs, nowMs + tookMs, 512 << 10);
+    return calls.mayBegin(100);
+  });
+
+  expect(mayGoOn).toEqual([true, false]);
+});
+
 test("a disk that is slow throughout is asked for a fiftieth of the time", () => {
   const calls = new QuickCalls();
 

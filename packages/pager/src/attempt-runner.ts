@@ -47,9 +47,10 @@ export class AttemptRunner {
   }
 
   /** Stops the body under way. */
-  throwMiss(pageId: PageId, frames: number, pages: number): never {
+  throwMiss(pageId: PageId, frames: number, pages: number, runPages: number = 1): never {
     const miss = this.#miss;
     miss.pageId = pageId;
+    miss.runPages = runPages;
     miss.frames = frames;
     miss.pages = pages;
     this.misses++;
@@ -57,8 +58,8 @@ export class AttemptRunner {
   }
 
   /** Makes up for a miss within this turn, if that is possible. */
-  loadNow(id: PageId): void {
-    if (!this.#isClosed && this.#deps.loader.loadNow(id)) this.misses++;
+  loadNow(id: PageId, runPages: number): void {
+    if (!this.#isClosed && this.#deps.loader.loadNow(id, runPages)) this.misses++;
   }
 
   runNow<T>(body: () => T): T {
@@ -67,7 +68,7 @@ export class AttemptRunner {
         return body();
       } catch (error) {
         if (error !== this.#miss || this.#isClosed || loads === QUICK_LOADS_MAX) throw error;
-        if (!this.#deps.loader.loadNow(this.#miss.pageId)) throw error;
+        if (!this.#deps.loader.loadNow(this.#miss.pageId, this.#miss.runPages)) throw error;
       }
     }
   }
@@ -85,7 +86,7 @@ export class AttemptRunner {
         assert(this.#miss.pageId !== NO_PAGE, "a body that only reads needs pages, nothing else");
         assert(misses < MISSES_MAX, "a body makes progress with one page at a time");
         cache.endPeriod();
-        loader.loadSync(this.#miss.pageId);
+        loader.loadSync(this.#miss.pageId, this.#miss.runPages);
       }
     } finally {
       cache.clearSpare();
@@ -118,9 +119,9 @@ export class AttemptRunner {
   /** Provides what the last miss asked for. */
   async #provide(attempt: Attempt): Promise<void> {
     const { cache, allocator, loader } = this.#deps;
-    const { pageId, frames, pages } = this.#miss;
+    const { pageId, runPages, frames, pages } = this.#miss;
     cache.endPeriod();
-    if (pageId !== NO_PAGE) await loader.load(attempt, pageId);
+    if (pageId !== NO_PAGE) await loader.load(attempt, pageId, runPages);
     else if (pages > 0) await this.#deps.grow(pages);
     else await allocator.take(attempt, frames, true);
   }

@@ -333,6 +333,12 @@ class FrameMemory {
     return chunk.u8.subarray(base, base + PAGE_BYTES);
   }
 
+  /** Copies a page into the frame. */
+  set(frame: Frame, page: Uint8Array): void {
+    const chunk = this.#chunks[frame >>> CHUNK_BITS] ?? this.#make(frame >>> CHUNK_BITS);
+    chunk.u8.set(page, (frame & CHUNK_MASK) << PAGE_BITS);
+  }
+
   #make(at: number): Chunk {
     const frames = Math.min(CHUNK_FRAMES, this.#count - at * CHUNK_FRAMES);
     const buffer = new ArrayBuffer(frames * PAGE_BYTES);

@@ -12,6 +12,7 @@ import { Quarantine, isDamage } from "./quarantine.ts";
 import { ABSENT } from "./page-table.ts";
 import { ReadAhead } from "./read-ahead.ts";
 import { ReadAround } from "./read-around.ts";
+import { RunReader } from "./run-reader.ts";
 import { type Attempt, type FrameAllocator } from "./frame-allocator.ts";
 import { type WriteBack } from "./write-back.ts";
 import { type WrittenLsns } from "./written-lsns.ts";
@@ -21,9 +22,8 @@ const READS_MAX = 2;
 
 /** A read under way, and the attempts that wait for it. */
 interface Loading {
-  readonly frame: Frame;
   readonly attempts: Attempt[];
-  done: Promise<void>;
+  done: Promise<unknown>;
 }
 
 export interface PageLoaderDependencies {
@@ -49,6 +49,10 @@ export interface PageLoaderDependencies {
  *
  * A page that does not pass is read once more, for a bit may have changed on its way; then it is in
  * quarantine.
+ *
+ * A miss may name a run of pages, which one call reads. Each of them is shared, verified and thrown away by itself. Only the first
+ * waits for a frame: the others take frames that are at hand when they arrive, or are left out. A page of a run that does not
+ * pass is left out too, and is read alone when it is asked for.
  */
 export class PageLoader {
   reads = 0;
@@ -59,11 +63,13 @@ export class PageLoader {
   readonly #budget: TurnBudget;
   readonly #around: ReadAround;
   readonly #ahead: ReadAhead;
+  readonly #runs: RunReader;
 
   constructor(environment: Environment, deps: PageLoaderDependencies) {
     this.#deps = deps;
     this.#budget = TurnBudget.of(environment.clock);
     this.#around = new ReadAround(environment, deps.file.file, deps.cache.frameCount);
+    this.#runs = new RunReader(deps.file.file, deps.cache.frameCount);
     this.#ahead = new ReadAhead(deps.cache.frameCount);
   }
 
@@ -74,7 +80,7 @@ export class PageLoader {
    * @throws {KvsError} `PAGER_CORRUPT_PAGE`, `PAGER_NOT_AUTHENTIC`, `PAGER_KEY_UNKNOWN`,
    *   `PAGER_LOST_WRITE`, `DISK_IO`, or what {@link FrameAllocator.take} throws.
    */
-  async load(attempt: Attempt, id: PageId): Promise<void> {
+  async load(attempt: Attempt, id: PageId, runPages: number): Promise<void> {
     const { allocator } = this.#deps;
     for (;;) {
       if (this.#pinIfResident(attempt, id)) return;
@@ -93,19 +99,19 @@ export class PageLoader {
       if (wait !== undefined) await wait;
     }
     const frame = attempt.setAside.pop()!;
-    if (this.#tryRead(id, frame)) {
+    if (this.#tryRead(id, frame, runPages)) {
       allocator.pin(attempt, frame);
       return;
     }
-    await this.#beginRead(id, frame, [attempt]);
+    await this.#beginRead(id, frame, [attempt], this.#runFrom(id, runPages));
   }
 
   /** See `Pager.preload`. */
   preload(id: PageId): Promise<void> | undefined {
     if (this.#deps.cache.frameOf(id) !== ABSENT || this.quarantine.has(id)) return undefined;
     const frame = this.#takeFrameFor(id);
-    if (frame === ABSENT || this.#tryRead(id, frame)) return undefined;
-    return this.#beginRead(id, frame, []);
+    if (frame === ABSENT || this.#tryRead(id, frame, 1)) return undefined;
+    return this.#beginRead(id, frame, [], 1);
   }
 
   /**
@@ -113,10 +119,10 @@ export class PageLoader {
    *
    * @returns Whether the page is resident now. If not, {@link load} tells why.
    */
-  loadNow(id: PageId): boolean {
+  loadNow(id: PageId, runPages: number): boolean {
     const frame = this.#takeFrameFor(id);
     if (frame === ABSENT) return false;
-    const isRead = this.#tryRead(id, frame);
+    const isRead = this.#tryRead(id, frame, runPages);
     if (!isRead) this.#deps.cache.giveBack(frame);
     return isRead;
   }
@@ -126,15 +132,17 @@ export class PageLoader {
    *
    * @throws {KvsError} As {@link load}.
    */
-  loadSync(id: PageId): void {
+  loadSync(id: PageId, runPages: number): void {
     const { cache } = this.#deps;
     this.quarantine.requireSound(id);
     cache.clearSpare();
     if (cache.freeCount === 0) cache.evict(false);
     let frame = cache.take();
     if (frame === ABSENT) frame = cache.spare;
+    const count = frame === cache.spare ? 1 : this.#runFrom(id, runPages);
+    const run = count > 1 ? this.#runs.readNow(id, count, true) : undefined;
     try {
-      this.#readSync(id, cache.memory.bytes(frame));
+      if (run === undefined || !this.#fill(id, frame, run)) this.#readSync(id, cache.memory.bytes(frame));
     } catch (error) {
       cache.giveBack(frame);
       this.quarantine.note(id, error);
@@ -143,6 +151,7 @@ export class PageLoader {
     this.reads++;
     this.supersede(id);
     cache.install(id, frame);
+    if (run !== undefined) this.#takeRun(id, run);
   }
 
   /** The page is about to become resident, or void, without its read: what that brings is old. */
@@ -185,20 +194,35 @@ export class PageLoader {
     return cache.freeCount > 0 || cache.evict(false) ? cache.take() : ABSENT;
   }
 
-  #beginRead(id: PageId, frame: Frame, attempts: Attempt[]): Promise<void> {
-    const loading: Loading = { frame, attempts, done: Promise.resolve() };
-    this.#loading.set(id, loading);
-    loading.done = this.#read(id, loading);
-    return loading.done;
+  /** How many pages to read for a miss. The run may pass over pages that are not lacking, but does not end with one. */
+  #runFrom(id: PageId, wanted: number): number {
+    if (wanted === 1 || this.#deps.allocator.isWaitedFor || this.#deps.writeBack.isWriting(id)) return 1;
+    let count = Math.max(1, this.#runs.allowed(id, wanted));
+    while (count > 1 && !this.#isLacking((id + count - 1) as PageId)) count--;
+    return count;
   }
 
-  async #read(id: PageId, loading: Loading): Promise<void> {
+  /** Whether the file is where this page has to come from, and nobody is reading it. */
+  #isLacking(id: PageId): boolean {
+    const { cache, writeBack } = this.#deps;
+    if (cache.frameOf(id) !== ABSENT || this.#loading.has(id)) return false;
+    return !this.quarantine.has(id) && !writeBack.isWriting(id);
+  }
+
+  #beginRead(id: PageId, frame: Frame, attempts: Attempt[], count: number): Promise<void> {
+    const loading: Loading = { attempts, done: Promise.resolve() };
+    this.#loading.set(id, loading);
+    return (loading.done = this.#read(id, frame, loading, count));
+  }
+
+  async #read(id: PageId, frame: Frame, loading: Loading, count: number): Promise<void> {
     const { cache, allocator } = this.#deps;
-    const { frame } = loading;
     try {
-      await this.#readPage(id, cache.memory.bytes(frame));
+      this.#around.readLater(id);
+      const isRead = count > 1 && (await this.#readRun(id, frame, count));
+      if (!isRead) await this.#readPage(id, cache.memory.bytes(frame));
       this.reads++;
-      if (this.#loading.get(id) === loading) this.#finish(id, loading);
+      if (this.#loading.get(id) === loading) this.#finish(id, frame, loading);
       else cache.giveBack(frame);
     } catch (error) {
       if (!(error instanceof KvsError)) throw error; // a bug is for nobody to pass over
@@ -212,9 +236,30 @@ export class PageLoader {
     }
   }
 
+  /**
+   * Reads a run, and makes the pages behind the first resident. These share one `Loading`, and nobody gets a pin on them.
+   *
+   * @returns Whether the first page is in the frame.
+   */
+  #readRun(first: PageId, frame: Frame, count: number): Promise<boolean> {
+    const done = this.#runs.read(first, count, (run) => {
+      this.#deps.cache.endPeriod();
+      let isTaking = true;
+      for (let at = 1; at < count; at++) {
+        const id = (first + at) as PageId;
+        if (this.#loading.get(id) !== loading) continue;
+        this.#loading.delete(id);
+        isTaking &&= this.#takeIn(id, run, at);
+      }
+      return this.#fill(first, frame, run);
+    });
+    const loading: Loading = { attempts: [], done };
+    for (let id = first; id < first + count; id++) if (this.#isLacking(id)) this.#loading.set(id, loading);
+    return done;
+  }
+
   async #readPage(id: PageId, target: Uint8Array): Promise<void> {
     const { file } = this.#deps.file;
-    this.#around.readLater(id);
     for (let reads = 1; ; reads++) {
       if (this.#takeCopy(id, target)) return;
       const count = await readFullyAt(file, target, id * PAGE_BYTES);
@@ -234,9 +279,11 @@ export class PageLoader {
    * Reads a page into a taken frame, if that is a matter of microseconds. Whatever is wrong with it is
    * for the slow way to find, and to tell.
    */
-  #tryRead(id: PageId, frame: Frame): boolean {
+  #tryRead(id: PageId, frame: Frame, runPages: number): boolean {
     const { cache, writeBack } = this.#deps;
     if (this.quarantine.has(id) || writeBack.isWriting(id) || this.#budget.isSpent()) return false;
+    const count = this.#runFrom(id, runPages);
+    if (count > 1) return this.#tryReadRun(id, frame, count, runPages);
     const target = cache.memory.bytes(frame);
     try {
       if (this.#around.tryRead(id, target) !== PAGE_BYTES) return false;
@@ -247,47 +294,68 @@ export class PageLoader {
     }
     this.reads++;
     cache.install(id, frame);
-    this.#readAhead(id);
+    if (runPages === 1) this.#readAhead(id, 1);
+    return true;
+  }
+
+  #tryReadRun(first: PageId, frame: Frame, count: number, wanted: number): boolean {
+    const run = this.#runs.readNow(first, count, false);
+    if (!this.#fill(first, frame, run)) return false;
+    this.reads++;
+    this.#deps.cache.install(first, frame);
+    this.#takeRun(first, run);
+    if (count === wanted) this.#readAhead(first, count);
     return true;
   }
 
   /**
-   * Brings in the pages behind one that was just read, if somebody reads them in their order. What is wrong
+   * Brings in the pages behind those that were just read, if somebody reads them in their order. What is wrong
    * with one of them is reported when it is asked for.
    */
-  #readAhead(id: PageId): void {
-    const count = this.#ahead.pagesBehind(id);
+  #readAhead(first: PageId, readCount: number): void {
+    const next = (first + readCount) as PageId;
+    const count = this.#runs.allowed(next, this.#ahead.pagesBehind(first, readCount));
     if (count === 0 || this.#deps.allocator.isWaitedFor) return;
-    const memory = this.#ahead.memoryFor(count);
-    try {
-      const bytes = this.#deps.file.file.tryReadAt(memory, (id + 1) * PAGE_BYTES) ?? 0;
-      for (let at = 0; at + PAGE_BYTES <= bytes; at += PAGE_BYTES) {
-        const next = (id + 1 + at / PAGE_BYTES) as PageId;
-        if (!this.#takeIn(next, memory.subarray(at, at + PAGE_BYTES))) return;
-      }
-    } catch (error) {
-      if (!(error instanceof KvsError)) throw error;
+    this.#takeRun(next, this.#runs.readNow(next, count, false));
+  }
+
+  /** Makes the lacking pages of a run resident, which was read within this turn. */
+  #takeRun(first: PageId, run: Uint8Array): void {
+    for (let at = 0; at * PAGE_BYTES < run.length; at++) {
+      const id = (first + at) as PageId;
+      if (this.#isLacking(id) && !this.#takeIn(id, run, at)) return;
     }
   }
 
-  /** Makes a page resident that was read within this turn, unless it is or will be. Returns whether there is room. */
-  #takeIn(id: PageId, page: Uint8Array): boolean {
-    const { cache, writeBack } = this.#deps;
-    if (cache.frameOf(id) !== ABSENT || this.#loading.has(id)) return true;
-    if (this.quarantine.has(id) || writeBack.isWriting(id)) return true;
-    this.#verify(id, page);
+  /**
+   * Makes the page at this position of a run resident, if there is room and it passes. Returns whether it did: behind a page that
+   * does not pass, the file mostly has unused pages, each of which would cost an error.
+   */
+  #takeIn(id: PageId, run: Uint8Array, at: number): boolean {
+    const { cache } = this.#deps;
     if (cache.freeCount === 0 && !cache.evict(true)) return false;
     const frame = cache.take();
-    cache.memory.bytes(frame).set(page);
+    if (!this.#fill(id, frame, run, at)) {
+      cache.giveBack(frame);
+      return false;
+    }
     this.reads++;
     cache.install(id, frame);
     return true;
   }
 
-  #finish(id: PageId, loading: Loading): void {
+  /** Copies the page at this position of a run into a taken frame. Returns false if it does not pass. */
+  #fill(id: PageId, frame: Frame, run: Uint8Array, at: number = 0): boolean {
+    const page = run.subarray(at * PAGE_BYTES, (at + 1) * PAGE_BYTES);
+    if (page.length < PAGE_BYTES || !this.accepts(id, page)) return false;
+    this.#deps.cache.memory.set(frame, page);
+    return true;
+  }
+
+  #finish(id: PageId, frame: Frame, loading: Loading): void {
     this.#loading.delete(id);
-    this.#deps.cache.install(id, loading.frame);
-    for (const attempt of loading.attempts) this.#deps.allocator.pin(attempt, loading.frame);
+    this.#deps.cache.install(id, frame);
+    for (const attempt of loading.attempts) this.#deps.allocator.pin(attempt, frame);
   }
 
   /** Of a page that was dropped while it was being written, that copy is the page. */

@@ -12,6 +12,8 @@ export type Frame = number;
 export class PageMiss {
   /** The page to load, or `NO_PAGE` if frames or pages are missing. */
   pageId: PageId = NO_PAGE;
+  /** How many consecutive pages from `pageId` on will be wanted, that one included. */
+  runPages = 1;
   /**
    * How many free frames are needed, if `pageId` is `NO_PAGE` and `pages` is 0. None means that
    * too many frames are dirty.

@@ -50,24 +50,20 @@ export function writeChecksum(page: Uint8Array): void {
 
 /** The LSN that a page on the disk has; 2^53 or more if it is none. */
 export function readPageLsn(page: Uint8Array): number {
-  return getLsn(new DataView(page.buffer, page.byteOffset, PAGE_BYTES));
-}
-
-function getLsn(view: DataView): number {
   return (
-    view.getUint32(PAGE_LSN_OFFSET, true) + view.getUint32(PAGE_LSN_OFFSET + 4, true) * 2 ** 32
+    uint32At(page, PAGE_LSN_OFFSET) + uint32At(page, PAGE_LSN_OFFSET + 4) * 2 ** 32
   );
 }
 
 /** The life of the store in which a page on the disk was written. */
 export function readPageEpoch(page: Uint8Array): number {
-  return new DataView(page.buffer, page.byteOffset, PAGE_BYTES).getUint32(PAGE_EPOCH_OFFSET, true);
+  return uint32At(page, PAGE_EPOCH_OFFSET);
 }
 
 /** The key that a page on the disk was sealed with, 0 if it is plain. */
 export function sealedKeyOf(page: Uint8Array): number {
   if ((page[PAGE_FLAGS_OFFSET]! & (FLAG_SEALED | FLAG_AUTHENTICATED)) === 0) return 0;
-  return new DataView(page.buffer, page.byteOffset, PAGE_BYTES).getUint32(PAGE_KEY_ID_OFFSET, true);
+  return uint32At(page, PAGE_KEY_ID_OFFSET);
 }
 
 /** What to look for in a page that was read. */
@@ -85,34 +81,38 @@ export function findPageFault(page: Uint8Array, expected: PageExpectation): Page
   if (page.length < PAGE_BYTES) {
     return { reason: "short", expected: PAGE_BYTES, found: page.length };
   }
-  const view = new DataView(page.buffer, page.byteOffset, PAGE_BYTES);
   const checksum = crc32(page.subarray(4, PAGE_BYTES));
-  if (view.getUint32(0, true) !== checksum) {
-    return { reason: "checksum", expected: view.getUint32(0, true), found: checksum };
+  if (uint32At(page, 0) !== checksum) {
+    return { reason: "checksum", expected: uint32At(page, 0), found: checksum };
   }
-  return findHeaderFault(view, expected);
+  return findHeaderFault(page, expected);
 }
 
 /** What is wrong with the header of a page whose bytes are as they were written. */
-function findHeaderFault(view: DataView, expected: PageExpectation): PageFault | undefined {
-  const type = view.getUint8(PAGE_TYPE_OFFSET);
+function findHeaderFault(page: Uint8Array, expected: PageExpectation): PageFault | undefined {
+  const type = page[PAGE_TYPE_OFFSET]!;
   const isHeaderPlace = expected.id < FIRST_BITMAP_PAGE;
   const isType = type > 0 && type <= PAGE_OVERFLOW && (type === PAGE_HEADER) === isHeaderPlace;
   if (!isType) {
     return { reason: "type", expected: isHeaderPlace ? PAGE_HEADER : 0, found: type };
   }
-  const flags = view.getUint8(PAGE_FLAGS_OFFSET);
+  const flags = page[PAGE_FLAGS_OFFSET]!;
   const flagOfType = type === PAGE_HEADER ? FLAG_AUTHENTICATED : FLAG_SEALED;
   if (flags !== 0 && flags !== flagOfType) {
     return { reason: "flags", expected: flagOfType, found: flags };
   }
-  const lsn = getLsn(view);
+  const lsn = readPageLsn(page);
   if (lsn >= LSN_END) return { reason: "lsn", expected: LSN_END, found: lsn };
-  const id = view.getUint32(PAGE_ID_OFFSET, true);
+  const id = uint32At(page, PAGE_ID_OFFSET);
   if (id !== expected.id) return { reason: "page-id", expected: expected.id, found: id };
-  const fileId = view.getUint32(PAGE_FILE_ID_OFFSET, true);
+  const fileId = uint32At(page, PAGE_FILE_ID_OFFSET);
   if (fileId !== expected.fileId) {
     return { reason: "file-id", expected: expected.fileId, found: fileId };
   }
   return undefined;
+}
+
+/** Little-endian. Every page from the disk comes here, and a `DataView` takes longer to make than all its fields take to read. */
+function uint32At(page: Uint8Array, at: number): number {
+  return (page[at]! | (page[at + 1]! << 8) | (page[at + 2]! << 16) | (page[at + 3]! << 24)) >>> 0;
 }

@@ -133,14 +133,15 @@ export class Pager {
   /**
    * Points `view` at a resident page and marks it used.
    *
+   * @param runPages How many consecutive pages from this one on the caller will fetch. After a miss they are read together.
    * @returns Its frame, for `point`, `dirtied` and `pageLsnOf` within this turn.
    * @throws {PageMiss} with its id, if it is not resident.
    */
-  fetch(id: PageId, view: PageView): Frame {
+  fetch(id: PageId, view: PageView, runPages: number = 1): Frame {
     const frame = this.#cache.fetch(id, view);
     if (frame === ABSENT) {
       assert(id >= HEADER_COPIES, "no page of content is in the place of a header");
-      this.#attempts.throwMiss(id, 0, 0);
+      this.#attempts.throwMiss(id, 0, 0, runPages);
     }
     this.#hits++;
     return frame;
@@ -150,14 +151,14 @@ export class Pager {
    * As `fetch`, for a reader that needs one page at a time: a page that the system has in its memory is brought in at
    * once, while the turn has time left. Other pages may leave the cache for it.
    */
-  fetchOrLoad(id: PageId, view: PageView): Frame {
+  fetchOrLoad(id: PageId, view: PageView, runPages: number = 1): Frame {
     const frame = this.#cache.fetch(id, view);
     if (frame !== ABSENT) {
       this.#hits++;
       return frame;
     }
-    if (id >= HEADER_COPIES) this.#attempts.loadNow(id);
-    return this.fetch(id, view);
+    if (id >= HEADER_COPIES) this.#attempts.loadNow(id, runPages);
+    return this.fetch(id, view, runPages);
   }
 
   /**

@@ -1,4 +1,3 @@
-import { PAGE_BYTES } from "./page-header.ts";
 import { type PageId } from "./page-id.ts";
 
 /** Pages read ahead at most: 128 KiB, a few microseconds if the system has them in its memory. */
@@ -16,23 +15,16 @@ export class ReadAhead {
   readonly #pagesMax: number;
   #expected = -GAP_MAX;
   #count = 0;
-  #memory: Uint8Array | undefined;
 
   constructor(frameCount: number) {
     this.#pagesMax = Math.min(PAGES_MAX, Math.floor(frameCount / CACHE_DIVISOR));
   }
 
-  /** How many pages behind this one, which was just read, to read as well. */
-  pagesBehind(id: PageId): number {
+  /** How many pages to read as well, behind the `count` from this one on that were just read. */
+  pagesBehind(id: PageId, count: number = 1): number {
     const isNext = id >= this.#expected && id < this.#expected + GAP_MAX;
     this.#count = isNext ? Math.min(Math.max(1, 2 * this.#count), this.#pagesMax) : 0;
-    this.#expected = id + 1 + this.#count;
+    this.#expected = id + count + this.#count;
     return this.#count;
-  }
-
-  /** Where to read so many pages to, until the next call. */
-  memoryFor(pages: number): Uint8Array {
-    this.#memory ??= new Uint8Array(this.#pagesMax * PAGE_BYTES);
-    return this.#memory.subarray(0, pages * PAGE_BYTES);
   }
 }

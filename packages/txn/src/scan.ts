@@ -5,6 +5,7 @@ import {
   MovableValue,
   NEWEST_VERSION,
   type OverflowValue,
+  type PageReader,
   Probe,
   TREE_KEY_BYTES_MAX,
   type TreeState,
@@ -24,7 +25,7 @@ import {
 } from "@kvs/btree";
 import { compareBytes } from "@kvs/codec";
 import { ManyFields, type TurnBudget, assert } from "@kvs/env";
-import { type PageView, type Pager } from "@kvs/pager";
+import { PageMiss, type PageView, type Pager } from "@kvs/pager";
 import { type Timestamp } from "./timestamp.ts";
 import { type ReaderMemory } from "./value-memory.ts";
 
@@ -78,6 +79,8 @@ export interface KeySpan {
 const STEP_ROWS = 4096;
 /** A step with a test ends after so many bytes of values, too. */
 const STEP_TESTED_BYTES: number = 128 << 10;
+/** A step that is resumed so often without time left has threads read its pages, which they do however busy the turns are. */
+const TURN_WAITS_MAX = 3;
 /** A scan is wasteful from so many rows on, a few leaves, if it needs more than so many for each entry. */
 const WASTEFUL_ROWS_MIN = 256;
 const ROWS_PER_ENTRY_MAX = 4;
@@ -94,6 +97,7 @@ const VERSIONS_PASSED_MAX = 64;
  */
 export class Scan extends ManyFields {
   readonly #pager: Pager;
+  readonly #pages: PageReader;
   readonly #packing: ValuePacking;
   readonly #memory: ReaderMemory | undefined;
   readonly #budget: TurnBudget;
@@ -133,6 +137,7 @@ export class Scan extends ManyFields {
     const { pager, tree, packing } = source;
     this.#found = source.gatherer;
     this.#pager = pager;
+    this.#pages = loadingPages(pager);
     this.#packing = packing;
     this.#memory = source.memory;
     this.#budget = source.budget;
@@ -143,7 +148,7 @@ export class Scan extends ManyFields {
     this.#filter = range.keeps && new ValueFilter(timestamp, range.keeps);
     this.#tree = tree;
     this.#moveCount = valueMovesOf(tree);
-    this.#cursor = new Cursor(tree, pager);
+    this.#cursor = new Cursor(tree, this.#pages);
     this.#cursor.place(startOf(range));
   }
 
@@ -156,7 +161,7 @@ export class Scan extends ManyFields {
     const found = this.#found;
     const { owner } = this.#budget;
     while (found.count === 0 && !this.#isDone && this.#left > 0) {
-      await this.#pager.attempt(() => this.#gather());
+      await this.#attempt(() => this.#gather());
       if (found.count === 0 && !this.#isDone) await this.#budget.wait();
     }
     this.#entryCount += found.count;
@@ -165,6 +170,24 @@ export class Scan extends ManyFields {
       found.long.length === 0 ? NO_LONG_VALUES : await this.#readLong(owner),
       isLent,
     );
+  }
+
+  /**
+   * As `Pager.attempt`, but a miss in a turn without time left first waits for another turn. Otherwise the scans of a busy
+   * process would hand each page to a thread, which costs several times as much as reading it from the system's memory.
+   */
+  async #attempt<T>(body: () => T): Promise<T> {
+    for (let waits = 0; waits < TURN_WAITS_MAX; waits++) {
+      try {
+        return body();
+      } catch (error) {
+        if (!(error instanceof PageMiss)) throw error;
+      }
+      const turn = this.#budget.wait();
+      if (turn === undefined) break;
+      await turn;
+    }
+    return this.#pager.attempt(body);
   }
 
   /** The long values of the entries found, by their index. */
@@ -180,8 +203,8 @@ export class Scan extends ManyFields {
       for (const { index, overflow } of found.long) {
         const [key, version] = [found.keyAt(index), found.versionAt(index)];
         const row = { tree: this.#tree, key, version, overflow, moveCount: this.#moveCount };
-        const reader = new MovableValue(this.#pager, row, this.#packing);
-        values.set(index, await this.#pager.attempt(() => reader.read()));
+        const reader = new MovableValue(this.#pages, row, this.#packing);
+        values.set(index, await this.#attempt(() => reader.read()));
       }
     } finally {
       this.#memory?.give(longBytes);
@@ -420,6 +443,11 @@ export class Scan extends ManyFields {
     if (lt !== undefined && compareKey(bytes, keyBytes, lt) >= 0) return true;
     return lte !== undefined && compareKey(bytes, keyBytes, lte) > 0;
   }
+}
+
+/** Reads pages by `Pager.fetchOrLoad`. A miss that is thrown and waited for takes several times as long as reading the page. */
+export function loadingPages(pager: Pager): PageReader {
+  return { fetch: (id, view, runPages) => pager.fetchOrLoad(id, view, runPages) };
 }
 
 /** As `compareBytes`, of the first `length` of `bytes`: a view of them would cost more than the comparison. */
@@ -711,9 +739,9 @@ export class GathererPool {
   }
 }
 
-/** 1 MiB in all. */
+/** 2 MiB in all. Each has room for a hundred documents of 1 kB. */
 const SPARE_MAX = 16;
-const SPARE_BYTES_MAX: number = 64 << 10;
+const SPARE_BYTES_MAX: number = 128 << 10;
 
 /** Small at first: most scans are short. */
 const FIRST_BYTES: number = 4 << 10;

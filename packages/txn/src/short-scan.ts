@@ -2,7 +2,6 @@ import {
   Cursor,
   type DrawnKey,
   NEWEST_VERSION,
-  type PageReader,
   Probe,
   RandomDescent,
   RangeEstimator,
@@ -14,7 +13,7 @@ import {
 import { ByteSlabs } from "@kvs/codec";
 import { type Random } from "@kvs/env";
 import { PageMiss, type Pager } from "@kvs/pager";
-import { type Entry, compareKey } from "./scan.ts";
+import { type Entry, compareKey, loadingPages } from "./scan.ts";
 import { type Timestamp } from "./timestamp.ts";
 
 /** The keys from `gte`, inclusive, to `lt`, exclusive. */
@@ -123,9 +122,4 @@ export class ShortScan {
     this.#cursor!.place(this.#probe.set(key, key.length, NEWEST_VERSION));
     return this.#cursor!;
   }
-}
-
-/** Reads pages by `Pager.fetchOrLoad`. A miss that is thrown and waited for takes several times as long as reading the page. */
-export function loadingPages(pager: Pager): PageReader {
-  return { fetch: (id, view) => pager.fetchOrLoad(id, view) };
 }

@@ -6,6 +6,7 @@ import {
   MovableValue,
   OverflowReader,
   type OverflowValue,
+  type PageReader,
   Probe,
   RowFinder,
   type TreeState,
@@ -31,8 +32,9 @@ import {
   type KeySpan,
   Scan,
   type ScanRange,
+  loadingPages,
 } from "./scan.ts";
-import { type KeyInterval, ShortScan, loadingPages } from "./short-scan.ts";
+import { type KeyInterval, ShortScan } from "./short-scan.ts";
 import { type Snapshot, SnapshotRegistry } from "./snapshots.ts";
 import { TIMESTAMP_MAX, type Timestamp } from "./timestamp.ts";
 import { closedError } from "./txn-error.ts";
@@ -289,6 +291,7 @@ class RowReader {
   readonly #pager: Pager;
   readonly #finder: RowFinder;
   /** For the first try. Blocking reads do without it: they have the neighbours of a slow page read as well. */
+  readonly #loadingPages: PageReader;
   readonly #loadingFinder: RowFinder;
   readonly #probe = new Probe();
   readonly #packing: ValuePacking;
@@ -304,7 +307,8 @@ class RowReader {
     this.#packing = packing;
     this.#memory = memory;
     this.#finder = new RowFinder(pager);
-    this.#loadingFinder = new RowFinder(loadingPages(pager));
+    this.#loadingPages = loadingPages(pager);
+    this.#loadingFinder = new RowFinder(this.#loadingPages);
   }
 
   /**
@@ -321,7 +325,7 @@ class RowReader {
   ): VersionedValue | undefined {
     this.#probe.set(key, key.length, timestamp);
     if (!this.#loadingFinder.find(tree, this.#probe)) return undefined;
-    const found = this.#found(this.#loadingFinder);
+    const found = this.#found(this.#loadingFinder, this.#loadingPages);
     if (!(found instanceof LongValue)) return found;
     const memory = this.#memoryFor(key, found, options);
     if (memory === undefined) return found.read();
@@ -406,11 +410,11 @@ class RowReader {
   #steps(descent: Descent, key: Uint8Array, timestamp: Timestamp): () => Found {
     descent.restart();
     descent.probe.set(key, key.length, timestamp);
-    return () => (this.#finder.findBy(descent) ? this.#found(this.#finder) : undefined);
+    return () => (this.#finder.findBy(descent) ? this.#found(this.#finder, this.#pager) : undefined);
   }
 
   /** What the finder stands on: a value at hand, or one to be read from its pages. */
-  #found({ view, slot }: RowFinder): Found {
+  #found({ view, slot }: RowFinder, pages: PageReader): Found {
     const flags = entryInfo(view, slot);
     if ((flags & INFO_TOMBSTONE) !== 0) return undefined;
     const version = leafVersion(view, slot);
@@ -420,7 +424,7 @@ class RowReader {
       return { value: this.#copies.copy(view.u8, from, to), version };
     }
     const overflow = readOverflow(view.u8, from, to);
-    const source = new OverflowReader(this.#pager, overflow, this.#packing);
+    const source = new OverflowReader(pages, overflow, this.#packing);
     return new LongValue(version, source, overflow);
   }
 }

@@ -1,0 +1,59 @@
+import { type Environment, TurnBudget, createRandom } from "@kvs/env";
+import { type DiskCall } from "@kvs/sim";
+import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
+import { type Mutation, type Store } from "../src/index.ts";
+import { bytes, contentOf, newStorage, put, text, withStore } from "./fixture.ts";
+
+const ROOMY = { memoryBytes: 16 << 20, segmentBytes: 1 << 20 };
+
+/** Writes rows, opens the store again, and returns the reads of the disk that the body causes. */
+async function readsOf(
+  rows: readonly Mutation[],
+  inMemory: number,
+  body: (store: Store, environment: Environment) => Promise<void>,
+): Promise<string[]> {
+  const storage = newStorage();
+  await withStore(storage, (store) => store.batch(rows).then(() => store.close()), { store: ROOMY });
+  const reads: string[] = [];
+  const onCall = ({ operation }: DiskCall): undefined => {
+    if (operation.startsWith("readAt")) reads.push(operation);
+  };
+  const counted = async (store: Store, environment: Environment): Promise<string[]> => {
+    const before = reads.length;
+    await body(store, environment);
+    return reads.slice(before);
+  };
+  return withStore(storage, counted, { store: ROOMY, world: { disk: { onCall, plan: { inMemory } } } });
+}
+
+const READERS: Readonly<Record<string, (store: Store) => Promise<string | undefined>>> = {
+  get: async (store) => text((await store.get(bytes("long")))!),
+  getSync: async (store) => text(store.getSync(bytes("long"))!),
+  scan: async (store) => (await contentOf(store))["long"],
+};
+
+test.each(Object.keys(READERS))("%s reads a long value in few calls", async (name) => {
+  for (const seed of seeds(4)) {
+    const random = createRandom(seed);
+    const length = 80_000 + random.below(100_000);
+    const value = text(Uint8Array.from({ length }, () => random.below(256)));
+
+    const reads = await readsOf([put("long", value)], seed % 2, async (store) => {
+      expect(await READERS[name]!(store)).toBe(value);
+    });
+
+    expect(reads.length, `seed ${seed}`).toBeLessThanOrEqual(4);
+  }
+});
+
+test("a scan in a turn without time waits for the next, and hands no page to a thread", async () => {
+  const rows = Array.from({ length: 60 }, (_, at) => put(`key ${at}`, "v".repeat(1000)));
+
+  const reads = await readsOf(rows, 1, async (store, { clock }) => {
+    clock.defer(TurnBudget.of(clock).pause());
+    expect(Object.keys(await contentOf(store))).toHaveLength(60);
+  });
+
+  expect(new Set(reads)).toEqual(new Set(["readAtSync"]));
+});
