@@ -27,13 +27,22 @@ export class OverflowReader {
   readonly #value: OverflowValue;
   readonly #packing: ValuePacking | undefined;
   readonly #list: RunList;
+  readonly #room: Uint8Array | undefined;
   #bytes: ExtentBytes | undefined = undefined;
 
   /**
    * @param value As read from a cell; of a row that can be read, so that nothing of it is freed.
    * @param packing What restores compressed values; `undefined` where there are none.
+   * @param room Where the bytes of the pages go, as long as `value.length`. Default: new memory.
    */
-  constructor(pages: PageReader, value: OverflowValue, packing: ValuePacking | undefined) {
+  constructor(
+    pages: PageReader,
+    value: OverflowValue,
+    packing: ValuePacking | undefined,
+    room?: Uint8Array,
+  ) {
+    assert((room ?? value).length === value.length, "the room for a value has its length");
+    this.#room = room;
     this.#pages = pages;
     this.#value = value;
     this.#packing = packing;
@@ -43,7 +52,7 @@ export class OverflowReader {
   /**
    * Reads on to the end.
    *
-   * @returns The value, in bytes of its own.
+   * @returns The value, in bytes of its own or in the room.
    * @throws {PageMiss}: call again. {KvsError} `BTREE_DAMAGED_VALUE`.
    */
   read(): Uint8Array {
@@ -55,7 +64,11 @@ export class OverflowReader {
   /** As `read`, but compressed if it is kept so. */
   readStored(): Uint8Array {
     const extents = this.#list.read();
-    this.#bytes ??= new ExtentBytes(this.#pages, extents, this.#value.length);
+    this.#bytes ??= new ExtentBytes(
+      this.#pages,
+      extents,
+      this.#room ?? new Uint8Array(this.#value.length),
+    );
     const bytes = this.#bytes.read();
     if (crc32(bytes) !== this.#value.checksum) {
       throw damagedValue("a checksum that does not match", { length: bytes.length });
@@ -74,7 +87,9 @@ export class RunList {
     const { listedRuns, runs: extents } = value;
     this.#value = value;
     const isListed = listedRuns > 0;
-    this.#bytes = isListed ? new ExtentBytes(pages, extents, listBytes(listedRuns)) : undefined;
+    this.#bytes = isListed
+      ? new ExtentBytes(pages, extents, new Uint8Array(listBytes(listedRuns)))
+      : undefined;
     this.#extents = isListed ? undefined : extents;
   }
 
@@ -104,7 +119,7 @@ function decodeList(bytes: Uint8Array, value: OverflowValue): readonly Extent<Pa
   return extents;
 }
 
-/** The first `length` bytes that extents of overflow pages hold. */
+/** Fills a target with the first bytes that extents of overflow pages hold. */
 class ExtentBytes {
   readonly #pages: PageReader;
   readonly #extents: readonly Extent<PageId>[];
@@ -114,10 +129,10 @@ class ExtentBytes {
   #page = 0;
   #done = 0;
 
-  constructor(pages: PageReader, extents: readonly Extent<PageId>[], length: number) {
+  constructor(pages: PageReader, extents: readonly Extent<PageId>[], target: Uint8Array) {
     this.#pages = pages;
     this.#extents = extents;
-    this.#target = new Uint8Array(length);
+    this.#target = target;
   }
 
   read(): Uint8Array {

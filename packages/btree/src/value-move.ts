@@ -230,13 +230,19 @@ export class MovableValue {
   /** The way to the row, while it is being looked for again. */
   #descent: Descent | undefined;
 
-  constructor(pages: PageReader, found: FoundLongValue, packing: ValuePacking | undefined) {
+  /** @param room As for `OverflowReader`. */
+  constructor(
+    pages: PageReader,
+    found: FoundLongValue,
+    packing: ValuePacking | undefined,
+    room?: Uint8Array,
+  ) {
     this.#pages = pages;
     this.#found = found;
     this.#packing = packing;
     this.#overflow = found.overflow;
     this.#moveCount = found.moveCount;
-    this.#reader = new OverflowReader(pages, found.overflow, packing);
+    this.#reader = new OverflowReader(pages, found.overflow, packing, room);
   }
 
   /** As `OverflowReader.read`. */

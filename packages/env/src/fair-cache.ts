@@ -33,6 +33,11 @@ export class FairCache {
     return this.#usedBytes;
   }
 
+  /** What the entries of one owner take together. */
+  bytesOf(owner: string | undefined): number {
+    return this.#held.get(owner)?.bytes ?? 0;
+  }
+
   /** Adds an entry that it does not have. Any entry may be evicted within this call, also the new one. */
   add(entry: CacheEntry): void {
     let held = this.#held.get(entry.owner);

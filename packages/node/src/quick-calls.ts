@@ -29,7 +29,8 @@ export class QuickCalls {
 
   /** Notes how long a call took. */
   note(startMs: number, endMs: number, readBytes: number = 0): void {
-    const creditMs = this.#creditMs + HANDING_MS + readBytes / COPIED_BYTES_PER_MS - (endMs - startMs);
+    const creditMs =
+      this.#creditMs + HANDING_MS + readBytes / COPIED_BYTES_PER_MS - (endMs - startMs);
     this.#creditMs = Math.min(Math.max(creditMs, 0), CREDIT_MS_MAX);
     if (creditMs < 0) this.#pausedUntilMs = endMs - creditMs * PAUSE_FACTOR;
   }

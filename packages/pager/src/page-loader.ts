@@ -142,7 +142,8 @@ export class PageLoader {
     const count = frame === cache.spare ? 1 : this.#runFrom(id, runPages);
     const run = count > 1 ? this.#runs.readNow(id, count, true) : undefined;
     try {
-      if (run === undefined || !this.#fill(id, frame, run)) this.#readSync(id, cache.memory.bytes(frame));
+      if (run === undefined || !this.#fill(id, frame, run))
+        this.#readSync(id, cache.memory.bytes(frame));
     } catch (error) {
       cache.giveBack(frame);
       this.quarantine.note(id, error);
@@ -196,7 +197,8 @@ export class PageLoader {
 
   /** How many pages to read for a miss. The run may pass over pages that are not lacking, but does not end with one. */
   #runFrom(id: PageId, wanted: number): number {
-    if (wanted === 1 || this.#deps.allocator.isWaitedFor || this.#deps.writeBack.isWriting(id)) return 1;
+    if (wanted === 1 || this.#deps.allocator.isWaitedFor || this.#deps.writeBack.isWriting(id))
+      return 1;
     let count = Math.max(1, this.#runs.allowed(id, wanted));
     while (count > 1 && !this.#isLacking((id + count - 1) as PageId)) count--;
     return count;
@@ -254,7 +256,8 @@ export class PageLoader {
       return this.#fill(first, frame, run);
     });
     const loading: Loading = { attempts: [], done };
-    for (let id = first; id < first + count; id++) if (this.#isLacking(id)) this.#loading.set(id, loading);
+    for (let id = first; id < first + count; id++)
+      if (this.#isLacking(id)) this.#loading.set(id, loading);
     return done;
   }
 

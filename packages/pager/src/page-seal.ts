@@ -50,9 +50,7 @@ export function writeChecksum(page: Uint8Array): void {
 
 /** The LSN that a page on the disk has; 2^53 or more if it is none. */
 export function readPageLsn(page: Uint8Array): number {
-  return (
-    uint32At(page, PAGE_LSN_OFFSET) + uint32At(page, PAGE_LSN_OFFSET + 4) * 2 ** 32
-  );
+  return uint32At(page, PAGE_LSN_OFFSET) + uint32At(page, PAGE_LSN_OFFSET + 4) * 2 ** 32;
 }
 
 /** The life of the store in which a page on the disk was written. */

@@ -9,6 +9,8 @@ const UNDER_WAY_PAGES_MAX = 1024;
 /** The same as shares of the cache. New pages have a tenth of it, and more would push each other out before they are used. */
 const RUN_DIVISOR = 32;
 const UNDER_WAY_DIVISOR = 16;
+/** One for each of the threads with which Node.js reads. */
+const SPARE_MAX = 4;
 
 const NOTHING = new Uint8Array(0);
 
@@ -23,8 +25,8 @@ export class RunReader {
   #pagesLeft: number;
   /** The pages [from, to) of the read that failed last. A disk may take seconds for each try of a bad sector. */
   #failed = { from: 0, to: 0 };
-  /** The largest buffer that is not in use. */
-  #spare: Uint8Array = NOTHING;
+  /** Buffers that are not in use. */
+  readonly #spare: Uint8Array[] = [];
 
   constructor(file: File, frameCount: number) {
     this.#file = file;
@@ -41,14 +43,13 @@ export class RunReader {
   /** Reads while others run. The bytes are valid only within `use`. */
   async read<T>(first: PageId, count: number, use: (bytes: Uint8Array) => T): Promise<T> {
     const target = this.#memoryFor(count);
-    const buffer = this.#spare;
-    this.#spare = NOTHING;
+    const buffer = this.#spare.pop()!;
     this.#pagesLeft -= count;
     const length = await readFullyAt(this.#file, target, first * PAGE_BYTES).catch(
       (error: unknown) => this.#noteFailure(first, count, error),
     );
     this.#pagesLeft += count;
-    if (buffer.length > this.#spare.length) this.#spare = buffer;
+    if (this.#spare.length < SPARE_MAX) this.#spare.push(buffer);
     return use(target.subarray(0, length));
   }
 
@@ -70,9 +71,12 @@ export class RunReader {
     }
   }
 
+  /** The start of the last spare buffer. */
   #memoryFor(count: number): Uint8Array {
-    if (this.#spare.length < count * PAGE_BYTES) this.#spare = new Uint8Array(count * PAGE_BYTES);
-    return this.#spare.subarray(0, count * PAGE_BYTES);
+    let buffer = this.#spare.pop() ?? NOTHING;
+    if (buffer.length < count * PAGE_BYTES) buffer = new Uint8Array(count * PAGE_BYTES);
+    this.#spare.push(buffer);
+    return buffer.subarray(0, count * PAGE_BYTES);
   }
 
   /** @returns How many bytes the read has brought. */

@@ -63,6 +63,22 @@ export const mutants = [
     seeds: { storage: 4 },
   },
   {
+    id: "pager.run-ignores-supersede",
+    breaks: "a run brings back a page that was replaced while it was read",
+    file: "packages/pager/src/page-loader.ts",
+    find: "if (this.#loading.get(id) !== loading) continue;",
+    replace: "if (this.#deps.cache.frameOf(id) !== ABSENT) continue;",
+    tests: { "packages/pager/test/page-runs.test.ts": "a run does not bring back a page" },
+  },
+  {
+    id: "pager.run-ignores-write",
+    breaks: "a run takes a page from the file while that page is being written",
+    file: "packages/pager/src/page-loader.ts",
+    find: " && !writeBack.isWriting(id);",
+    replace: ";",
+    tests: { "packages/pager/test/page-runs.test.ts": "a run leaves out a dropped page" },
+  },
+  {
     id: "pager.ignore-page-id",
     breaks: "a page in the wrong place is read",
     file: "packages/pager/src/page-loader.ts",

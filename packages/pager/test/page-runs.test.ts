@@ -87,19 +87,22 @@ test.each(WAYS)("a run leaves changed pages as they are: %o", async ({ way, inMe
   expect(reads).toEqual([4]);
 });
 
-test.each(WAYS_THAT_WAIT)("a damaged page fails only its readers: %o", async ({ way, inMemory }) => {
-  const world = makeWorld({ plan: { inMemory } });
-  await using pager = await openCold(world);
-  const file = await world.disk.open(PATH);
-  await file.writeAt(Uint8Array.of(1, 2, 3), 15 * PAGE_BYTES + 1000);
-  await file.close();
+test.each(WAYS_THAT_WAIT)(
+  "a damaged page fails only its readers: %o",
+  async ({ way, inMemory }) => {
+    const world = makeWorld({ plan: { inMemory } });
+    await using pager = await openCold(world);
+    const file = await world.disk.open(PATH);
+    await file.writeAt(Uint8Array.of(1, 2, 3), 15 * PAGE_BYTES + 1000);
+    await file.close();
 
-  await expect(async () => pager[way](run(pager, 10, 10))).rejects.toThrow("PAGER_CORRUPT_PAGE");
+    await expect(async () => pager[way](run(pager, 10, 10))).rejects.toThrow("PAGER_CORRUPT_PAGE");
 
-  expect(pager.quarantined()).toEqual([15]);
-  expect(await pager[way](run(pager, 16, 4))).toEqual(numbers(16, 4));
-  expect(pager.stats().freeFrames).toBe(1024 - 9);
-});
+    expect(pager.quarantined()).toEqual([15]);
+    expect(await pager[way](run(pager, 16, 4))).toEqual(numbers(16, 4));
+    expect(pager.stats().freeFrames).toBe(1024 - 9);
+  },
+);
 
 test.each(WAYS_THAT_WAIT)("a bad sector fails one run's read: %o", async ({ way, inMemory }) => {
   const world = makeWorld({ plan: { inMemory } });

@@ -51,6 +51,11 @@ export interface ScanRange {
    * untested. A reverse scan offers none, and a transaction does not offer its own writes.
    */
   readonly counts?: ((entries: number) => boolean) | undefined;
+  /**
+   * May give the memory into which a value is read from pages of its own: exactly so many bytes, with any content. The scan's
+   * entries may then be views of it. A caller that reuses this memory leaves no garbage.
+   */
+  readonly roomFor?: ((length: number) => Uint8Array | undefined) | undefined;
 }
 
 /** Looks at the value in [from, to) and keeps no reference to it. For a value in pages of its own, `from` equals `to`. */
@@ -203,7 +208,8 @@ export class Scan extends ManyFields {
       for (const { index, overflow } of found.long) {
         const [key, version] = [found.keyAt(index), found.versionAt(index)];
         const row = { tree: this.#tree, key, version, overflow, moveCount: this.#moveCount };
-        const reader = new MovableValue(this.#pages, row, this.#packing);
+        const room = this.#range.roomFor?.(overflow.length);
+        const reader = new MovableValue(this.#pages, row, this.#packing, room);
         values.set(index, await this.#attempt(() => reader.read()));
       }
     } finally {

@@ -410,7 +410,8 @@ class RowReader {
   #steps(descent: Descent, key: Uint8Array, timestamp: Timestamp): () => Found {
     descent.restart();
     descent.probe.set(key, key.length, timestamp);
-    return () => (this.#finder.findBy(descent) ? this.#found(this.#finder, this.#pager) : undefined);
+    return () =>
+      this.#finder.findBy(descent) ? this.#found(this.#finder, this.#pager) : undefined;
   }
 
   /** What the finder stands on: a value at hand, or one to be read from its pages. */

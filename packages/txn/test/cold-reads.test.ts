@@ -14,7 +14,9 @@ async function readsOf(
   body: (store: Store, environment: Environment) => Promise<void>,
 ): Promise<string[]> {
   const storage = newStorage();
-  await withStore(storage, (store) => store.batch(rows).then(() => store.close()), { store: ROOMY });
+  await withStore(storage, (store) => store.batch(rows).then(() => store.close()), {
+    store: ROOMY,
+  });
   const reads: string[] = [];
   const onCall = ({ operation }: DiskCall): undefined => {
     if (operation.startsWith("readAt")) reads.push(operation);
@@ -24,7 +26,10 @@ async function readsOf(
     await body(store, environment);
     return reads.slice(before);
   };
-  return withStore(storage, counted, { store: ROOMY, world: { disk: { onCall, plan: { inMemory } } } });
+  return withStore(storage, counted, {
+    store: ROOMY,
+    world: { disk: { onCall, plan: { inMemory } } },
+  });
 }
 
 const READERS: Readonly<Record<string, (store: Store) => Promise<string | undefined>>> = {
@@ -57,3 +62,16 @@ test("a scan in a turn without time waits for the next, and hands no page to a t
 
   expect(new Set(reads)).toEqual(new Set(["readAtSync"]));
 });
+
+test("a scan reads long values into the memory that its caller gives, while there is some", () =>
+  withStore(newStorage(), async (store) => {
+    const values = ["a", "b"].map((letter) => letter.repeat(9000));
+    await store.batch(values.map((value) => put(value[0]!, value)));
+    const room = new Uint8Array(9000).fill(1);
+    const rooms = [room];
+
+    const content = await contentOf(store, { roomFor: () => rooms.pop() });
+
+    expect(Object.values(content)).toEqual(values);
+    expect(text(room)).toBe(values[0]);
+  }));

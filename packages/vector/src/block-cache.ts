@@ -27,7 +27,7 @@ export class BlockCache {
     return this.#ring.length;
   }
 
-  /** The block under that key. It is valid until the next `set`, so do not hold it across an `await`. */
+  /** The block under that key. It is valid until the next `set` or `reserve`, so do not hold it across an `await`. */
   get(key: string): Uint8Array | undefined {
     return this.#blocks.get(key)?.copy;
   }
@@ -39,18 +39,35 @@ export class BlockCache {
    * @returns The copy, valid until the next `set`; or the block itself, if its owner has no room for it.
    */
   set(key: string, block: Uint8Array, owner?: string): Uint8Array {
+    const copy = this.reserve(key, block.length, owner);
+    copy?.set(block);
+    return copy ?? block;
+  }
+
+  /**
+   * As `set`, for a caller that puts a block together in place. It must write every byte before it calls the cache again.
+   *
+   * @returns `undefined` if the owner has no room.
+   */
+  reserve(key: string, length: number, owner?: string): Uint8Array | undefined {
     const earlier = this.#blocks.get(key);
     if (earlier !== undefined) this.#room.remove(earlier);
     this.#blocks.delete(key);
-    const bytes = Math.max(block.length, ROOM_BYTES_MIN);
-    if (bytes > this.#ring.length) return block;
+    const bytes = Math.max(length, ROOM_BYTES_MIN);
+    if (bytes > this.#ring.length) return undefined;
     const evict = (): void => void this.#blocks.delete(key);
-    const entry: Entry = { key, bytes, owner, evict, start: 0, copy: block };
+    const entry: Entry = {
+      key,
+      bytes,
+      owner,
+      evict,
+      start: 0,
+      copy: this.#ring.subarray(0, length),
+    };
     this.#blocks.set(key, entry);
     this.#room.add(entry);
-    if (!this.#blocks.has(key)) return block;
+    if (!this.#blocks.has(key)) return undefined;
     this.#freeAtEnd(bytes);
-    this.#ring.set(block, this.#end);
     this.#append(entry);
     return entry.copy;
   }
@@ -63,10 +80,18 @@ export class BlockCache {
         this.#older = this.#newer.toReversed();
         this.#newer = [];
         this.#end = 0;
-      } else if (this.#blocks.get(next.key) === next) {
-        this.#ring.copyWithin(this.#end, next.start, next.start + next.copy.length);
-        this.#append(next);
-      }
+      } else if (this.#blocks.get(next.key) === next) this.#pass(next);
+    }
+  }
+
+  /** Moves or evicts a block that is in the way. */
+  #pass(entry: Entry): void {
+    if (this.#room.bytesOf(entry.owner) > MOVED_PART_MAX * this.#ring.length) {
+      this.#room.remove(entry);
+      entry.evict();
+    } else {
+      this.#ring.copyWithin(this.#end, entry.start, entry.start + entry.copy.length);
+      this.#append(entry);
     }
   }
 
@@ -85,5 +110,10 @@ interface Entry extends CacheEntry {
   copy: Uint8Array;
 }
 
+/**
+ * An owner that fills more of the ring than this loses a block that is in the way. Collecting the few gaps of a full ring would
+ * move many blocks for each new one.
+ */
+const MOVED_PART_MAX = 3 / 4;
 /** An entry takes some 300 bytes of the heap. With this much room for each, the size of the ring bounds the heap too. */
 const ROOM_BYTES_MIN = 1024;

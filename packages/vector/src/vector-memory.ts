@@ -29,6 +29,8 @@ export class VectorMemory {
   readonly #floats: Float32Array;
   /** The staged block, if it cannot have changed since. */
   #constant: Uint8Array | undefined;
+  /** The scratch buffers that are not lent. Each is made at its first use. */
+  readonly #scratch: (Uint8Array | undefined)[] = Array.from({ length: SCRATCH_COUNT });
 
   constructor({ cacheBytes = 0 }: VectorMemoryOptions = {}) {
     assert(Number.isInteger(cacheBytes), "the size of a cache is a whole number");
@@ -43,6 +45,27 @@ export class VectorMemory {
     this.#bytes = new Uint8Array(buffer);
     this.#floats = new Float32Array(buffer, 0, 2 * DIMENSIONS_MAX);
     this.cache = new BlockCache(new Uint8Array(buffer, cacheAddress, cacheBytes));
+  }
+
+  /**
+   * Lends memory for blocks on their way into the cache, until the body has ended. `take` gives pieces of it with any content, or
+   * `undefined` if there is not enough left.
+   */
+  async withScratch<T>(
+    body: (take: (length: number) => Uint8Array | undefined) => Promise<T>,
+  ): Promise<T> {
+    if (this.#scratch.length === 0) return body(() => undefined);
+    let buffer = this.#scratch.pop();
+    let end = 0;
+    try {
+      return await body((length) => {
+        if (end + length > SCRATCH_BYTES) return undefined;
+        buffer ??= new Uint8Array(SCRATCH_BYTES);
+        return buffer.subarray(end, (end += length));
+      });
+    } finally {
+      this.#scratch.push(buffer);
+    }
   }
 
   /** @internal Copies a vector to `ADDRESS.first` or `ADDRESS.second`, and pads it to `length`. No vector stands for zeros. */
@@ -71,5 +94,8 @@ export class VectorMemory {
 
 /** A longer block is scanned in parts. */
 export const STAGE_BYTES: number = 2 << 20;
+/** A list of an index with a million vectors of 1,536 dimensions fits, and Node.js has four threads that read. */
+const SCRATCH_BYTES = 1 << 20;
+const SCRATCH_COUNT = 4;
 /** Addresses stay positive as 32-bit integers. */
 const CACHE_BYTES_MAX = 1 << 30;

@@ -45,3 +45,20 @@ test("the blocks of one owner stay whole while another writes many rounds of the
   expect(kept).toEqual([true, true, true, true, true]);
   expect(cache.get("loud 100")).toBeUndefined();
 });
+
+test("an owner that fills the ring alone has few of its blocks moved", () => {
+  const { cache } = new VectorMemory({ cacheBytes: 100_000 });
+  const random = createRandom(1);
+  const places: (number | undefined)[] = [];
+  let moves = 0;
+
+  for (let round = 0; round < 300; round++) {
+    places.push(cache.reserve(String(round), 1000 + random.below(12_000))!.byteOffset);
+    for (const [key, before] of places.entries()) {
+      places[key] = cache.get(String(key))?.byteOffset;
+      if (places[key] !== undefined && places[key] !== before) moves++;
+    }
+  }
+
+  expect(moves).toBeLessThan(30);
+});

@@ -107,6 +107,8 @@ export interface PackedRange {
   readonly lt?: Uint8Array | undefined;
   readonly limit?: number | undefined;
   readonly reverse?: boolean | undefined;
+  /** As `ScanRange.roomFor`. */
+  readonly roomFor?: ((length: number) => Uint8Array | undefined) | undefined;
 }
 
 /** A key has at most 1,052 bytes. Of two writes of one key, the later one counts. */

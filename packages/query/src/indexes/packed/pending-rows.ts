@@ -191,10 +191,11 @@ export function packedRows(rows: ReadRows, space: number, generation: number): P
     generation,
     read: (key) => rows.read(rowKey(space, key)),
     async *scan(range) {
-      const { limit, reverse = false } = range;
+      const { limit, reverse = false, roomFor } = range;
       const whole: ScanRange = {
         ...rangeOf(range),
         reverse,
+        roomFor,
         ...(limit !== undefined && { limit }),
       };
       for await (const batch of rows.scan(whole)) {

@@ -6,7 +6,7 @@
  */
 import { type Soon } from "@kvs/env";
 import { type VectorMemory, VectorSpace } from "@kvs/vector";
-import type { PackedRows, Shared } from "../packed/packing.ts";
+import type { PackedRange, PackedRows, Shared } from "../packed/packing.ts";
 import { Block, joinBlocks } from "./vector-block.ts";
 import type { VectorField } from "./vector-definition.ts";
 import {
@@ -115,23 +115,40 @@ export class InvertedLists {
     return bytes && new Block(bytes, this.space.recordBytes);
   }
 
-  /** Reads them, and leaves a copy in the cache. The result is the caller's own. */
-  async load(rows: PackedRows, list: ListSummary): Promise<Block> {
+  /**
+   * Reads them into the cache. They are valid only within `use`.
+   *
+   * It allocates no memory for the vectors. V8 starts a full collection after as little as 8 MB of new buffers, and those
+   * collections would take more than half of the time of a search that reads its lists.
+   */
+  load<T>(rows: PackedRows, list: ListSummary, use: (block: Block) => T): Promise<T> {
     const { recordBytes } = this.space;
-    const { blocks, deletedSlots } = await this.read(rows, list);
-    const bytes = joinBlocks(blocks, deletedSlots, recordBytes);
-    this.#memory.cache.set(this.#cacheKey(list), bytes, this.#owner);
-    return new Block(bytes, recordBytes);
+    const inCache = (length: number): Uint8Array | undefined =>
+      this.#memory.cache.reserve(this.#cacheKey(list), length, this.#owner);
+    return this.#memory.withScratch(async (roomFor) => {
+      const { blocks, deletedSlots } = await this.#readRange(rows, {
+        ...this.keys.list(list.number),
+        roomFor,
+      });
+      return use(
+        this.cached(list) ??
+          new Block(joinBlocks(blocks, deletedSlots, recordBytes, inCache), recordBytes),
+      );
+    });
   }
 
   /** @param fromSlot The first slot of a block. With it, only the blocks from there on are read. */
-  async read(rows: PackedRows, list: ListSummary, fromSlot?: number): Promise<StoredList> {
+  read(rows: PackedRows, list: ListSummary, fromSlot?: number): Promise<StoredList> {
     const range = this.keys.list(list.number);
     const gte = fromSlot === undefined ? range.gte : this.keys.block(list.number, fromSlot);
+    return this.#readRange(rows, { ...range, gte });
+  }
+
+  async #readRange(rows: PackedRows, range: PackedRange): Promise<StoredList> {
     const keys: Uint8Array[] = [];
     const blocks: Block[] = [];
     let deletedSlots: number[] = [];
-    for await (const entries of rows.scan({ ...range, gte })) {
+    for await (const entries of rows.scan(range)) {
       for (const { key, value } of entries) {
         keys.push(key);
         if (isBlockKey(key)) blocks.push(new Block(value, this.space.recordBytes));

@@ -10,6 +10,7 @@
 import { ByteReader, ByteWriter } from "@kvs/codec";
 import { type Neighbor, TopK } from "@kvs/vector";
 import type { ListStep } from "./regroup.ts";
+import type { Block } from "./vector-block.ts";
 import type { Effort, ListSummary } from "./vector-rows.ts";
 
 /** Up to so many vectors, a search reads all lists: that takes a quarter of a millisecond for 784 dimensions. */
@@ -83,8 +84,9 @@ async function begin({ lists, layout, changes, context }: ListStep): Promise<Mea
   while (queries.length < (context.hasTinyLimits ? TINY.queryCount : QUERY_COUNT)) {
     let at = context.random.below(vectorCount);
     const list = directory.lists.find(({ count }) => (at -= count) < 0)!;
-    const block = lists.cached(list) ?? (await lists.load(context.rows, list));
-    const record = block.entryAt(list.count + at).record.slice();
+    const copy = (block: Block): Uint8Array => block.entryAt(list.count + at).record.slice();
+    const cached = lists.cached(list);
+    const record = cached ? copy(cached) : await lists.load(context.rows, list, copy);
     queries.push({ record, nearest: new TopK(NEIGHBOR_COUNT) });
     await context.turns.wait();
   }
@@ -110,9 +112,9 @@ async function compareSomeLists(step: ListStep, measurement: Measurement): Promi
     if (!isLeft(list)) continue;
     if (bytesLeft <= 0) return false;
     for (const { query, nearest, order } of searches) {
-      const distances = query.scan(
-        (lists.cached(list) ?? (await lists.load(context.rows, list))).records,
-      );
+      const scan = (block: Block): Float64Array => query.scan(block.records);
+      const cached = lists.cached(list);
+      const distances = cached ? scan(cached) : await lists.load(context.rows, list, scan);
       let position: number | undefined;
       for (let index = 0; index < distances.length; index++)
         if (distances[index]! < nearest.limit)

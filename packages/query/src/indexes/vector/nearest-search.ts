@@ -211,9 +211,8 @@ export class NearestSearch {
       this.#addCandidates(query, cached);
       return undefined;
     }
-    // A scan would have to copy a block from outside the cache.
-    return field.lists.load(packed.rows, list).then((block) => {
-      this.#addCandidates(query, field.lists.cached(list) ?? block);
+    return field.lists.load(packed.rows, list, (block) => {
+      this.#addCandidates(query, block);
       this.#copyLabels();
     });
   }

@@ -89,11 +89,13 @@ export function encodeBlock(entries: readonly ListEntry[]): Uint8Array {
  * One block with the vectors of several. It copies whole runs, for every list that a search does not find in the cache comes here.
  *
  * @param leftOut Positions among all vectors of the blocks, in ascending order.
+ * @param roomFor May give the memory for the result.
  */
 export function joinBlocks(
   blocks: readonly Block[],
   leftOut: readonly number[],
   recordBytes: number,
+  roomFor?: (length: number) => Uint8Array | undefined,
 ): Uint8Array {
   const runs = runsOf(blocks, leftOut);
   let [count, partsBytes] = [0, 0];
@@ -103,8 +105,8 @@ export function joinBlocks(
   }
   const endsAt = COUNT_BYTES + count * recordBytes;
   const partsAt = endsAt + count * ENDS_BYTES;
-  const bytes = new Uint8Array(partsAt + partsBytes);
-  const view = new DataView(bytes.buffer);
+  const bytes = roomFor?.(partsAt + partsBytes) ?? new Uint8Array(partsAt + partsBytes);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   view.setUint32(0, count, true);
   let [done, end] = [0, 0];
   for (const { block, from, to } of runs) {
