@@ -260,11 +260,12 @@ export class CommitPipeline {
     });
   }
 
-  /** Locks and validates a transaction that takes no queue position, and calls `next` in the turn of the validation. */
+  /** Locks and validates a transaction for its prepare, without a queue position, and calls `next` in the turn of the validation. */
   async whenValidated<T>(
     committing: CommittingTransaction,
     next: (long: Uint8Array | undefined) => Promise<T>,
   ): Promise<T> {
+    committing.queries?.dependOnWholeRows();
     if (committing.locksAtCommit) await this.#lockWrites(committing);
     return this.#withMemory(committing, async () => {
       const long = committing.isLong ? await this.#encodeLong(committing) : undefined;

@@ -83,7 +83,7 @@ export interface PredicateReader {
 
 /** One query of a transaction. Its caller only hands it back to the transaction, with each read of that query. */
 export class FilteredRead {
-  readonly filter: RowFilter;
+  filter: RowFilter;
   readonly range: LockKeyRange;
   readonly reads: ReadSet;
   /**
@@ -251,6 +251,23 @@ export class FilteredReads {
       const { points, ranges } = query?.reads.exactFootprint() ?? { points: [], ranges: [] };
       return { points: [lockKey, ...points], ranges };
     });
+  }
+
+  /**
+   * Makes its queries depend on whole rows, before a prepare. Otherwise a query of a much-written row would usually pass as
+   * outdated, and `addTo` would have to guard its whole range.
+   */
+  dependOnWholeRows(): void {
+    for (const query of this.#queries) {
+      const { filter } = query;
+      if (filter.differs === undefined) continue;
+      query.filter = {
+        ...filter,
+        matches: (key, value) => filter.matches(key, value),
+        differs: undefined,
+      };
+      query.testedSequence = 0;
+    }
   }
 
   /** Adds to a plain set all that must stay unchanged for the queries to keep their answers. */

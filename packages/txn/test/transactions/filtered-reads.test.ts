@@ -370,3 +370,14 @@ test("a row that was read by key is compared once however often it was written, 
     await second.commit();
     expect(count).toBe(1);
   }));
+
+test("a prepare fails after a write to another part of a row that a query has found, and so guards no other rows", () =>
+  scene(async ({ transactions, write }) => {
+    const tx = await search(transactions, { gte: bytes("r1"), lt: bytes("r2") }, INITIAL);
+    await write("r1", "rose");
+    tx.dependencies(); // the write has then passed a test by parts
+
+    expect(await outcomeOf(transactions.prepared.prepare(tx, "p", ""))).toBe("TXN_CONFLICT");
+
+    expect(await outcomeOf(write("r2", "green"))).toBe("done");
+  }));
