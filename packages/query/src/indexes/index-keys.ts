@@ -29,7 +29,6 @@ import {
 export class IndexKeys {
   readonly #writer = new ByteWriter({ initialBytes: 1024 });
   readonly #copies = new ByteSlabs(SHORT_LIVED_SLAB_BYTES);
-  readonly #row = new RowBytes();
 
   /** As `Index.entries`, for any document: one that the partial filter leaves out has none. */
   entries(
@@ -51,7 +50,7 @@ export class IndexKeys {
   ): KeyedEntry | undefined {
     const writer = this.#writer;
     writer.reset();
-    const value = tryWriteEntry(writer, index, this.#row.set(key, row), flags);
+    const value = tryWriteEntry(writer, index, new RowBytes().set(key, row), flags);
     if (value === undefined) return undefined;
     return { key: this.#copies.copy(writer.buffer, 0, writer.position), value, values: NO_VALUES };
   }

@@ -49,7 +49,7 @@ export function parsePath(text: string, at = "path", mongoCode?: number): Docume
       { characters: text.length, charactersMax: PATH_MAX_CHARACTERS },
     );
   }
-  const names = text.includes(".") ? text.split(".") : [text];
+  const names = splitPath(text);
   if (names.includes("") || !text.isWellFormed()) {
     throw queryError(
       "QUERY_BAD_PATH",
@@ -67,6 +67,17 @@ export function parsePath(text: string, at = "path", mongoCode?: number): Docume
   }
   return { text, names };
 }
+
+/** The names of a path, unchecked. Those of a long path are copied, since V8 would keep all of the path for each name. */
+export function splitPath(text: string): string[] {
+  if (!text.includes(".")) return [text];
+  const names = text.split(".");
+  return text.length <= SHARED_CHARACTERS_MAX
+    ? names
+    : names.map((name) => Array.from(name).join(""));
+}
+
+const SHARED_CHARACTERS_MAX = 64;
 
 /** MongoDB's number for an empty name in this path of an expression, a stage or a projection. */
 export function emptyNameCode(text: string): number {

@@ -10,6 +10,7 @@
 import { MemberWalk, compareBytes } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import type { Index } from "../indexes/index-kind.ts";
+import { splitPath } from "../language/document-path.ts";
 import { fieldsOf } from "../language/filter/filter-node.ts";
 import { CONFLICT_TEST_BYTES_MAX } from "../language/filter/sliced-filter.ts";
 import type { Projection } from "../language/projection/parse-projection.ts";
@@ -45,7 +46,7 @@ export class ReadFields {
     const named = new Set(filtered).add("_id");
     for (const { path } of sort) named.add(path.names[0]!);
     if ("members" in output) return ReadFields.#ofProjection(output, named);
-    for (const path of output) named.add(path.split(".", 1)[0]!);
+    for (const path of output) named.add(splitPath(path)[0]!);
     return new ReadFields(named);
   }
 
