@@ -202,6 +202,11 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return this.#pending.pollMs;
   }
 
+  /** Whether a simulation has the client drop the answer to a BEGIN_AHEAD. Faults of the network seldom hit that moment. */
+  losesBegin(): boolean {
+    return this.#environment.hooks.buggify("client.begin-lost");
+  }
+
   /** Waits as long as before the last attempt of a request. */
   backOff(): Promise<void> {
     const { clock, random } = this.#environment;

@@ -89,8 +89,9 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
 
   /** Lets it take requests while its BEGIN_AHEAD is unanswered. */
   awaitBegin(begun: Promise<unknown>, begin: () => Promise<BegunTransaction>): void {
+    const lose = (): Promise<never> => Promise.reject(transactionLost(this.id, undefined));
     this.#unconfirmed = new UnconfirmedBegin({
-      begun,
+      begun: this.#dispatcher.losesBegin() ? begun.then(lose) : begun,
       abandon: () => this.#letGo(),
       beginAgain: async () => {
         ({ id: this.id, number: this.#number, channel: this.#channel } = await begin());

@@ -1,6 +1,25 @@
 /** Deliberate bugs of the client, and the tests that notice them. How to add one: tools/mutants/README.md. */
 export const mutants = [
   {
+    id: "client.commit-without-count",
+    breaks: "a commit does not say how many writes of atCommit must have succeeded",
+    file: "packages/client/src/remote-transaction.ts",
+    find: "[this.#number, afterWrites]",
+    replace: "[this.#number]",
+    tests: { "packages/client/test/round-trips.test.ts": "stops the commit behind it" },
+    seeds: { cluster: 2 },
+  },
+  {
+    id: "client.commit-again-after-lost-begin",
+    breaks:
+      "a transaction is sent again although the commit behind its unanswered begin has happened",
+    file: "packages/client/src/unconfirmed-begin.ts",
+    find: "() => true,",
+    replace: "() => false,",
+    tests: { "packages/client/test/round-trips.test.ts": "outlives a begin" },
+    seeds: { cluster: 6 },
+  },
+  {
     id: "client.retry-unknown-writes",
     breaks: "a write that may have happened is sent again without a number",
     file: "packages/client/src/dispatcher.ts",

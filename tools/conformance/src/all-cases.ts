@@ -77,6 +77,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
 
 /** Those of what applications build on. They also run in a shared folder and as a tenant. */
 export const APPLICATION_CASES: readonly ConformanceCase[] = [
+  ...AT_COMMIT_CASES,
   ...DEFINITION_CASES,
   ...PAGING_CASES,
   ...LEASE_CASES,

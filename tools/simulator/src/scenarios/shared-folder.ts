@@ -207,7 +207,9 @@ class SharedRun {
       (mark) =>
         db.transaction(async (tx) => {
           await tx.put("count", ((await tx.get<number>("count")) ?? 0) + 1);
-          await tx.collection<Mark>("counted").insert({ mark, times: 1 });
+          if (random.chance(0.5))
+            tx.atCommit.collection<Mark>("counted").insert({ mark, times: 1 });
+          else await tx.collection<Mark>("counted").insert({ mark, times: 1 });
         }),
     ];
     const choice = random.below(40);

@@ -51,7 +51,7 @@ export class AcrossBooks {
         const change = store === names[0] ? -amount * (names.length - 1) : amount;
         const key = ["balance", name];
         await tx.put(key, ((await tx.getForUpdate<number>(key)) ?? 0) + change);
-        await tx.put(["mark", id], ((await tx.get<number>(["mark", id])) ?? 0) + 1);
+        tx.atCommit.put(["mark", id], ((await tx.get<number>(["mark", id])) ?? 0) + 1);
       }
     };
     try {

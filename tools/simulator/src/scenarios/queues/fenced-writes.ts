@@ -71,7 +71,7 @@ export class FencedWrites implements Workload {
     try {
       await lease.transaction(
         async (tx) => {
-          await tx.put(key, lease.token);
+          await (random.chance(0.3) ? tx.atCommit : tx).put(key, lease.token);
           await spendTime(program);
           if (Math.max(...this.#tokens) > lease.token) this.#late.add(key);
         },

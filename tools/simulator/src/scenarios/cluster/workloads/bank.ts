@@ -1,3 +1,4 @@
+import { isKvsError } from "@kvs/env";
 import { type Transaction } from "@kvs/protocol";
 import { type ClusterClient } from "../cluster-client.ts";
 import { type Workload } from "../workload.ts";
@@ -21,16 +22,23 @@ export class Bank implements Workload {
     const from = random.below(ACCOUNTS);
     const to = (from + 1 + random.below(ACCOUNTS - 1)) % ACCOUNTS;
     const amount = 1 + random.below(5);
-    await client.database.transaction(async (tx) => {
+    const isAtCommit = random.chance(0.5);
+    // The account exists, so this condition fails the second half of the transfer.
+    const isRefused = isAtCommit && random.chance(0.3);
+    const transfer = client.database.transaction(async (tx) => {
       const balances = await balancesOf(tx);
       if (balances[0] === undefined) {
         for (let at = 0; at < ACCOUNTS; at++) await tx.put(`bank-${at}`, BALANCE);
         return;
       }
       await client.pause();
-      await tx.put(`bank-${from}`, balances[from]! - amount);
-      await tx.put(`bank-${to}`, balances[to]! + amount);
+      const writes = isAtCommit ? tx.atCommit : tx;
+      await writes.put(`bank-${from}`, balances[from]! - amount);
+      await writes.put(`bank-${to}`, balances[to]! + amount, isRefused ? { ifVersion: 0 } : {});
     }, options);
+    await transfer.catch((error: unknown) => {
+      if (!isRefused || !isKvsError(error, "VERSION_MISMATCH")) throw error;
+    });
   }
 
   async audit(client: Pick<ClusterClient, "database">): Promise<string[]> {

@@ -228,11 +228,14 @@ function batchOf(number: number, { changes }: JournalWrite): KeyOperation[] {
 }
 
 async function apply(tx: Transaction, number: number, { changes }: JournalWrite): Promise<void> {
-  const documents = tx.collection<{ value: string }>(COLLECTION);
+  const writes = number % 2 === 0 ? tx : tx.atCommit;
+  const [now, later] = [tx.collection(COLLECTION), tx.atCommit.collection(COLLECTION)];
   for (const [name, value] of changes) {
-    if (name.startsWith(SLOT)) await (value === undefined ? tx.delete(name) : tx.put(name, value));
-    else if (value === undefined) await documents.delete(name);
-    else await documents.update(name, { value }, { upsert: true });
+    if (name.startsWith(SLOT))
+      await (value === undefined ? writes.delete(name) : writes.put(name, value));
+    else if (value === undefined) await (writes === tx ? now.delete(name) : later.delete(name));
+    else if (writes === tx) await now.update(name, { value }, { upsert: true });
+    else later.update(name, { value }, { upsert: true });
   }
-  await tx.put(RECEIPT + number, "", ABSENT);
+  await writes.put(RECEIPT + number, "", ABSENT);
 }

@@ -38,7 +38,8 @@ export class PreparedOnes implements Workload {
       throw error;
     });
     try {
-      for (const key of keysOf(one)) await tx.put(key, 1);
+      for (const key of keysOf(one))
+        await (client.random.chance(0.5) ? tx.atCommit : tx).put(key, 1);
     } catch (error) {
       one.isPrepared = false;
       await tx.rollback();
