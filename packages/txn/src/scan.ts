@@ -72,6 +72,9 @@ export interface ScanSource {
   /** Where long values wait for memory. */
   readonly memory: ReaderMemory | undefined;
   readonly budget: TurnBudget;
+  /** Whether others may wait for its reader. It then waits for no turn before a page is read. */
+  readonly isAwaited: boolean;
+  readonly requireOpen: () => void;
 }
 
 /** The keys from `first` to `last`, both included. */
@@ -101,7 +104,7 @@ const VERSIONS_PASSED_MAX = 64;
  * Cost, forward: rows of one leaf are read in one go; two copies an entry, no object.
  */
 export class Scan extends ManyFields {
-  readonly #pager: Pager;
+  readonly #source: ScanSource;
   readonly #pages: PageReader;
   readonly #packing: ValuePacking;
   readonly #memory: ReaderMemory | undefined;
@@ -141,7 +144,7 @@ export class Scan extends ManyFields {
     super();
     const { pager, tree, packing } = source;
     this.#found = source.gatherer;
-    this.#pager = pager;
+    this.#source = source;
     this.#pages = loadingPages(pager);
     this.#packing = packing;
     this.#memory = source.memory;
@@ -183,16 +186,17 @@ export class Scan extends ManyFields {
    */
   async #attempt<T>(body: () => T): Promise<T> {
     for (let waits = 0; waits < TURN_WAITS_MAX; waits++) {
+      this.#source.requireOpen();
       try {
         return body();
       } catch (error) {
         if (!(error instanceof PageMiss)) throw error;
       }
-      const turn = this.#budget.wait();
+      const turn = this.#source.isAwaited ? undefined : this.#budget.wait();
       if (turn === undefined) break;
       await turn;
     }
-    return this.#pager.attempt(body);
+    return this.#source.pager.attempt(body);
   }
 
   /** The long values of the entries found, by their index. */

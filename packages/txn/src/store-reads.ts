@@ -206,6 +206,8 @@ export class StoreReads {
         gatherer,
         memory: memoryUnder(options, this.#memory),
         budget: this.#budget,
+        isAwaited: options.holdsLocks === true || options.isNewest === true,
+        requireOpen: this.#requireOpen,
       };
       scan = new Scan(source, options, snapshot.timestamp);
       for (;;) {
@@ -425,10 +427,17 @@ class RowReader {
       return { value: this.#copies.copy(view.u8, from, to), version };
     }
     const overflow = readOverflow(view.u8, from, to);
-    const source = new OverflowReader(pages, overflow, this.#packing);
+    const source = new OverflowReader(
+      overflow.length <= FIRST_TRY_BYTES_MAX ? pages : this.#pager,
+      overflow,
+      this.#packing,
+    );
     return new LongValue(version, source, overflow);
   }
 }
+
+/** A first try loads no page of a longer value. It could use up its turn, and the second try would read those pages again. */
+const FIRST_TRY_BYTES_MAX: number = 512 << 10;
 
 /** A row that was looked for: its value, or where that is, or `undefined`: there is none. */
 type Found = VersionedValue | LongValue | undefined;

@@ -75,3 +75,31 @@ test("a scan reads long values into the memory that its caller gives, while ther
     expect(Object.values(content)).toEqual(values);
     expect(text(room)).toBe(values[0]);
   }));
+
+test("a scan that holds locks does not wait for a turn, and has a thread read its page", async () => {
+  const rows = Array.from({ length: 60 }, (_, at) => put(`key ${at}`, "v".repeat(1000)));
+
+  const reads = await readsOf(rows, 1, async (store, { clock }) => {
+    clock.defer(TurnBudget.of(clock).pause());
+    expect(Object.keys(await contentOf(store, { holdsLocks: true }))).toHaveLength(60);
+  });
+
+  expect(reads).toContain("readAt");
+});
+
+test("a scan that finds nothing in cached pages fails when its store closes", () =>
+  withStore(
+    newStorage(),
+    async (store) => {
+      await store.batch(Array.from({ length: 400 }, (_, at) => put(`key ${at}`, "v".repeat(900))));
+      let closing: Promise<void> | undefined;
+      const keeps = (): boolean => {
+        closing ??= Promise.resolve().then(() => store.close());
+        return false;
+      };
+
+      await expect(contentOf(store, { keeps })).rejects.toMatchObject({ code: "TXN_CLOSED" });
+      await closing;
+    },
+    { store: ROOMY },
+  ));

@@ -118,8 +118,8 @@ export class InvertedLists {
   /**
    * Reads them into the cache. They are valid only within `use`.
    *
-   * It allocates no memory for the vectors. V8 starts a full collection after as little as 8 MB of new buffers, and those
-   * collections would take more than half of the time of a search that reads its lists.
+   * Uncompressed blocks pass through reused memory while there is some. V8 starts a full collection after as little as 8 MB of
+   * new buffers, and those collections would take more than half of the time of a search that reads its lists.
    */
   load<T>(rows: PackedRows, list: ListSummary, use: (block: Block) => T): Promise<T> {
     const { recordBytes } = this.space;
