@@ -1,4 +1,4 @@
-import { type KvsError, ManyFields, type Span } from "@kvs/env";
+import { type KvsError, ManyFields, type Span, isKvsError } from "@kvs/env";
 import { MAIN_TREE, checkSizes } from "../batch-format.ts";
 import { type Via, routeOf } from "../deprecated.ts";
 import { type LockOwner } from "./lock-table.ts";
@@ -682,7 +682,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     try {
       await waiting;
     } catch (error) {
-      this.#end(undefined);
+      if (isKvsError(error)) this.abort(error);
+      else this.#end(undefined);
       throw error;
     }
     this.#use();
