@@ -32,6 +32,10 @@ beforeAll(async () => {
   try {
     await using database = await connect(server.url, { name: CLIENT });
     for (let at = 0; at < 20; at++) await database.kv.put(`k${at}`, at);
+    await database.transaction(async ({ atCommit }) => {
+      atCommit.collection("noted").insert({ _id: "a" });
+      atCommit.collection("noted").delete("a");
+    });
     const orders = database.collection("orders");
     await orders.insert({ _id: "a" });
     await orders.insert({ _id: "a" }).catch(() => undefined);
@@ -54,12 +58,22 @@ test("the files are their owner's alone, and have every answered request", async
   expect(await shown("--action", "start")).toMatchObject([{ rules: "all", sync: "answer" }]);
 });
 
+test("each write of atCommit has a record that names its transaction", async () => {
+  const { transaction } = (await shown("--action", "commit"))[0]!;
+
+  expect(transaction).toBeTypeOf("string");
+  expect(await shown("--collection", "noted")).toMatchObject([
+    { action: "insert", transaction },
+    { action: "remove", transaction },
+  ]);
+});
+
 test("show filters, and prints a user's text as one word of one line", async () => {
   const { stdout } = await audit("show", "audit", "--collection", "orders", "--failed");
 
   expect(stdout).toMatch(/^\d+ \S+Z write insert DUPLICATE_ID [ -~]*\n$/);
   expect(stdout).toContain(String.raw` client="evil\n9 \u001b[2J\u202e user=root" `);
-  expect(await shown("--since", "1d", "--category", "write")).toHaveLength(22);
+  expect(await shown("--since", "1d", "--category", "write")).toHaveLength(25);
   expect(await shown("--until", "2001-01-01")).toEqual([]);
   expect(await audit("show", "audit", "--since", "2026-02-30")).toMatchObject({ exitCode: 2 });
 });

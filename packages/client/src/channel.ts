@@ -157,6 +157,8 @@ export class Channel extends ManyFields implements SiteState {
   /** As in the server's `Welcome`. */
   takesAtCommit = false;
   transactionPrefix: string | undefined;
+  /** The unanswered AT_COMMITs. */
+  atCommitCount = 0;
   /** Of the latest BEGIN_AHEAD. */
   lastSerial = 0;
   #hasSessions = false;

@@ -14,6 +14,8 @@ import {
   stalenessOf,
 } from "@kvs/protocol";
 
+export const REQUESTS_MAX_DEFAULT = 65_536;
+
 /** Options of `connect`. `consistency` is the default for reads that do not set their own. */
 export interface ClientOptions extends ReadOptions, CredentialOptions {
   /** Receives changes of connections and of the leader, each in a separate turn. */
@@ -102,7 +104,7 @@ export function resolveClientOptions(given: ClientOptions, inUrl?: ClientLocatio
     spreadReads: options.spreadReads ?? false,
     directConnection: options.directConnection ?? false,
     name: options.name ?? "kvs-client",
-    requestsMax: options.requestsMax ?? 65_536,
+    requestsMax: options.requestsMax ?? REQUESTS_MAX_DEFAULT,
     bytesMax: options.bytesMax ?? 256 << 20,
     compression: options.compression ?? true,
   };

@@ -38,7 +38,7 @@ import {
 } from "@kvs/protocol";
 import { type Channel, HELLO_ID } from "./channel.ts";
 import { anotherLeads, clientClosed } from "./client-error.ts";
-import { type ClientSettings } from "./client-options.ts";
+import { type ClientSettings, REQUESTS_MAX_DEFAULT } from "./client-options.ts";
 import { NodeConnections, type NodeOptions } from "./node-connections.ts";
 import { Pacer } from "./pacer.ts";
 import { type AnswerReader, PendingRequest } from "./pending-request.ts";
@@ -292,8 +292,10 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     if (!RELEASING_CODES.has(kind.code)) this.#pending.checkCapacity();
   }
 
-  /** A channel to the leader on which a request overtakes no earlier one; `undefined` if requests have to wait. */
+  /** A channel to the leader on which a BEGIN_AHEAD overtakes no earlier request; `undefined` if the begin has to be awaited. */
   readyChannel(): Channel | undefined {
+    // A program that has fitted the limit to its own calls has no room for a begin beside them, nor for repeating one.
+    if (this.#settings.requestsMax < REQUESTS_MAX_DEFAULT) return undefined;
     if (this.#frames.isFilling) this.#flush();
     if (this.#pacers.size > 0 || this.#frames.isWaiting(this.#environment.clock.monotonicMs()))
       return undefined;

@@ -29,6 +29,12 @@ const ONCE = requestKind(RequestCode.ONCE)!;
 const OUTCOME = requestKind(RequestCode.OUTCOME)!;
 
 /**
+ * The unanswered AT_COMMITs of a channel beyond which each transaction sends one at a time. A server stops reading a connection
+ * at 4096 requests. If they all waited for a lock, it would never read the commit that releases the lock.
+ */
+const AT_COMMITS_MAX = 1024;
+
+/**
  * After these errors it is useless to ask for a commit's outcome: the deadline has passed, or the cluster has forgotten
  * it.
  */
@@ -117,6 +123,14 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     return this.#channel.takesAtCommit;
   }
 
+  get isCongested(): boolean {
+    return this.#channel.atCommitCount >= AT_COMMITS_MAX;
+  }
+
+  get isBeginning(): boolean {
+    return this.#unconfirmed !== undefined;
+  }
+
   /** Ignores the requested consistency: the transaction determines what a read sees. */
   execute<R extends DataRequest>(
     request: R,
@@ -126,7 +140,14 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     const path = pathWithin(afterWrites === undefined ? this : this.#pathAfter(afterWrites), span);
     if (request.type === "prepare") return this.#prepare(path, request) as Promise<AnswerTo<R>>;
     if (request.type === "rollback") return this.#rollBack(path, request) as Promise<AnswerTo<R>>;
-    return send(path, request);
+    const answer = send(path, request);
+    if (afterWrites !== undefined) {
+      const channel = this.#channel;
+      const answered = (): number => channel.atCommitCount--;
+      channel.atCommitCount++;
+      Promise.resolve(answer).then(answered, answered);
+    }
+    return answer;
   }
 
   /** @param afterWrites Of a write of `atCommit`. The first is admitted for all, or a client with a low limit could never commit. */

@@ -144,3 +144,21 @@ test.each([
     expect(await codeOf(items.insertOne({}))).toBe("ok");
   }),
 );
+
+test("the writes of atCommit obey the storage quota", () =>
+  withAccess({}, async (world) => {
+    const db = await tenant(world);
+    const write = (from: number): Promise<void> =>
+      db.transaction(async (tx) => {
+        for (let key = from; key < from + 12; key++) tx.atCommit.put(key, TEXT);
+      });
+    await write(0);
+    await world.sleep(6000);
+
+    await expect(write(12)).rejects.toMatchObject({
+      code: "QUOTA_EXCEEDED",
+      details: { atCommit: 0 },
+    });
+
+    expect(await db.kv.scan({ keysOnly: true }).toArray()).toHaveLength(12);
+  }));

@@ -4,11 +4,11 @@
  * 1. A write is the call of an ordinary handle, whose request is kept. It later passes every layer as any request does.
  * 2. If the executor `takesAtCommit`, writes and commit are sent without waiting. Each says how many writes must have
  *    succeeded before it, so a write that is refused anywhere on its way stops the rest. Other executors get them one by one.
- * 3. Calls that follow the commit wait for it, so none comes between the writes.
+ * 3. Calls that follow the commit wait for it, so none comes between the writes. So does the `close` of the database.
  */
 import { type DocumentValue, type Key, encodeDocument } from "@kvs/codec";
 import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
-import { batchTooLarge } from "../base/arguments.ts";
+import { badArgument, batchTooLarge } from "../base/arguments.ts";
 import { BATCH_OPERATIONS_MAX } from "../base/limits.ts";
 import { checkCollectionName } from "../base/names.ts";
 import { Encoded, keyBytes } from "../data/encoded.ts";
@@ -109,12 +109,17 @@ export class NotingWrites implements AtCommit {
   }
 }
 
+/** The commits and prepares of a database that take several steps. A closing executor would refuse the later steps. */
+export type RunningCommits = Set<Promise<unknown>>;
+
 /** Passes on the requests of a transaction, and puts the noted writes before its commit or prepare. */
 export class NotedWrites implements Executor {
   /** The writes that were ever noted, including those that were dropped. */
   count = 0;
+  /** Whether each write awaits the one before it. */
+  sendsSingly = false;
   readonly #inner: TransactionExecutor;
-  readonly #sendsSingly: boolean;
+  readonly #commits: RunningCommits | undefined;
   #writes: NotedWrite[] = [];
   #isClosed = false;
   /** Settles when each `rollbackTo` has dropped its writes, or has failed. */
@@ -122,13 +127,18 @@ export class NotedWrites implements Executor {
   /** Rule 3. */
   #ending: Promise<unknown> | undefined;
 
-  constructor(inner: TransactionExecutor, sendsSingly: boolean) {
-    this.#sendsSingly = sendsSingly;
+  constructor(inner: TransactionExecutor, commits: RunningCommits | undefined) {
+    this.#commits = commits;
     this.#inner = inner;
   }
 
-  /** @throws {KvsError} `TXN_ENDED`, `BATCH_TOO_LARGE`. */
+  /** @throws {KvsError} `TXN_ENDED`, `BATCH_TOO_LARGE`, `BAD_OPTION`. */
   note(method: string, collection: string | undefined, call: Call): void {
+    if (this.#commits === undefined)
+      throw badArgument(
+        "atCommit",
+        "an older copy of this package runs the transaction, and has no atCommit; upgrade it",
+      );
     if (this.#isClosed) {
       const transaction = this.#inner.id;
       const message = `transaction ${transaction} has ended; begin another`;
@@ -157,9 +167,20 @@ export class NotedWrites implements Executor {
     if (type === "commit" || type === "prepare" || type === "rollback") {
       this.#isClosed = true;
       if (type === "rollback") this.#writes = [];
-      if (this.#writes.length > 0) return this.finish(request, context) as Promise<AnswerTo<R>>;
+      else if (this.#writes.length > 0) return this.#delayClose(this.finish(request, context));
+      else if (this.#inner.isBeginning === true)
+        return this.#delayClose(attempt(this.#inner, request, context));
     }
     return this.#inner.execute(request, context);
+  }
+
+  async #delayClose<T>(commit: Promise<unknown>): Promise<T> {
+    this.#commits?.add(commit);
+    try {
+      return (await commit) as T;
+    } finally {
+      this.#commits?.delete(commit);
+    }
   }
 
   /** Runs the writes, and then the request if there is one. After a failure the transaction is rolled back. */
@@ -181,7 +202,7 @@ export class NotedWrites implements Executor {
   #canSendTogether(writes: readonly NotedWrite[]): boolean {
     return (
       this.#inner.takesAtCommit === true &&
-      !this.#sendsSingly &&
+      !this.sendsSingly &&
       writes.every(({ isKept }) => isKept)
     );
   }
@@ -195,7 +216,8 @@ export class NotedWrites implements Executor {
     const isTogether = this.#canSendTogether(writes);
     const unanswered: Promise<unknown>[] = [];
     for (const [afterWrites, write] of writes.entries()) {
-      if (unanswered.length === (isTogether ? UNANSWERED_MAX : 1)) await requireSuccess(unanswered);
+      const unansweredMax = isTogether && inner.isCongested !== true ? UNANSWERED_MAX : 1;
+      if (unanswered.length >= unansweredMax) await requireSuccess(unanswered);
       const answer = write.run(inner, isTogether ? { afterWrites } : PLAIN);
       answer.catch(() => undefined); // only the first failure is reported
       unanswered.push(answer);

@@ -1,5 +1,6 @@
 import { type DocumentValue, toPlain } from "@kvs/codec";
 import { type Clock, type Random, quote } from "@kvs/env";
+import type { RunningCommits } from "./at-commit.ts";
 import { CallerStackExecutor, withCallerStack } from "./caller-stack.ts";
 import {
   type CollectionChanges,
@@ -249,6 +250,8 @@ export interface ExecutorDatabaseDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly executor: DatabaseExecutor;
+  /** Those of the handle that closes the executor, if that is another. */
+  readonly commits?: RunningCommits;
   close(): Promise<void>;
 }
 
@@ -256,6 +259,8 @@ export interface ExecutorDatabaseDependencies {
 export class ExecutorDatabase extends RawView<DatabaseExecutor> implements HostedDatabase {
   readonly name: string;
   readonly kv: KeyValue;
+  /** What `close` waits for before it closes the executor. */
+  readonly runningCommits: RunningCommits;
   readonly #deps: ExecutorDatabaseDependencies;
   readonly #readers: LiveReaders;
   readonly #calls: Executor;
@@ -271,6 +276,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
     this.name = name;
     this.kv = new ExecutorKeyValue(deps.executor);
     this.#deps = deps;
+    this.runningCommits = deps.commits ?? new Set();
     this.#readers = {
       clock: deps.clock,
       polls: new Map(),
@@ -368,7 +374,10 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
 
   async begin(options?: Isolation | TransactionOptions): Promise<ExecutorTransaction> {
     try {
-      return new ExecutorTransaction(await this.executor.begin(checkTransactionOptions(options)));
+      return new ExecutorTransaction(
+        await this.executor.begin(checkTransactionOptions(options)),
+        this.runningCommits,
+      );
     } catch (error) {
       throw withCallerStack(error);
     }
@@ -377,10 +386,10 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   transaction<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R> {
     const { clock, random } = this.#deps;
     // A program may replace `begin`, and then sees every attempt.
-    const begin: TransactionRunner["begin"] = (given, retryOf, failure) =>
+    const begin: TransactionRunner["begin"] = (given, retryOf) =>
       this.begin !== ExecutorDatabase.prototype.begin
         ? this.begin(given)
-        : this.#beginAttempt(given, retryOf, failure?.code);
+        : this.#beginAttempt(given, retryOf);
     return runTransaction({ clock, random, begin }, body, options);
   }
 
@@ -388,7 +397,6 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   async #beginAttempt(
     given: Isolation | TransactionOptions,
     retryOf: string | undefined,
-    failure: string | undefined,
   ): Promise<Transaction> {
     try {
       const options: BeginOptions = {
@@ -396,9 +404,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
         retryOf,
         isAhead: retryOf === undefined,
       };
-      // A server whose limits cannot take the writes of `atCommit` together would refuse every attempt.
-      const sendsSingly = failure === "OVERLOADED" || failure === "RATE_LIMITED";
-      return new ExecutorTransaction(await this.executor.begin(options), sendsSingly);
+      return new ExecutorTransaction(await this.executor.begin(options), this.runningCommits);
     } catch (error) {
       throw withCallerStack(error);
     }
@@ -495,8 +501,11 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   close(): Promise<void> {
     const holders = this.#holderContext();
     holders.isClosed = true;
-    if (holders.closers.size === 0) return this.#deps.close();
-    return Promise.all([...holders.closers].map((close) => close())).then(() => this.#deps.close());
+    const running: Promise<unknown>[] = [...holders.closers].map((close) => close());
+    if (this.#deps.commits === undefined && this.runningCommits.size > 0)
+      running.push(Promise.allSettled(this.runningCommits));
+    if (running.length === 0) return this.#deps.close();
+    return Promise.all(running).then(() => this.#deps.close());
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -506,8 +515,8 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
 
 /** A further handle on a database, whose requests go to this executor, and whose `close` leaves the database open. */
 export function handleOver(
-  { name, environment: { clock, random } }: ExecutorDatabase,
+  { name, runningCommits: commits, environment: { clock, random } }: ExecutorDatabase,
   executor: DatabaseExecutor,
 ): ExecutorDatabase {
-  return new ExecutorDatabase(name, { clock, random, executor, close: async () => {} });
+  return new ExecutorDatabase(name, { clock, random, executor, commits, close: async () => {} });
 }

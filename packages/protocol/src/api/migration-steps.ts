@@ -174,6 +174,7 @@ export class MigrationSteps {
       const written = new Set(writer.record.written);
       const view = new ExecutorTransaction(
         new Unvalidated((tx as ExecutorTransaction).executor, written),
+        new Set(),
       );
       const changes = await body(view);
       await view.finishWrites();

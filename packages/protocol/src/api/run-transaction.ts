@@ -16,18 +16,16 @@ const PAUSE_MS_MAX = 500;
 /** What `runTransaction` needs of a transaction. */
 interface Attempt extends Pick<Transaction, "id" | "rollback"> {
   commit(): Promise<unknown>;
+  /** As that of `ExecutorTransaction`. */
+  sendSingly?(): void;
 }
 
 /** The dependencies of `runTransaction`. */
 export interface TransactionRunner<T extends Attempt = Transaction> {
   readonly clock: Clock;
   readonly random: Random;
-  /** @param retryOf As `BeginOptions.retryOf`. @param failure Why that attempt has failed. */
-  readonly begin: (
-    options: Isolation | TransactionOptions,
-    retryOf?: string,
-    failure?: KvsError,
-  ) => Promise<T>;
+  /** @param retryOf As `BeginOptions.retryOf`. */
+  readonly begin: (options: Isolation | TransactionOptions, retryOf?: string) => Promise<T>;
 }
 
 /**
@@ -49,23 +47,32 @@ export async function runTransaction<R, T extends Attempt = Transaction>(
   const endMs = runner.clock.monotonicMs() + deadlineMs;
   let pauseMs = PAUSE_MS_FIRST;
   let tx: T | undefined;
-  let failure: KvsError | undefined;
+  let sendsSingly = false;
   for (let tries = 1; ; tries++) {
     try {
-      tx = await runner.begin(begin, tx?.id, failure);
-      return await runOnce(tx, body);
+      tx = await runner.begin(begin, tx?.id);
+      return await runOnce(tx, body, sendsSingly);
     } catch (error) {
-      const mayRepeat = isKvsError(error) && error.retryable && error.outcome === "none";
       const restMs = endMs - runner.clock.monotonicMs();
-      if (!mayRepeat || restMs <= 0 || tries === attempts) throw error;
-      failure = error;
+      if (!mayRepeat(error) || restMs <= 0 || tries === attempts) throw error;
+      // A server whose limits cannot take the writes of `atCommit` together would refuse every attempt.
+      sendsSingly ||= error.code === "OVERLOADED" || error.code === "RATE_LIMITED";
       await sleep(runner.clock, Math.min(restMs, pauseMs * runner.random.nextFloat()));
       pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX);
     }
   }
 }
 
-async function runOnce<R, T extends Attempt>(tx: T, body: (tx: T) => Promise<R>): Promise<R> {
+function mayRepeat(error: unknown): error is KvsError {
+  return isKvsError(error) && error.retryable && error.outcome === "none";
+}
+
+async function runOnce<R, T extends Attempt>(
+  tx: T,
+  body: (tx: T) => Promise<R>,
+  sendsSingly: boolean,
+): Promise<R> {
+  if (sendsSingly) tx.sendSingly?.();
   let result: R;
   try {
     result = await body(tx);

@@ -224,6 +224,11 @@ class Attempt {
     }
   }
 
+  sendSingly(): void {
+    const begun = [this.#home, ...this.#others].map(({ transaction }) => transaction);
+    for (const each of [...this.#transactions, ...begun]) each.sendSingly?.();
+  }
+
   /** Ends an attempt that has prepared nothing. */
   async rollback(): Promise<void> {
     const all = [this.#home, ...this.#others];
@@ -375,7 +380,10 @@ function withoutCommit({ executor, constructor }: ExecutorTransaction): Executor
     throw protocolError("BAD_OPTION", message);
   };
   // The database may be of another copy of this package, which knows only its own encoded requests.
-  return new (constructor as typeof ExecutorTransaction)(new PassedTransaction(executor, execute));
+  return new (constructor as typeof ExecutorTransaction)(
+    new PassedTransaction(executor, execute),
+    new Set(),
+  );
 }
 
 /** Whatever a failed step has done, it is without effect unless the home commits. The attempt may then be repeated. */

@@ -1,7 +1,7 @@
 import { type DocumentValue, type Key, decodeDocument } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { describeGiven, badArgument } from "../base/arguments.ts";
-import { type AtCommit, NotedWrites, NotingWrites } from "./at-commit.ts";
+import { type AtCommit, NotedWrites, NotingWrites, type RunningCommits } from "./at-commit.ts";
 import { CallerStackExecutor } from "./caller-stack.ts";
 import { type Collection, ExecutorCollection } from "./collection.ts";
 import type { HasCollections } from "./typed-collection.ts";
@@ -89,29 +89,38 @@ export interface Transaction extends AsyncDisposable, HasCollections, Pick<KeyVa
 
 /** Implements `Transaction` over an executor. */
 export class ExecutorTransaction extends RawView<TransactionExecutor> implements HostedTransaction {
+  /** `executor` with the writes of `atCommit`. A commit that goes past it loses them. */
+  readonly notedWrites: NotedWrites;
   readonly #kv: ExecutorKeyValue;
   readonly #calls: Executor;
-  readonly #writes: NotedWrites;
 
   static {
     adviseOnMisnamedCalls(this.prototype, "tx");
   }
 
-  /** @param sendsSingly Whether each write of `atCommit` awaits the one before it. */
-  constructor(executor: TransactionExecutor, sendsSingly = false) {
+  /**
+   * @param commits Without it, `atCommit` refuses writes. The `transactionAcross` of older releases makes such a handle, and
+   *   commits through another without calling `finishWrites`.
+   */
+  constructor(executor: TransactionExecutor, commits?: RunningCommits) {
     super(executor);
-    this.#writes = new NotedWrites(executor, sendsSingly);
-    this.#kv = new ExecutorKeyValue(this.#writes);
-    this.#calls = new CallerStackExecutor(this.#writes);
+    this.notedWrites = new NotedWrites(executor, commits);
+    this.#kv = new ExecutorKeyValue(this.notedWrites);
+    this.#calls = new CallerStackExecutor(this.notedWrites);
   }
 
   get atCommit(): AtCommit {
-    return new NotingWrites(this.#writes);
+    return new NotingWrites(this.notedWrites);
   }
 
   /** Runs the writes of `atCommit` now, for a handle whose transaction is committed through another. */
   async finishWrites(): Promise<void> {
-    await this.#writes.finish();
+    await this.notedWrites.finish();
+  }
+
+  /** Makes each write of `atCommit` await the one before it. */
+  sendSingly(): void {
+    this.notedWrites.sendsSingly = true;
   }
 
   get kv(): KeyValue {
@@ -170,7 +179,7 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   /** The options only give types: a transaction changes no schema and no index. */
   collection<T extends object, Id = string>(name: string): Collection<T, Id> {
     checkCollectionName(name);
-    return new ExecutorCollection<T, Id>(this.#writes, name, true);
+    return new ExecutorCollection<T, Id>(this.notedWrites, name, true);
   }
 
   queue<Data>(name: string): QueueWriter<Data> {
@@ -178,7 +187,7 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   }
 
   async savepoint(): Promise<Savepoint> {
-    const atCommit = this.#writes.count;
+    const atCommit = this.notedWrites.count;
     const mark = await this.#calls.execute({ type: "savepoint" }, PLAIN);
     return { transaction: this.id, mark, ...(atCommit > 0 && { atCommit }) };
   }
@@ -192,7 +201,7 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
       throw new KvsError("TXN_ENDED", message, { outcome: "none", details });
     }
     const undone = this.#calls.execute({ type: "rollbackTo", mark }, PLAIN);
-    this.#writes.dropSince(atCommit, undone);
+    this.notedWrites.dropSince(atCommit, undone);
     await undone;
   }
 

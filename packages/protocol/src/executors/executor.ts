@@ -222,6 +222,10 @@ export interface TransactionExecutor extends Executor {
   readonly isAwaited: boolean;
   /** Whether it obeys `RequestContext.afterWrites`. Default: false. */
   readonly takesAtCommit?: boolean;
+  /** Whether its connection has so many unanswered writes with `afterWrites` that further ones go singly. Default: false. */
+  readonly isCongested?: boolean;
+  /** Whether its begin is unanswered, so that a commit may have to wait before it is sent. Default: false. */
+  readonly isBeginning?: boolean;
 }
 
 /** A long answer, read in batches from one snapshot. */

@@ -30,6 +30,14 @@ export class PassedTransaction implements TransactionExecutor {
   get takesAtCommit(): boolean {
     return this.#inner.takesAtCommit === true;
   }
+
+  get isCongested(): boolean {
+    return this.#inner.isCongested === true;
+  }
+
+  get isBeginning(): boolean {
+    return this.#inner.isBeginning === true;
+  }
 }
 
 interface InnerTransaction {
@@ -37,4 +45,6 @@ interface InnerTransaction {
   readonly isOpen: boolean;
   readonly isAwaited?: boolean;
   readonly takesAtCommit?: boolean;
+  readonly isCongested?: boolean;
+  readonly isBeginning?: boolean;
 }

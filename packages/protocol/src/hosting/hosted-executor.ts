@@ -32,7 +32,7 @@ import { PassedTransaction } from "../executors/passed-transaction.ts";
 import { decodeQuery } from "../requests/query-document.ts";
 import type { RawView } from "../api/deprecated.ts";
 import { freshnessOf } from "../data/read-options.ts";
-import { ExecutorTransaction } from "../api/transaction.ts";
+import { ExecutorTransaction, type Savepoint } from "../api/transaction.ts";
 
 /**
  * The executor through which a server uses a database. A program may implement `HostedDatabase` itself, or replace
@@ -61,11 +61,15 @@ export function hostedExecutor(hosted: HostedDatabase): DatabaseExecutor {
 
 function transactionExecutor(hosted: HostedTransaction): TransactionExecutor {
   const { prototype } = ExecutorTransaction;
-  const own = ownExecutor(hosted, prototype);
+  const own = ownExecutor(hosted, prototype) && (hosted as ExecutorTransaction).notedWrites;
   const methods = { ...keysOf(hosted), ...documentsOf(hosted), ...transactionOf(hosted) };
   const replaced = replacedIn(hosted, prototype, { ...CONTENT_CALLS, ...TRANSACTION_CALLS });
   const executor = executorOf(methods, replaced, own);
-  return new PassedTransaction(hosted, (request, context) => executor.execute(request, context));
+  // Only the methods know which of the program's writes of `atCommit` follow a savepoint.
+  const noting = executorOf(methods, new Set([...replaced, "savepoint", "rollbackTo"]), own);
+  return new PassedTransaction(hosted, (request, context) =>
+    (own !== undefined && own.count > 0 ? noting : executor).execute(request, context),
+  );
 }
 
 /** The executor behind an `ExecutorDatabase` or `ExecutorTransaction`; `undefined` for a program's own class. */
@@ -326,10 +330,17 @@ type TransactionType =
   | "rollback";
 
 function transactionOf(hosted: HostedTransaction): RequestMethods<TransactionType> {
+  /** The savepoints that say more than the mark, which is all that a client sends back. */
+  const savepoints = new Map<number, Savepoint>();
   return {
     getForUpdate: ({ key }) => hosted.getForUpdateRaw(keyBytes(key)),
-    savepoint: async () => (await hosted.savepoint()).mark,
-    rollbackTo: ({ mark }) => hosted.rollbackTo({ transaction: hosted.id, mark }).then(nothing),
+    async savepoint() {
+      const savepoint = await hosted.savepoint();
+      if (savepoint.atCommit !== undefined) savepoints.set(savepoint.mark, savepoint);
+      return savepoint.mark;
+    },
+    rollbackTo: ({ mark }) =>
+      hosted.rollbackTo(savepoints.get(mark) ?? { transaction: hosted.id, mark }).then(nothing),
     prepare: ({ globalId, coordinator }) => hosted.prepare(globalId, { coordinator }).then(nothing),
     commit: async (_request, { write }) => (await hosted.commit(write)).version,
     rollback: () => hosted.rollback().then(nothing),

@@ -420,3 +420,15 @@ test("a read stays behind a put that waits for a lock, and a put after the commi
     expect(await db.kv.get("k")).toBe(2);
     await expect(second.execute(put, {})).rejects.toMatchObject({ code: "TXN_ENDED" });
   }));
+
+test("closing waits for a commit with writes of atCommit", async () => {
+  const storage = newStorage();
+
+  await withDatabase(storage, async (db) => {
+    const tx = await db.begin();
+    for (const key of ["a", "b"]) tx.atCommit.put(key, 1);
+    await Promise.all([tx.commit(), db.close()]);
+  });
+
+  expect(await withDatabase(storage, (db) => db.kv.get("b"))).toBe(1);
+});
