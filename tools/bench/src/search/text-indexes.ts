@@ -1,4 +1,4 @@
-import { mkdtempSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { runOnce } from "../load.ts";
@@ -47,7 +47,8 @@ export async function kvsTexts(
 
 /** After the build, and outside its time, SQLite merges the index into one tree, with which its queries are fastest. */
 export async function sqliteTexts(texts: Texts, context: RunContext): Promise<TextIndex> {
-  const database = new DatabaseSync(join(mkdtempSync(join(context.folder, "fts5-")), "sqlite.db"));
+  const folder = mkdtempSync(join(context.folder, "fts5-"));
+  const database = new DatabaseSync(join(folder, "sqlite.db"));
   database.exec(`
     pragma journal_mode = wal;
     pragma synchronous = full;
@@ -75,6 +76,9 @@ export async function sqliteTexts(texts: Texts, context: RunContext): Promise<Te
     note: undefined,
     search: async (words, match) =>
       best.all(words.map((word) => `"${word}"`).join(match === "all" ? " AND " : " OR ")),
-    close: async () => database.close(),
+    close: async () => {
+      database.close();
+      rmSync(folder, { recursive: true });
+    },
   };
 }

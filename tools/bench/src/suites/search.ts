@@ -11,17 +11,21 @@ import {
   openVectors,
   pgvectorVectors,
 } from "../search/vector-indexes.ts";
-import { type Measure, type RunContext, type Suite } from "../suite.ts";
+import { type Contender, type Measure, type RunContext, type Suite } from "../suite.ts";
 
 /** An index with the queries for it. */
 type Words = TextIndex & Pick<Texts, "queries">;
 type Meanings = VectorIndex & Pick<Vectors, "queries">;
+type BuildTexts = (given: Texts, context: RunContext) => Promise<TextIndex>;
 
+/** Enough for a merge, so that its code is compiled too. */
+const WARM_UP_TEXTS_MAX = 120_000;
 /** SQLite scores every text with either word, and needs a tenth of a second for that. */
 const ANY_QUERIES = 100;
 
 const texts = once(openTexts);
-const embedded = ofTexts((given, context) => kvsTexts("embedded", given, context));
+const embeddedTexts: BuildTexts = (given, context) => kvsTexts("embedded", given, context);
+const embedded = ofTexts(embeddedTexts);
 const smallForTexts = ofTexts((given, context) => kvsTexts("small-server", given, context));
 const sqlite = ofTexts(sqliteTexts);
 
@@ -34,13 +38,21 @@ const pgvector = ofVectors(async (given, context) => {
   return { ...theirs, note: `${ours.note}; ${theirs.note}` };
 });
 
-/** Each index is built once in a run. That build is the only sample of its row, and the other rows query its result. */
+/**
+ * Each sample of `search.index` builds an index of its own. Every other index is built once in a run: that build is the only
+ * sample of its row, and the rows of queries share its result.
+ */
 export const searchSuite: Suite = {
   name: "search",
   description: "text search, embedded beside SQLite's FTS5; vectors, a server beside pgvector",
   prefixes: ["search", "vector"],
   measures: [
-    { ...row("search.index", "docs/s", built, [embedded, "sqlite-fts5", sqlite]), samples: 1 },
+    {
+      id: "search.index",
+      unit: "docs/s",
+      ...freshBuilds(embeddedTexts),
+      peers: [{ name: "sqlite-fts5", ...freshBuilds(sqliteTexts) }],
+    },
     row("search.query", "1/s", searches("all"), [embedded, "sqlite-fts5", sqlite]),
     {
       ...row("search.query-any", "1/s", searches("any"), [embedded, "sqlite-fts5", sqlite]),
@@ -82,6 +94,17 @@ function inSmallServer<T extends Words | Meanings>(
   ];
 }
 
+function freshBuilds(build: BuildTexts): Contender {
+  return contenderOn<Texts & { note?: undefined }>(texts, async (given, context) => {
+    const count = context.isWarmUp
+      ? Math.min(context.operations(given.count), WARM_UP_TEXTS_MAX)
+      : given.count;
+    const index = await build({ ...given, count }, context);
+    await index.close();
+    return index.built;
+  });
+}
+
 function built(index: Words | Meanings): Sample {
   return index.built;
 }
@@ -105,7 +128,7 @@ function nearest(index: Meanings, context: RunContext): Promise<Sample> {
   return runCallers(1, context.operations(2 * queries.length), search, pid);
 }
 
-function ofTexts(build: (given: Texts, context: RunContext) => Promise<TextIndex>): Make<Words> {
+function ofTexts(build: BuildTexts): Make<Words> {
   return onceFrom(texts, async (given, context) => ({
     ...(await build(given, context)),
     queries: given.queries,
