@@ -12,6 +12,7 @@ export { ByteSlabs, SHORT_LIVED_SLAB_BYTES } from "./byte-slabs.ts";
 export { ByteWriter, type ByteWriterOptions, WRITER_MAX_BYTES } from "./byte-writer.ts";
 export { chunksOf } from "./chunked-array.ts";
 export { adviceAgainst } from "./class-instance.ts";
+export { codeUnitAt } from "./code-unit.ts";
 export { type CodecErrorCode } from "./codec-error.ts";
 export { compareBytes, hasBytesAt, isAllZero } from "./compare-bytes.ts";
 export { compareStrings } from "./compare-strings.ts";

@@ -75,6 +75,7 @@ test("the package exports these names", () => {
       "checkDocumentSoon",
       "checkKey",
       "chunksOf",
+      "codeUnitAt",
       "compareBytes",
       "compareKeys",
       "compareStrings",

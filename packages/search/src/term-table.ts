@@ -1,10 +1,12 @@
-import type { Turns } from "@kvs/codec";
+import { type Turns, codeUnitAt } from "@kvs/codec";
 import { byteString, writePoint } from "./postings/term-key.ts";
 
 /** The words of an entry: a number for the table's user, the group, the length of the term in bytes. The term follows. */
 const GROUP = 1;
 const LENGTH = 2;
 const HEAD_WORDS = 3;
+/** Where the first byte of a word lies in its value, which depends on the processor. */
+const FIRST_BYTE_SHIFT = new Uint8Array(Int32Array.of(1).buffer)[0] === 1 ? 0 : 24;
 /** After so many occupied slots a term goes to a `Map`, so that terms which were chosen to collide cost no more than others. */
 const PROBES_MAX = 48;
 /** Fewer entries are sorted by insertion. */
@@ -44,12 +46,25 @@ export class TermTable {
   /** The entry of the term that lies in a text from `start` to `end`. It is added if it is new. */
   entryOf(group: number, text: string, start = 0, end: number = text.length): number {
     const entry = this.#reserve(group, end - start);
-    const { bytes } = this;
+    const { words } = this;
+    let next = entry + HEAD_WORDS;
     let bits = 0;
-    for (let at = start, next = this.from(entry); at < end; at++)
-      bits |= bytes[next++] = text.charCodeAt(at);
-    if (bits < 0x80) return this.#enter();
-    this.#reserve(group, 3 * (end - start));
+    let word = 0;
+    // Whole words are stored: a processor stalls when it loads a word that it has just stored byte by byte.
+    for (let at = start, shift = 0; at < end; at++) {
+      const code = codeUnitAt(text, at);
+      bits |= code;
+      word |= code << (shift ^ FIRST_BYTE_SHIFT);
+      if ((shift += 8) < 32) continue;
+      words[next++] = word;
+      word = shift = 0;
+    }
+    words[next] = word;
+    return bits < 0x80 ? this.#enter() : this.#entryOfUnicode(group, text, start, end);
+  }
+
+  #entryOfUnicode(group: number, text: string, start: number, end: number): number {
+    const entry = this.#reserve(group, 3 * (end - start));
     let to = this.from(entry);
     for (let at = start; at < end; at++) {
       const point = at + 1 < end ? text.codePointAt(at)! : text.charCodeAt(at);

@@ -79,6 +79,10 @@ function withoutApostrophes(word: string): string {
 const MISTYPED_APOSTROPHES = /[`´′]/g;
 /** No script below Thai is written in pairs. */
 const FIRST_PAIRED = 0xe_00;
+/** A text without mistyped apostrophes and paired scripts has the tokens of the standard tokenizer. */
+const UNUSUAL = new RegExp(
+  `${MISTYPED_APOSTROPHES.source}|[${String.fromCharCode(FIRST_PAIRED)}-\uffff]`,
+);
 /** Some texts in Thai and Khmer have it between their words, and nobody types it. */
 const ZERO_WIDTH_SPACE = 0x20_0b;
 
@@ -91,6 +95,7 @@ function pairTokenizer(classes: readonly number[]): Tokenizer {
   const isPaired = (point: number): boolean =>
     point >= FIRST_PAIRED && classes.includes(classOf(point));
   return (text, emit) => {
+    if (!UNUSUAL.test(text)) return standard(text, emit);
     let [lastStart, lastEnd] = [-1, -1];
     const addCharacter = (start: number): number => {
       const end = characterEnd(text, start);

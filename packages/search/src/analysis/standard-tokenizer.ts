@@ -5,6 +5,7 @@
  * - Each character of Han and Hiragana is a token. A run of Thai, Lao, Khmer or Myanmar is one token.
  * - A word that is longer than the limit is cut there, and its rest begins the next token.
  */
+import { codeUnitAt } from "@kvs/codec";
 import {
   CONNECTOR,
   DIGIT,
@@ -34,19 +35,21 @@ const KEYCAP = /[#*]\ufe0f?\u20e3/y;
 /** What the fast path knows of an ASCII character. The default, 0, asks for the full rules. */
 const ALPHANUMERIC = 1;
 const SEPARATOR = 2;
+/** It begins no token, and belongs to a word only if that goes on behind it. */
+const PUNCTUATION = 3;
 const ASCII = Uint8Array.from({ length: 128 }, (_, code) => {
   const character = String.fromCharCode(code);
   if (/[\dA-Za-z]/.test(character)) return ALPHANUMERIC;
-  return `_'.:,;#*`.includes(character) ? 0 : SEPARATOR;
+  if (`'.:,;`.includes(character)) return PUNCTUATION;
+  return "_#*".includes(character) ? 0 : SEPARATOR;
 });
 
 export function standardTokenizer(lengthMax: number): Tokenizer {
   return (text, emit) => (from, until) => {
     let at = from;
     while (at < until) {
-      const code = text.charCodeAt(at);
-      const kind = code < 128 ? ASCII[code] : 0;
-      if (kind === SEPARATOR) {
+      const kind = asciiKindAt(text, at);
+      if (kind >= SEPARATOR) {
         at++;
         continue;
       }
@@ -59,15 +62,21 @@ export function standardTokenizer(lengthMax: number): Tokenizer {
   };
 }
 
-/** The fast path: ASCII letters and digits before a separator. Gives `start` for any other word. */
+/** The fast path: ASCII letters and digits before a separator, or before punctuation that joins nothing. Gives `start` for any other word. */
 function plainWordEnd(text: string, start: number, lengthMax: number): number {
   const limit = Math.min(text.length, start + lengthMax);
   for (let at = start + 1; at < limit; at++) {
-    const code = text.charCodeAt(at);
-    const kind = code < 128 ? ASCII[code] : 0;
-    if (kind !== ALPHANUMERIC) return kind === SEPARATOR ? at : start;
+    const kind = asciiKindAt(text, at);
+    if (kind === ALPHANUMERIC) continue;
+    if (kind !== PUNCTUATION) return kind === SEPARATOR ? at : start;
+    return at + 1 === limit || asciiKindAt(text, at + 1) >= SEPARATOR ? at : start;
   }
   return limit;
+}
+
+function asciiKindAt(text: string, at: number): number {
+  const code = codeUnitAt(text, at);
+  return code < 128 ? ASCII[code]! : 0;
 }
 
 /** Where the token that begins at `start` ends, or `start` if none begins there. */

@@ -173,7 +173,7 @@ export class MergeSlice {
       if (ordinal === END) return true;
       if (this.#isFull()) return false;
       if (dropped?.has(ordinal) !== true) {
-        if (postings.norm !== 0) writer.copyPositions(postings.positions(), postings.frequency);
+        if (postings.norm !== 0) writer.copyPositions(postings.takePositions(), postings.frequency);
         writer.addPosting(renumber(ordinal), postings.frequency, postings.norm);
       }
       this.#ordinal = ordinal + 1;

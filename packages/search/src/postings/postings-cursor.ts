@@ -173,11 +173,8 @@ export class PostingsCursor extends ManyFields {
     const loader = this.#loader;
     loader.spend(this.#inlineAt < 0 ? this.#blockBytes : this.cost + 8);
     if (this.#inlineAt < 0) {
-      this.#block.reset(
-        this.#segment.read(loader, Part.postings, this.#blockAt, this.#blockBytes),
-        0,
-      );
-      this.#blockEnd = this.#blockBytes;
+      this.#segment.readWith(this.#block, loader, Part.postings, this.#blockAt, this.#blockBytes);
+      this.#blockEnd = this.#block.at + this.#blockBytes;
     }
     loader.work.blocksDecoded++;
     this.ordinal = this.#before;
@@ -191,21 +188,36 @@ export class PostingsCursor extends ManyFields {
    * distance to the position before. The reader is valid until the next call of this method.
    */
   positions(): VarintReader {
+    const reader = this.#seekPositions();
+    return this.#scratch.reset(reader.bytes, reader.at);
+  }
+
+  /** As `positions`, for a caller that asks once for a posting and reads all of them. They are then decoded only once. */
+  takePositions(): VarintReader {
+    const reader = this.#seekPositions();
+    this.#positionsPassed = this.#positionsBefore;
+    return reader;
+  }
+
+  #seekPositions(): VarintReader {
     const reader = this.#positions;
-    if (reader.bytes === NO_BYTES) {
-      const bytes = this.#segment.read(
-        this.#loader,
-        Part.positions,
-        this.#positionsAt,
-        this.#positionsBytes,
-      );
-      reader.reset(bytes, 0);
-      this.#positionsPassed = 0;
-      this.#loader.charge(bytes.length);
-    }
+    if (reader.bytes === NO_BYTES) this.#enterPositions();
     const first = this.#positionsBefore - this.frequency;
     for (; this.#positionsPassed < first; this.#positionsPassed++) reader.next();
-    return this.#scratch.reset(reader.bytes, reader.at);
+    return reader;
+  }
+
+  #enterPositions(): void {
+    const length = this.#positionsBytes;
+    this.#segment.readWith(
+      this.#positions,
+      this.#loader,
+      Part.positions,
+      this.#positionsAt,
+      length,
+    );
+    this.#positionsPassed = 0;
+    this.#loader.charge(length);
   }
 }
 

@@ -57,8 +57,12 @@ export class SegmentWriter extends ManyFields {
   #blockCount = 0;
   #blockBefore = -1;
   #blockPositionsAt = 0;
-  /** `frequency × 256 + 255 - norm` of each posting. */
+  /** `frequency × 256 + 255 - norm` of the postings that the impact before them does not beat or equal. */
   readonly #impacts: Float64Array;
+  #impactCount = 0;
+  /** Of the last of those. */
+  #impactFrequency = 0;
+  #impactNorm = 0;
 
   constructor(limits: Limits) {
     super();
@@ -107,7 +111,12 @@ export class SegmentWriter extends ManyFields {
     if (kind === REPEATED) at = putVarint(block, at, frequency);
     if (kind !== KEYWORD) block[at++] = norm;
     this.#blockBytes = at;
-    this.#impacts[this.#blockCount++] = frequency * 256 + 255 - norm;
+    if (frequency > this.#impactFrequency || norm < this.#impactNorm) {
+      this.#impacts[this.#impactCount++] = frequency * 256 + 255 - norm;
+      this.#impactFrequency = frequency;
+      this.#impactNorm = norm;
+    }
+    this.#blockCount++;
     this.#ordinal = ordinal;
     this.#count++;
     const limits = this.#limits;
@@ -123,7 +132,7 @@ export class SegmentWriter extends ManyFields {
     table.varint(this.#ordinal - this.#blockBefore);
     table.varint(this.#blockBytes);
     table.varint(this.#positions.length - this.#blockPositionsAt);
-    const impacts = bestImpacts(this.#impacts, this.#blockCount);
+    const impacts = bestImpacts(this.#impacts, this.#impactCount);
     table.varint(impacts.length);
     for (const impact of impacts) {
       table.varint(Math.floor(impact / 256));
@@ -134,7 +143,7 @@ export class SegmentWriter extends ManyFields {
   }
 
   #beginBlock(): void {
-    this.#blockBytes = this.#blockCount = 0;
+    this.#blockBytes = this.#blockCount = this.#impactCount = this.#impactFrequency = 0;
     this.#blockBefore = this.#ordinal;
     this.#blockPositionsAt = this.#positions.length;
   }
@@ -327,7 +336,15 @@ class PagedStream {
   }
 
   write(bytes: Uint8Array, from: number, to: number): void {
-    for (let at = from; at < to; at++) this.byte(bytes[at]!);
+    const page = this.#page;
+    this.length += to - from;
+    for (let at = from; at < to;) {
+      let filled = this.#filled;
+      const end = Math.min(to, at + PAGE_BYTES - filled);
+      while (at < end) page[filled++] = bytes[at++]!;
+      this.#filled = filled;
+      if (filled === PAGE_BYTES) this.finish();
+    }
   }
 
   tail(): Uint8Array {

@@ -65,6 +65,22 @@ export class Segment {
     return bytes;
   }
 
+  /** As `read`, but moves a reader to the bytes, which others may follow. A view costs more than decoding a rare term. */
+  // oxlint-disable-next-line eslint/max-params -- an object would be made for each block
+  readWith(
+    reader: VarintReader,
+    loader: Loader,
+    part: number,
+    offset: number,
+    length: number,
+  ): void {
+    const page = Math.floor(offset / PAGE_BYTES);
+    const from = offset - page * PAGE_BYTES;
+    if (length > 0 && from + length <= PAGE_BYTES)
+      reader.reset(this.page(loader, part, page), from);
+    else reader.reset(this.read(loader, part, offset, length), 0);
+  }
+
   /** The record of a document: document-record.ts. */
   record(loader: Loader, ordinal: number): Uint8Array {
     const from = this.#offset(loader, ordinal);

@@ -1,12 +1,13 @@
 import { type MemberNames, type Turns } from "@kvs/codec";
 import { type Soon, andThen } from "@kvs/env";
-import type { Entry, Mutation } from "@kvs/txn";
+import type { Mutation } from "@kvs/txn";
 import { keyOfRow, rowKey, rowRange } from "../../rows/rows.ts";
 import { behindKey } from "../../plans/range-reader.ts";
 import type { PackedIndex } from "./packed-view.ts";
 import type { CheckResult, HeldDocument, PackedDocument, PackedRows } from "./packing.ts";
 import {
   type Amount,
+  type DocumentRow,
   type ReadRows,
   amountOf,
   decodeIdKeys,
@@ -63,7 +64,7 @@ export class PackedSnapshot {
   documentOf(idKey: Uint8Array): Soon<SizedDocument> {
     const key = rowKey(this.#space, idKey);
     return andThen(this.#rows.read(key), (row) =>
-      andThen(row && this.#held({ key, value: row.value }), (held) => ({
+      andThen(row && this.#held({ key, value: row.value, idKey }), (held) => ({
         idKey,
         members: held?.members,
         stored: held?.stored,
@@ -181,7 +182,7 @@ export class PackedSnapshot {
     }
   }
 
-  #held(row: Pick<Entry, "key" | "value">): ReturnType<typeof heldDocument> {
+  #held(row: DocumentRow): ReturnType<typeof heldDocument> {
     return heldDocument(this.#index, this.#names, row, this.#turns);
   }
 }

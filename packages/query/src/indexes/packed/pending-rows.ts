@@ -69,6 +69,11 @@ export function decodedNames(index: Index): MemberNames | "all" {
   return namesOf(needsNone ? [] : [index]);
 }
 
+export interface DocumentRow extends Pick<Entry, "key" | "value"> {
+  /** The key without its space, if the caller has it. A view of a short key moves that key out of the heap, which is slow. */
+  readonly idKey?: Uint8Array;
+}
+
 /**
  * The document of a row; `undefined` if the partial filter leaves it out. It takes no share of the memory for decoding:
  * its write has shown that it fits, and a writer that waits for the packer may hold that memory.
@@ -76,12 +81,12 @@ export function decodedNames(index: Index): MemberNames | "all" {
 export function heldDocument(
   { partial }: Index,
   names: MemberNames | "all",
-  { key, value }: Pick<Entry, "key" | "value">,
+  { key, value, idKey = keyOfRow(key) }: DocumentRow,
   turns: Turns,
 ): Soon<HeldDocument | undefined> {
   const stored = storedDocument(key, value);
   return withIndexedMembers(stored, names, { turns, decoding: undefined }, (members) =>
-    partial?.matches(members) === false ? undefined : { idKey: keyOfRow(key), members, stored },
+    partial?.matches(members) === false ? undefined : { idKey, members, stored },
   );
 }
 

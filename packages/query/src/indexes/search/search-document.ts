@@ -111,12 +111,15 @@ export class DocumentValues {
   }
 }
 
-/** Yields where the caller may pause. */
-export function* analyze({ paths }: DocumentValues): Sliced<AnalyzedDocument> {
+/** Yields where the caller may pause. @param field May serve many documents, one after the other. */
+export function* analyze(
+  { paths }: DocumentValues,
+  field: FieldBuilder = new FieldBuilder(),
+): Sliced<AnalyzedDocument> {
   const fields: AnalyzedField[] = [];
   for (const { path, mapping, texts, values } of paths.values()) {
     for (const textMapping of texts.length > 0 ? mapping.texts : []) {
-      const field = new FieldBuilder(textMapping);
+      field.begin(textMapping);
       for (const text of texts) {
         if (text.length > textMapping.charactersMax) continue;
         if (text.length <= SLICE_CHARACTERS)
@@ -134,17 +137,29 @@ export function* analyze({ paths }: DocumentValues): Sliced<AnalyzedDocument> {
   return { fields };
 }
 
-/** Gathers the terms of all strings of one field. */
-class FieldBuilder {
-  readonly #mapping: TextMapping;
-  readonly #terms: string[] = [];
-  readonly #positions: number[] = [];
-  readonly #unstemmed: string[] = [];
-  readonly #stopWords = new Set<string>();
+/** Gathers the terms of all strings of one field, and then of the next. */
+export class FieldBuilder {
+  #mapping!: TextMapping;
+  #terms!: string[];
+  #positions!: number[];
+  #unstemmed!: string[];
+  #stopWords!: string[];
   #firstPosition = 0;
+  #fieldNumber = 0;
+  /** The number of the last field that had each stop word. */
+  readonly #lastUses = new Map<string, { fieldNumber: number }>();
+  /** By prefix and path. A name that is joined anew must be copied and hashed anew. */
+  readonly #names = new Map<string, Map<string, FieldNames>>();
 
-  constructor(mapping: TextMapping) {
+  begin(mapping: TextMapping): void {
     this.#mapping = mapping;
+    this.#terms = [];
+    this.#positions = [];
+    this.#unstemmed = [];
+    this.#stopWords = [];
+    this.#firstPosition = 0;
+    this.#fieldNumber++;
+    if (this.#lastUses.size > STOP_WORDS_MAX) this.#lastUses.clear();
   }
 
   // oxlint-disable-next-line eslint/max-params -- those of a sink
@@ -156,8 +171,11 @@ class FieldBuilder {
   };
 
   readonly addStopWord: TokenSink = (word) => {
-    if (storesStopWords(this.#mapping) && this.#stopWords.size < STOP_WORDS_MAX)
-      this.#stopWords.add(word);
+    if (!storesStopWords(this.#mapping) || this.#stopWords.length >= STOP_WORDS_MAX) return;
+    let use = this.#lastUses.get(word);
+    if (use === undefined) this.#lastUses.set(word, (use = { fieldNumber: 0 }));
+    if (use.fieldNumber !== this.#fieldNumber) this.#stopWords.push(word);
+    use.fieldNumber = this.#fieldNumber;
   };
 
   end(positions: number): void {
@@ -166,13 +184,29 @@ class FieldBuilder {
 
   addTo(fields: AnalyzedField[], path: string): void {
     if (this.#firstPosition === 0) return; // no text was analyzed
-    const name = this.#mapping.prefix + path;
-    fields.push({ name, terms: this.#terms, positions: this.#positions });
-    if (this.#unstemmed.length > 0) fields.push({ name: UNSTEMMED + name, terms: this.#unstemmed });
-    if (this.#stopWords.size > 0)
-      fields.push({ name: STOP_WORDS + name, terms: [...this.#stopWords] });
+    const names = this.#namesOf(path);
+    fields.push({ name: names.terms, terms: this.#terms, positions: this.#positions });
+    if (this.#unstemmed.length > 0) fields.push({ name: names.unstemmed, terms: this.#unstemmed });
+    if (this.#stopWords.length > 0) fields.push({ name: names.stopWords, terms: this.#stopWords });
+  }
+
+  #namesOf(path: string): FieldNames {
+    const { prefix } = this.#mapping;
+    let byPath = this.#names.get(prefix);
+    if (byPath === undefined || byPath.size > PATHS_MAX)
+      this.#names.set(prefix, (byPath = new Map()));
+    let names = byPath.get(path);
+    if (names !== undefined) return names;
+    const terms = prefix + path;
+    byPath.set(
+      path,
+      (names = { terms, unstemmed: UNSTEMMED + terms, stopWords: STOP_WORDS + terms }),
+    );
+    return names;
   }
 }
+
+type FieldNames = Readonly<Record<"terms" | "unstemmed" | "stopWords", string>>;
 
 function* valuesField(path: string, all: readonly DocumentValue[]): Sliced<AnalyzedField> {
   const byTerm = new Map<string, Uint8Array>();

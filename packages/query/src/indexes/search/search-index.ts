@@ -25,7 +25,7 @@ import type {
   Shared,
 } from "../packed/packing.ts";
 import { type Mappings, compileMappings } from "./mappings.ts";
-import { DocumentValues, analyze } from "./search-document.ts";
+import { DocumentValues, FieldBuilder, analyze } from "./search-document.ts";
 import { pathsOf, weightsOf } from "./search-paths.ts";
 
 /** A compiled search index. */
@@ -105,10 +105,11 @@ function* changesOf(
   { root }: Mappings,
   documents: readonly PackedDocument[],
 ): Generator<DocumentChange | undefined, void, undefined> {
+  const field = new FieldBuilder();
   let count = 0;
   for (const { idKey, members } of documents) {
     const values = members && new DocumentValues(root, members);
-    yield { id: idKey, document: values && (yield* analyze(values)) };
+    yield { id: idKey, document: values && (yield* analyze(values, field)) };
     if (++count % 16 === 0 || (values?.characters ?? 0) > 512) yield;
   }
 }
