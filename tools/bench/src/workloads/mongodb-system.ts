@@ -49,13 +49,18 @@ function openMongodb(isReplicaSet: boolean): OpenSystem {
               all: oneByOne,
             });
             if (last.length > 0)
-              await client.bulkWrite<Record<string, Document>>(last, { session });
+              await client.bulkWrite<Record<string, Document>>(last, { session }).catch(throwCause);
             return result;
           }, TRANSACTION),
         ),
       close: () => server.close(),
     };
   });
+}
+
+/** The driver wraps a conflict of that call in an error without the label by which `withTransaction` retries. */
+function throwCause(error: Error): never {
+  throw error.cause ?? error;
 }
 
 /** One `bulkWrite` of the client takes writes of several collections. The commit needs a request of its own. */
