@@ -178,7 +178,7 @@ function checkRecord(record: ReplicaRecord, format: number): void {
 }
 
 export function nodeExists({ name, address }: Pick<ReplicaRecord, "name" | "address">): Error {
-  const message = `the cluster has a node ${name} at ${address}; choose another --node-id and address, or remove it first`;
+  const message = `the cluster has a node ${name} at ${address}; each node needs its own --node-id, and its own --port or --node-address. To replace that node, remove it first`;
   return protocolError("NODE_EXISTS", message, { details: { name, address } });
 }
 

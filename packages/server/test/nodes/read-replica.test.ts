@@ -154,6 +154,7 @@ test("a replica is refused with a bad token, or the name or address of a node at
       [{ token, name: "r1" }, "NODE_EXISTS"],
       [{ token, name: "n1" }, "NODE_EXISTS"],
       [{ token, address: "r1:5000" }, "NODE_EXISTS"],
+      [{ token, address: "n1:5000" }, /NODE_EXISTS.* its own --port/],
       [{ token, address: "nowhere" }, "is no address"],
     ] as const) {
       await expect(world.start("r2", setup)).rejects.toThrow(cause);
