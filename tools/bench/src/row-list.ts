@@ -27,6 +27,16 @@ function prefixed(prefix: string, rows: Record<string, string>, lead = ""): Reco
   );
 }
 
+/** The three rows that say what an operation costs without a read replica and with one. */
+function coresRows(name: string, operation: string): Record<string, string> {
+  const rows = {
+    alone: "on a single server without replicas",
+    server: "on a single server whose one replica gets all reads",
+    replica: "on that replica",
+  };
+  return prefixed(`cores.${name}-`, rows, `processor time for ${operation}, `);
+}
+
 const DOCUMENT_ROWS = {
   get: "reads by _id",
   equality: "queries by an index, with one result each",
@@ -306,6 +316,15 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
       "a replica's processor time for a linearizable get; the number counts the replicas",
     "voter-read-micros": "the time of the four other voters together for such a get",
     "leader-read-micros": "the leader's time for such a get",
+    ...coresRows("get", "a linearizable get with 64 callers"),
+    ...coresRows("lone-get", "a linearizable get with one caller"),
+    ...coresRows("stale-get", "a bounded get with 64 callers"),
+    ...coresRows("find-one", "a findOne of MongoDB's driver with 64 callers"),
+    ...coresRows("put", "a put with 64 callers"),
+    "cores.memory-server": "the server's resident memory after that work, with 100,000 documents",
+    "cores.memory-replica": "the replica's resident memory at the same time",
+    "cores.disk-server": "the size of the server's data directory at that time, with its logs",
+    "cores.disk-replica": "the size of the replica's data directory at that time, with its log",
   }),
   "failover.false-elections": "elections under load while no node fails",
   "disaster.put": "durable writes with a continuous backup into a folder on the same disk",

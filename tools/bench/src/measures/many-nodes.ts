@@ -5,14 +5,33 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { cpuMicrosOf } from "../cpu.ts";
+import { MongoClient } from "mongodb";
+import { cpuMicrosOf, untilIdle } from "../cpu.ts";
 import { runCallers } from "../load.ts";
-import { KvsFleet } from "../servers/kvs-fleet.ts";
+import { memoryOf } from "../process-memory.ts";
+import { type FleetOptions, KvsFleet } from "../servers/kvs-fleet.ts";
 import { median, spreadOf } from "../statistics.ts";
 import { type Measure, type RunContext } from "../suite.ts";
+import { diskBytesOf } from "./space.ts";
 
-const FULL = { voters: 5, replicas: 95, rounds: 3, puts: 10_000, reads: 20_000, idleMs: 10_000 };
-const QUICK = { voters: 1, replicas: 1, rounds: 1, puts: 500, reads: 64, idleMs: 100 };
+const FULL = {
+  voters: 5,
+  replicas: 95,
+  rounds: 3,
+  puts: 10_000,
+  reads: 20_000,
+  idleMs: 10_000,
+  documents: 100_000,
+};
+const QUICK = {
+  voters: 1,
+  replicas: 1,
+  rounds: 1,
+  puts: 500,
+  reads: 64,
+  idleMs: 100,
+  documents: 100,
+};
 type Sizes = typeof FULL;
 
 const REPLICA_COUNTS = [1, 3, 9, 27];
@@ -21,6 +40,9 @@ const REGIONS = 5;
 const CALLERS = 64;
 const KEYS = 1000;
 const VALUE = "x".repeat(100);
+
+/** A single server with the settings of docs/operating/regions.md, "Use more cores". */
+const SINGLE: FleetOptions = { voters: 1, hasGateways: true, settings: ["--total-memory", "2GB"] };
 
 /** The figures of each round, by row. */
 class Figures extends Map<string, number[]> {
@@ -58,6 +80,12 @@ export function manyNodes(): Measure[] {
     ...["replica", "voter", "leader"].flatMap((node) =>
       REPLICA_COUNTS.map((count) => row(reads, `${node}-read-micros.${count}`, "µs")),
     ),
+    ...["get", "lone-get", "stale-get", "find-one", "put"].flatMap((work) =>
+      ["alone", "server", "replica"].map((node) => row(cores, `cores.${work}-${node}`, "µs")),
+    ),
+    ...["memory", "disk"].flatMap((room) =>
+      ["server", "replica"].map((node) => row(cores, `cores.${room}-${node}`, "MB")),
+    ),
   ];
 }
 
@@ -81,7 +109,8 @@ function row(study: Study, name: string, unit: string): Measure {
 async function runStudy(study: Study, { folder, isQuick }: RunContext): Promise<Figures> {
   const sizes = isQuick ? QUICK : FULL;
   const figures = new Figures();
-  await using fleet = await KvsFleet.start(join(folder, `fleet-${study.name}`), sizes);
+  const options = study === cores ? SINGLE : sizes;
+  await using fleet = await KvsFleet.start(join(folder, `fleet-${study.name}`), options);
   await study(fleet, sizes, figures);
   return figures;
 }
@@ -138,6 +167,61 @@ async function reads(fleet: KvsFleet, sizes: Sizes, figures: Figures): Promise<v
       figures.add(`leader-read-micros.${count}`, leader.micros);
     }
     await Promise.all(clients.map((client) => client.close()));
+  }
+}
+
+/** The same work on a single server alone, and then with one replica, which gets all the reads. */
+async function cores(fleet: KvsFleet, sizes: Sizes, figures: Figures): Promise<void> {
+  const server = fleet.voters[0]!;
+  await runCallers(1, sizes.documents / 100, (batch) =>
+    fleet.database
+      .collection("items")
+      .insertMany(Array.from({ length: 100 }, (_, at) => ({ _id: 100 * batch + at, text: VALUE }))),
+  );
+  for await (const [work, { leader }] of roundsAt(fleet, server, sizes))
+    figures.add(`cores.${work}-alone`, leader.micros);
+
+  await fleet.growTo(1);
+  const replica = fleet.replicas[0]!;
+  for await (const [work, { leader, replicas }] of roundsAt(fleet, replica, sizes)) {
+    figures.add(`cores.${work}-server`, leader.micros);
+    figures.add(`cores.${work}-replica`, replicas.micros);
+  }
+  for (const [node, name] of Object.entries({ server, replica })) {
+    figures.add(`cores.memory-${node}`, memoryOf(fleet.node(name).pid).residentMb);
+    figures.add(`cores.disk-${node}`, diskBytesOf(fleet.folderOf(name)) / 2 ** 20);
+  }
+}
+
+/** The costs of an operation in each round of each kind of work. All reads go to the node `name`. */
+async function* roundsAt(
+  fleet: KvsFleet,
+  name: string,
+  sizes: Sizes,
+): AsyncGenerator<[work: string, costs: Costs]> {
+  const { mongodbUrl, pid } = fleet.node(name);
+  await using client = await fleet.connectTo(name);
+  await using driver = new MongoClient(
+    `${mongodbUrl}/?directConnection=true&readPreference=nearest`,
+  );
+  const items = driver.db("default").collection<{ _id: number }>("items");
+  const get = (at: number): Promise<unknown> => client.kv.get(keyOf(at));
+  const getStale = (at: number): Promise<unknown> =>
+    client.kv.get(keyOf(at), { consistency: "bounded" });
+  const findOne = (at: number): Promise<unknown> => items.findOne({ _id: at });
+  // Linux counts in steps of 10 ms, so cheaper operations need longer rounds.
+  const works: [string, number, (count: number) => Promise<unknown>][] = [
+    ["put", 2 * sizes.puts, (count) => putAll(fleet, count)],
+    ["get", 5 * sizes.reads, (count) => runCallers(CALLERS, count, get)],
+    ["lone-get", sizes.reads / 4, (count) => runCallers(1, count, get)],
+    ["stale-get", 5 * sizes.reads, (count) => runCallers(CALLERS, count, getStale)],
+    ["find-one", sizes.reads / 2, (count) => runCallers(CALLERS, count, findOne)],
+  ];
+  for (const [work, count, run] of works) {
+    await run(2 * count); // compiles the code
+    await untilIdle(pid);
+    for (let left = sizes.rounds; left > 0; left--)
+      yield [work, await costsOf(fleet, count, () => run(count))];
   }
 }
 

@@ -29,6 +29,8 @@ export interface FleetOptions {
   readonly voters: number;
   /** Whether each node serves MongoDB's drivers. */
   readonly hasGateways?: boolean;
+  /** Flags for every node, in place of those that let a hundred fit on one machine. */
+  readonly settings?: readonly string[];
 }
 
 /** Voters and any number of read replicas, each a process on this machine. They join with a shared secret, as pods do. */
@@ -72,6 +74,10 @@ export class KvsFleet implements AsyncDisposable {
 
   node(name: string): KvsServer {
     return this.#servers.get(name)!;
+  }
+
+  folderOf(name: string): string {
+    return join(this.#folder, name);
   }
 
   leader(): Promise<string> {
@@ -185,8 +191,8 @@ export class KvsFleet implements AsyncDisposable {
   }
 
   async #launch(name: string): Promise<void> {
-    const settings = [...SETTINGS, ...this.#flags.get(name)!];
-    this.#servers.set(name, await KvsServer.startProgram(join(this.#folder, name), { settings }));
+    const settings = [...(this.#options.settings ?? SETTINGS), ...this.#flags.get(name)!];
+    this.#servers.set(name, await KvsServer.startProgram(this.folderOf(name), { settings }));
   }
 }
 
