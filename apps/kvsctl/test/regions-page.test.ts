@@ -1,4 +1,6 @@
+import { connect } from "@kvs/client";
 import { freePorts } from "@kvs/server-app/testing";
+import { MongoClient } from "mongodb";
 import { expect, test, vi } from "vitest";
 import { Shells, blocksOf, commandsOf, openShells, patternOf, readPage } from "./page-shells.ts";
 
@@ -85,6 +87,50 @@ test.skipIf(process.platform === "win32")(
     await check(`kvsctl insert orders '{"_id":"A-3"}' --url "$WEST"`, "…\n");
     await untilShown(find("$EAST"), '{"_id":"A-1"}\n{"_id":"A-3"}\n');
     expect(commands).toBeGreaterThan(10);
+  },
+  600_000,
+);
+
+test.skipIf(process.platform === "win32")(
+  "the recipe for more cores spreads the reads of both clients over three processes",
+  async () => {
+    const { shells } = await openShells();
+    const shownPorts = ["5000", "5001", "5002", "27017", "27018", "27019"];
+    const ports = await freePorts(shownPorts.length);
+    const section = /^### Use more cores\n.*?^#/ms
+      .exec(await readPage("docs/operating/regions.md"))![0]
+      .replaceAll(/\d+/g, (shown) => String(ports[shownPorts.indexOf(shown)] ?? shown));
+    const [, servers, program, uri] = blocksOf(section).map(({ text }) => text.trim());
+    const [server, ...replicas] = servers!.split(/\n(?=kvs-server)/);
+    const url = /connect\("(.*)", \{ spreadReads: true \}\)/.exec(program!)![1]!;
+    const untilAllCount = (series: string, read: () => Promise<void>): Promise<void> =>
+      vi.waitFor(async () => {
+        await read();
+        for (const port of ports.slice(0, 3)) {
+          const metrics = await fetch(`http://127.0.0.1:${port}/metrics`);
+          expect((await metrics.text()).split(`\n${series} `)[1]).toMatch(/^[1-9]/);
+        }
+      }, AWAITED);
+    shells.remember("export KVS_WAL_SEGMENT_SIZE=1MB");
+
+    await shells.run(`echo ${"ab".repeat(32)} > join-secret`); // not every machine has openssl
+    await shells.start(`exec ${server}`, READY);
+    await using db = await connect(url, { spreadReads: true, timeoutMs: AWAITED.timeout });
+    await db.collection("orders").insert({ _id: "A-1" });
+    await Promise.all(replicas.map((line) => shells.start(`exec ${line}`, READY)));
+    await using driver = new MongoClient(uri!);
+
+    // The answers are checked afterwards, because waiting would pass over a wrong one.
+    const answers: unknown[] = [];
+    const note = (read: Promise<unknown>): Promise<void> =>
+      read.catch(String).then((answer) => void answers.push(answer));
+    await untilAllCount('kvs_requests_total{request="fetch"}', () =>
+      note(db.collection("orders").get("A-1")),
+    );
+    await untilAllCount('kvs_mongodb_command_duration_seconds_count{command="find"}', () =>
+      note(driver.db().collection("orders").findOne()),
+    );
+    for (const answer of answers) expect(answer).toEqual({ _id: "A-1" });
   },
   600_000,
 );
