@@ -8,6 +8,7 @@ async function warmedUp(
   limitMs: number,
   isBroken = false,
   isWanted?: () => boolean,
+  workMs = 0,
 ): Promise<{ readonly rounds: number; readonly places: number; readonly keys: number }> {
   const simulation = new Simulation({ seed: 1 });
   const result = Promise.withResolvers<{ rounds: number; places: number; keys: number }>();
@@ -15,6 +16,11 @@ async function warmedUp(
   let isDone = false;
   simulation.addHost("n1", {
     main: async (environment) => {
+      // Simulated work takes no time, so no turn would ever use up its budget.
+      const { clock } = environment;
+      const simulatedMs = clock.monotonicMs.bind(clock);
+      let readings = 0;
+      clock.monotonicMs = () => simulatedMs() + workMs * readings++;
       const databases = new EngineDatabases(environment, { storage: new EngineStorage() });
       const broken = { open: () => Promise.reject(new Error("no database")) };
       try {
@@ -41,6 +47,19 @@ test("a warm-up sends insertions, finds, puts and gets through a session, and al
   expect(places).toBe(rounds * 256);
   expect(keys).toBe(rounds * 32);
 });
+
+test.each([0.5, 1, 2, 3])(
+  "a warm-up survives turns that end with a frame's last request: %d ms a step",
+  async (workMs) => {
+    let asked = 0;
+
+    expect(await warmedUp(Infinity, false, () => asked++ < 3, workMs)).toEqual({
+      rounds: 3,
+      places: 768,
+      keys: 96,
+    });
+  },
+);
 
 test("a warm-up ends at its limit of time", async () => {
   expect(await warmedUp(0)).toEqual({ rounds: 0, places: 0, keys: 0 });

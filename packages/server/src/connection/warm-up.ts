@@ -139,13 +139,14 @@ class InnerClient implements Connection {
   #handlers: ConnectionHandlers | undefined;
   #lastId = 0;
   #unanswered = 0;
+  #isPaused = false;
   #answered: PromiseWithResolvers<void> | undefined;
 
   start(handlers: ConnectionHandlers): void {
     this.#handlers = handlers;
   }
 
-  /** Sends requests as one frame, and waits until all are answered. */
+  /** Sends requests as one frame, and waits until all are answered and the server reads again. */
   ask(requests: readonly Request[]): Promise<void> {
     assert(this.#handlers !== undefined, "the connection was started");
     this.#unanswered = requests.length;
@@ -167,7 +168,7 @@ class InnerClient implements Connection {
         this.fail(new Error(`a request of the warm-up failed: ${JSON.stringify(code)}`));
     }
     this.#unanswered -= answers.length;
-    if (this.#unanswered === 0) this.#answered?.resolve();
+    this.#resolveIfDone();
     return true;
   }
 
@@ -176,11 +177,17 @@ class InnerClient implements Connection {
   }
 
   pause(): void {
-    // Nothing is sent before the last answer came.
+    this.#isPaused = true;
   }
 
   resume(): void {
-    // As above.
+    this.#isPaused = false;
+    this.#resolveIfDone();
+  }
+
+  /** If a turn's time runs out at a frame's last request, the server answers it while it still holds the frame. */
+  #resolveIfDone(): void {
+    if (this.#unanswered === 0 && !this.#isPaused) this.#answered?.resolve();
   }
 
   close(): void {
