@@ -10,7 +10,7 @@ export {
   type TreeReport,
   checkTree,
 } from "./check.ts";
-export { copyBytes, copyWords, wordsOf } from "./copy-bytes.ts";
+export { copyBytes, copyWords, wordsOf } from "@kvs/codec";
 export { Cursor } from "./cursor.ts";
 export { type DrawnKey, RandomDescent } from "./random-descent.ts";
 export { type RangeEstimate, RangeEstimator } from "./range-estimate.ts";

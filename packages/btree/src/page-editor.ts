@@ -1,3 +1,4 @@
+import { copyBytes } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import {
   PAGE_BYTES,
@@ -10,7 +11,6 @@ import {
   pageLsn,
   setPageLsn,
 } from "@kvs/pager";
-import { copyBytes } from "./copy-bytes.ts";
 import {
   COUNT_OFFSET,
   ENTRY_BYTES,

@@ -1,6 +1,6 @@
+import { copyBytes, readU32 } from "@kvs/codec";
 import { ManyFields, assert } from "@kvs/env";
 import { PAGE_BYTES, type PageId, type PageView } from "@kvs/pager";
-import { copyBytes } from "./copy-bytes.ts";
 import { type TreePageShape, PageEditor } from "./page-editor.ts";
 import {
   BODY_BYTES,
@@ -326,8 +326,3 @@ export function newFillerEntry(): FillerEntry {
 }
 
 const NOTHING = new Uint8Array(0);
-
-function readU32(bytes: Uint8Array, at: number): number {
-  const low = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16);
-  return (low | (bytes[at + 3]! << 24)) >>> 0;
-}

@@ -1,4 +1,4 @@
-import { type ByteWriter } from "@kvs/codec";
+import { type ByteWriter, copyBytes, readU32 } from "@kvs/codec";
 import {
   BITMAP_BITS,
   PAGE_BITMAP,
@@ -17,7 +17,6 @@ import {
   setPageLsn,
 } from "@kvs/pager";
 import { damagedOp } from "./btree-error.ts";
-import { copyBytes } from "./copy-bytes.ts";
 import { infoFault, layoutFault } from "./page-check.ts";
 import { type NewEntry, PageEditor } from "./page-editor.ts";
 import {
@@ -304,8 +303,4 @@ function imageLength(bytes: Uint8Array, body: number): number {
 /** Bytes behind the end count as zero: `endOf` finds them missing. */
 function readU16(bytes: Uint8Array, at: number): number {
   return (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8);
-}
-
-function readU32(bytes: Uint8Array, at: number): number {
-  return (readU16(bytes, at) | (readU16(bytes, at + 2) << 16)) >>> 0;
 }

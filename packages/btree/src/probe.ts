@@ -1,3 +1,4 @@
+import { copyBytes } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import { HEAD_BYTES, TREE_KEY_BYTES_MAX } from "./tree-page.ts";
 
@@ -8,9 +9,6 @@ export const NEWEST_VERSION: number = Number.MAX_SAFE_INTEGER;
 
 /** No version: a position with it is behind every row of its key. */
 export const BEHIND_ALL_VERSIONS = -1;
-
-/** Below this many bytes a loop beats the call and the view that `set` costs. */
-const COPY_LOOP_BYTES = 48;
 
 /**
  * A position in a tree's order: a key and a version. Entries of the key that are newer stand before
@@ -44,8 +42,7 @@ export class Probe {
     const length = to - from;
     assert(length <= TREE_KEY_BYTES_MAX, "a key of a tree has at most 1,100 bytes");
     const own = this.bytes;
-    if (length > COPY_LOOP_BYTES) own.set(bytes.subarray(from, to));
-    else for (let at = 0; at < length; at++) own[at] = bytes[from + at]!;
+    copyBytes(own, 0, bytes, from, length);
     for (let at = length; at < length + HEAD_BYTES; at++) own[at] = 0;
     this.length = length;
     this.versionHigh = Math.floor(version / TWO_32);

@@ -1,6 +1,6 @@
+import { copyBytes, copyWords, wordsOf } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import { PAGE_BYTES, type PageView } from "@kvs/pager";
-import { copyBytes, copyWords, wordsOf } from "./copy-bytes.ts";
 import { type Descent } from "./descent.ts";
 import { type Fence } from "./fence.ts";
 import {

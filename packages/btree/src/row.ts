@@ -1,6 +1,5 @@
-import { type ByteWriter } from "@kvs/codec";
+import { type ByteWriter, copyBytes } from "@kvs/codec";
 import { type PageId, type PageView, pageIdOf } from "@kvs/pager";
-import { copyBytes } from "./copy-bytes.ts";
 import { OP_INSERT, OP_REPLACE, writeOpHeader } from "./page-op.ts";
 import { type Probe } from "./probe.ts";
 import {

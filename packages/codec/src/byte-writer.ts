@@ -1,5 +1,6 @@
 import { type TurnBudget, assert } from "@kvs/env";
 import { codecError } from "./codec-error.ts";
+import { copyBytes } from "./copy-bytes.ts";
 import { writeFloat64LittleEndian } from "./float64.ts";
 import { encodeUtf8Into, utf8Length } from "./utf8.ts";
 import { varintLength, writeVarint } from "./varint.ts";
@@ -8,8 +9,6 @@ import { varintLength, writeVarint } from "./varint.ts";
 export const WRITER_MAX_BYTES: number = 128 << 20;
 /** What `reset` keeps of the storage: enough for a steady flow, too little to waste. */
 const KEPT_BYTES = 1 << 20;
-/** A shorter run is copied byte by byte, which costs less than a view of it. */
-const LOOP_BYTES_MAX = 64;
 /** Room behind a long piece for what mostly follows, some short fields: for them all of it would be copied again. */
 const SPARE_BYTES = 64;
 /** Bytes copied between two looks at the clock. */
@@ -191,10 +190,8 @@ export class ByteWriter {
 
   /** Writes the bytes [from, to) of `source`. */
   bytesOf(source: Uint8Array, from: number, to: number): void {
-    const offset = this.claim(to - from) - from;
-    const bytes = this.#bytes;
-    if (to - from > LOOP_BYTES_MAX) bytes.set(source.subarray(from, to), offset + from);
-    else for (let at = from; at < to; at++) bytes[offset + at] = source[at]!;
+    const at = this.claim(to - from);
+    copyBytes(this.#bytes, at, source, from, to - from);
   }
 
   /**

@@ -17,6 +17,7 @@ export { type CodecErrorCode } from "./codec-error.ts";
 export { compareBytes, hasBytesAt, isAllZero } from "./compare-bytes.ts";
 export { compareStrings } from "./compare-strings.ts";
 export { concatBytes } from "./concat-bytes.ts";
+export { copyBytes, copyWords, wordsOf } from "./copy-bytes.ts";
 export { crc32, crc32Range } from "./crc32.ts";
 export {
   ACROSS,
@@ -123,6 +124,7 @@ export {
 export { usesNewTypes, usesNewTypesInTurns } from "./extension-search.ts";
 export { KEY_MAX_BYTES, encodeKey, encodeKeyInto } from "./ordered-key.ts";
 export { checkKey, decodeKey } from "./ordered-key-decode.ts";
+export { readU32 } from "./read-u32.ts";
 export { rewriteCount } from "./rewrite-count.ts";
 export { tryWriteFlatWithout } from "./flat-document.ts";
 export { SeriesDecoder } from "./series-decoder.ts";

@@ -1,4 +1,4 @@
-import { crc32 } from "@kvs/codec";
+import { crc32, readU32 } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import {
   FLAG_AUTHENTICATED,
@@ -50,18 +50,18 @@ export function writeChecksum(page: Uint8Array): void {
 
 /** The LSN that a page on the disk has; 2^53 or more if it is none. */
 export function readPageLsn(page: Uint8Array): number {
-  return uint32At(page, PAGE_LSN_OFFSET) + uint32At(page, PAGE_LSN_OFFSET + 4) * 2 ** 32;
+  return readU32(page, PAGE_LSN_OFFSET) + readU32(page, PAGE_LSN_OFFSET + 4) * 2 ** 32;
 }
 
 /** The life of the store in which a page on the disk was written. */
 export function readPageEpoch(page: Uint8Array): number {
-  return uint32At(page, PAGE_EPOCH_OFFSET);
+  return readU32(page, PAGE_EPOCH_OFFSET);
 }
 
 /** The key that a page on the disk was sealed with, 0 if it is plain. */
 export function sealedKeyOf(page: Uint8Array): number {
   if ((page[PAGE_FLAGS_OFFSET]! & (FLAG_SEALED | FLAG_AUTHENTICATED)) === 0) return 0;
-  return uint32At(page, PAGE_KEY_ID_OFFSET);
+  return readU32(page, PAGE_KEY_ID_OFFSET);
 }
 
 /** What to look for in a page that was read. */
@@ -80,8 +80,8 @@ export function findPageFault(page: Uint8Array, expected: PageExpectation): Page
     return { reason: "short", expected: PAGE_BYTES, found: page.length };
   }
   const checksum = crc32(page.subarray(4, PAGE_BYTES));
-  if (uint32At(page, 0) !== checksum) {
-    return { reason: "checksum", expected: uint32At(page, 0), found: checksum };
+  if (readU32(page, 0) !== checksum) {
+    return { reason: "checksum", expected: readU32(page, 0), found: checksum };
   }
   return findHeaderFault(page, expected);
 }
@@ -101,16 +101,11 @@ function findHeaderFault(page: Uint8Array, expected: PageExpectation): PageFault
   }
   const lsn = readPageLsn(page);
   if (lsn >= LSN_END) return { reason: "lsn", expected: LSN_END, found: lsn };
-  const id = uint32At(page, PAGE_ID_OFFSET);
+  const id = readU32(page, PAGE_ID_OFFSET);
   if (id !== expected.id) return { reason: "page-id", expected: expected.id, found: id };
-  const fileId = uint32At(page, PAGE_FILE_ID_OFFSET);
+  const fileId = readU32(page, PAGE_FILE_ID_OFFSET);
   if (fileId !== expected.fileId) {
     return { reason: "file-id", expected: expected.fileId, found: fileId };
   }
   return undefined;
-}
-
-/** Little-endian. Every page from the disk comes here, and a `DataView` takes longer to make than all its fields take to read. */
-function uint32At(page: Uint8Array, at: number): number {
-  return (page[at]! | (page[at + 1]! << 8) | (page[at + 2]! << 16) | (page[at + 3]! << 24)) >>> 0;
 }

@@ -26,6 +26,7 @@
  *
  * Format: docs/formats/wal.md.
  */
+import { readU32 } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import {
   type FragmentSealer,
@@ -173,8 +174,7 @@ function writeLink(view: DataView, at: number, keyId: number, distance: number):
 /** How far behind the first fragment of its block one with flag 64 begins. */
 export function blockDistance(payload: Uint8Array): number {
   assert(payload.length >= SEAL_BYTES, "a sealed payload begins with its seal");
-  const [first, second, third, fourth] = payload.subarray(DISTANCE_OFFSET);
-  return (first! | (second! << 8) | (third! << 16) | (fourth! << 24)) >>> 0;
+  return readU32(payload, DISTANCE_OFFSET);
 }
 
 /** Whether the fragment at `offset` is sealed together with the one before. */

@@ -31,6 +31,7 @@
  *
  * Format: docs/formats/wal.md. Source: NIST SP 800-38D.
  */
+import { readU32 } from "@kvs/codec";
 import {
   type Cipher,
   type CipherMessage,
@@ -186,7 +187,7 @@ function contentOf(target: Uint8Array, offset: number, { length }: PlacedHeader)
 /** The key that a sealed payload names. */
 export function sealKeyId(payload: Uint8Array): number {
   assert(payload.length >= SEAL_BYTES, "a sealed payload begins with its seal");
-  return (payload[0]! | (payload[1]! << 8) | (payload[2]! << 16) | (payload[3]! << 24)) >>> 0;
+  return readU32(payload, 0);
 }
 
 /** Opens sealed fragments. */

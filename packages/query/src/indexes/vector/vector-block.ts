@@ -1,4 +1,5 @@
 /** Blocks of vectors with their ids and filter values, in the form that vector-rows.ts draws. */
+import { readU32 } from "@kvs/codec";
 import type { ListEntry } from "./vector-rows.ts";
 
 const COUNT_BYTES = 4;
@@ -145,10 +146,4 @@ function runsOf(blocks: readonly Block[], leftOut: readonly number[]): Run[] {
     first += block.count;
   }
   return runs;
-}
-
-function readU32(bytes: Uint8Array, at: number): number {
-  return (
-    (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
-  );
 }
