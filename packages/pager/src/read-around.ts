@@ -1,4 +1,5 @@
 import { type Clock, type Environment, type File, isKvsError, readFullyAtSync } from "@kvs/env";
+import { EvictionWatch } from "./eviction-watch.ts";
 import { PAGE_BYTES } from "./page-header.ts";
 import { type PageId } from "./page-id.ts";
 
@@ -27,6 +28,7 @@ const SAMPLE_STRIDE = 131;
  *
  * A block of pages is read once, and only while single pages turn out to be slow. Once the system drops blocks
  * that were read earlier, as under a limit of memory, no more are read: each would push out another.
+ * All this begins anew when the system has evicted a file that it had cached.
  */
 export class ReadAround {
   readonly #clock: Clock;
@@ -35,6 +37,8 @@ export class ReadAround {
   /** The same blocks, in the order in which they were read. */
   readonly #order: number[] = [];
   readonly #isForced: boolean;
+  readonly #evictions = new EvictionWatch();
+  readonly #blocksMax: number;
   #blocksLeft: number;
   #underWay = 0;
   #slowSamples = 0;
@@ -49,7 +53,7 @@ export class ReadAround {
     this.#clock = environment.clock;
     this.#file = file;
     this.#isForced = environment.hooks.buggify("pager.read-around");
-    this.#blocksLeft = Math.ceil((frameCount * CACHES_MAX) / BLOCK_PAGES);
+    this.#blocksLeft = this.#blocksMax = Math.ceil((frameCount * CACHES_MAX) / BLOCK_PAGES);
   }
 
   /** `readFullyAtSync` of a page. */
@@ -86,14 +90,25 @@ export class ReadAround {
   }
 
   #timed<T>(id: PageId, read: () => T): T {
-    if (this.#blocksLeft === 0 || this.#seen.has(blockOf(id))) return read();
     const startMs = this.#clock.monotonicMs();
     const result = read();
     if (result === undefined) return result;
-    this.#isSlow = this.#clock.monotonicMs() - startMs > SLOW_PAGE_MS;
-    this.#fastReads = this.#isSlow ? 0 : this.#fastReads + 1;
-    if (this.#fastReads === WASTE_KEPT_READS) this.#waste = undefined;
+    const isSlow = this.#clock.monotonicMs() - startMs > SLOW_PAGE_MS;
+    if (this.#blocksLeft > 0 && !this.#seen.has(blockOf(id))) {
+      this.#isSlow = isSlow;
+      this.#fastReads = isSlow ? 0 : this.#fastReads + 1;
+      if (this.#fastReads === WASTE_KEPT_READS) this.#waste = undefined;
+    } else if (this.#evictions.note(isSlow, startMs)) {
+      this.#forgetBlocks();
+    }
     return result;
+  }
+
+  #forgetBlocks(): void {
+    this.#seen.clear();
+    this.#order.length = 0;
+    this.#blocksLeft = this.#blocksMax;
+    this.#slowSamples = 0;
   }
 
   #blockToRead(id: PageId): number | undefined {

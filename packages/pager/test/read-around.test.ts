@@ -27,30 +27,6 @@ test("a block is read once, whatever becomes of it, and every page has its own c
 
 const BLOCK_BYTES = 2 << 20;
 
-/** Reads a page of each of a hundred blocks, where the system keeps so many of them. Returns how many were read whole. */
-async function blocksRead(keptBlocks: number): Promise<number> {
-  const world = makeWorld();
-  const file = await world.environment.disk.open("file", { create: true });
-  const blocks: number[] = [];
-  let nowMs = 0;
-  world.onCall = ({ position = 0, bytes }) => {
-    const block = Math.floor(position / BLOCK_BYTES);
-    if (!blocks.slice(-keptBlocks).includes(block)) nowMs++;
-    if (bytes === BLOCK_BYTES) blocks.push(block);
-    return undefined;
-  };
-  const clock = { ...world.environment.clock, monotonicMs: () => nowMs };
-  const around = new ReadAround({ ...world.environment, clock }, file, 4096);
-  const page = new Uint8Array(4096);
-  for (let block = 0; block <= 100; block++) around.readSync(toPageId(block * 512 + 3), page);
-  return blocks.length;
-}
-
-test("blocks are read for as long as the system keeps them", async () => {
-  expect(await blocksRead(100)).toBe(100);
-  expect(await blocksRead(20)).toBeLessThan(40);
-});
-
 test("among slow and fast reads, all blocks are read into the same memory", async () => {
   const { environment } = makeWorld();
   const file = await environment.disk.open("file", { create: true });
@@ -77,4 +53,62 @@ test("among slow and fast reads, all blocks are read into the same memory", asyn
   }
 
   expect(memories.size).toBe(1);
+});
+
+/** A file of a hundred blocks, in a system that keeps so many whole blocks until it is told to drop them. */
+async function systemKeeping(keptBlocks: number) {
+  const { environment } = makeWorld();
+  const file = await environment.disk.open("file", { create: true });
+  const system = { nowMs: 0, kept: [] as number[], blockReads: 0, stallsEvery: Infinity, pass };
+  let reads = 0;
+  file.readAtSync = (target, position) => {
+    const block = Math.floor(position / BLOCK_BYTES);
+    if (!system.kept.includes(block) || ++reads % system.stallsEvery === 0) system.nowMs++;
+    if (target.length === BLOCK_BYTES) {
+      system.kept = [...system.kept, block].slice(-keptBlocks);
+      system.blockReads++;
+    }
+    return target.length;
+  };
+  const clock = { ...environment.clock, monotonicMs: () => system.nowMs };
+  const around = new ReadAround({ ...environment, clock }, file, 4096);
+  const page = new Uint8Array(4096);
+  /** Reads twenty pages of each block, and returns how many blocks were read whole. */
+  function pass(): number {
+    system.blockReads = 0;
+    for (let read = 0; read < 2000; read++) around.readSync(toPageId((read % 100) * 512 + 3), page);
+    return system.blockReads;
+  }
+  return system;
+}
+
+const HOUR_MS = 3_600_000;
+
+test("blocks are read again after the system has dropped them, but not twice in a row", async () => {
+  const system = await systemKeeping(100);
+  expect([system.pass(), system.pass()]).toEqual([100, 0]);
+
+  system.kept = [];
+  expect([system.pass(), system.pass()]).toEqual([100, 0]);
+
+  system.kept = [];
+  expect(system.pass()).toBe(0);
+  system.nowMs += HOUR_MS;
+  expect(system.pass()).toBe(100);
+});
+
+test("no more blocks are read if the system does not keep them, also much later", async () => {
+  const system = await systemKeeping(20);
+  expect(system.pass()).toBeLessThan(40);
+
+  system.nowMs += HOUR_MS;
+  expect(system.pass()).toBe(0);
+});
+
+test("blocks are not read again because some reads lose the processor", async () => {
+  const system = await systemKeeping(100);
+  system.pass();
+
+  system.stallsEvery = 10;
+  expect(system.pass()).toBe(0);
 });
