@@ -1,4 +1,3 @@
-import { copyBytes } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import { HEAD_BYTES, TREE_KEY_BYTES_MAX } from "./tree-page.ts";
 
@@ -9,6 +8,9 @@ export const NEWEST_VERSION: number = Number.MAX_SAFE_INTEGER;
 
 /** No version: a position with it is behind every row of its key. */
 export const BEHIND_ALL_VERSIONS = -1;
+
+/** Below this many bytes a loop beats `set`. Every search comes here, so the loop is not that of `copyBytes`, which sees many classes of arrays. */
+const COPY_LOOP_BYTES = 48;
 
 /**
  * A position in a tree's order: a key and a version. Entries of the key that are newer stand before
@@ -42,7 +44,8 @@ export class Probe {
     const length = to - from;
     assert(length <= TREE_KEY_BYTES_MAX, "a key of a tree has at most 1,100 bytes");
     const own = this.bytes;
-    copyBytes(own, 0, bytes, from, length);
+    if (length > COPY_LOOP_BYTES) own.set(bytes.subarray(from, to));
+    else for (let at = 0; at < length; at++) own[at] = bytes[from + at]!;
     for (let at = length; at < length + HEAD_BYTES; at++) own[at] = 0;
     this.length = length;
     this.versionHigh = Math.floor(version / TWO_32);

@@ -1,4 +1,3 @@
-import { readU32 } from "@kvs/codec";
 import { PAGE_BYTES, PAGE_HEADER_BYTES, type PageId, type PageView } from "@kvs/pager";
 
 /**
@@ -263,7 +262,10 @@ export function cellValueAt(page: PageView, slot: number): number {
 /** The child right of the separator at `slot`, or the first child for slot -1. */
 export function childAt(page: PageView, slot: number): PageId {
   if (slot < 0) return firstChild(page);
-  return readU32(page.u8, cellAt(page, slot)) as PageId;
+  const { u8 } = page;
+  const at = cellAt(page, slot);
+  const low = u8[at]! | (u8[at + 1]! << 8) | (u8[at + 2]! << 16);
+  return ((low | (u8[at + 3]! << 24)) >>> 0) as PageId;
 }
 
 /** Length of the cell of the entry at `slot`. */
