@@ -1,9 +1,12 @@
 /** Reads are judged in windows of so many. */
 const WINDOW_READS = 256;
-/** The slow reads of a window: a few have only lost the processor, and many have waited for the disk. */
+/** With at most `FEW` slow reads in a window, the file counts as cached. With `MANY` it does not, and the window ends early. */
 const SlowReads = { FEW: 4, MANY: 64 } as const;
-/** A load that changes between cached and other pages looks like one eviction after another. */
-const PAUSE_MS = 300_000;
+/**
+ * The least time between two reports grows from ten seconds to twelve hours. A load that changes between cached and other pages
+ * of a large file looks like one eviction after another.
+ */
+const Pause = { FIRST_MS: 10_000, FACTOR: 4, LONGEST_MS: 43_200_000 } as const;
 
 /**
  * Notices from the speed of reads that the operating system has evicted a file which it had cached, as it may in an idle night
@@ -13,9 +16,10 @@ export class EvictionWatch {
   #reads = 0;
   #slowReads = 0;
   #wasCached = false;
+  #pauseMs: number = Pause.FIRST_MS;
   #pausedUntilMs = -Infinity;
 
-  /** Counts a read. @returns True once for each eviction. */
+  /** Counts a read. @returns Whether reads that were fast have become slow, unless that was reported recently. */
   note(isSlow: boolean, nowMs: number): boolean {
     if (isSlow) this.#slowReads++;
     const isCold = this.#slowReads === SlowReads.MANY;
@@ -24,7 +28,8 @@ export class EvictionWatch {
     this.#reads = this.#slowReads = 0;
     if (!isCold || !this.#wasCached || nowMs < this.#pausedUntilMs) return false;
     this.#wasCached = false;
-    this.#pausedUntilMs = nowMs + PAUSE_MS;
+    this.#pausedUntilMs = nowMs + this.#pauseMs;
+    this.#pauseMs = Math.min(this.#pauseMs * Pause.FACTOR, Pause.LONGEST_MS);
     return true;
   }
 }

@@ -14,8 +14,8 @@ const SLOW_PAGE_MS = 0.03;
 /** After so many blocks, an early one has arrived, and can show whether the system keeps them. */
 const SAMPLED_FROM_BLOCKS = 8;
 /** So many slow samples in a row are not the processor's fault. */
-const SLOW_SAMPLES_MAX = 3;
-/** Fast reads in a row after which a block's memory is given up. Among slow reads it would be made again and again. */
+const SLOW_SAMPLES_MAX = 8;
+/** Fast reads after which a block's memory is given up. Among slow reads it would be made again and again. */
 const WASTE_KEPT_READS = 4096;
 /** Pages from one sample to the next: the system reads ahead of neighbours. */
 const SAMPLE_STRIDE = 131;
@@ -44,7 +44,7 @@ export class ReadAround {
   #slowSamples = 0;
   /** Whether the disk was asked for the last page of a block that was not read. */
   #isSlow = false;
-  /** Of such pages, how many in a row did not ask the disk. */
+  /** How many pages did not ask the disk since the last block was read. */
   #fastReads = 0;
   /** What the blocks are read into; nobody looks at it. */
   #waste: Uint8Array | undefined;
@@ -94,13 +94,9 @@ export class ReadAround {
     const result = read();
     if (result === undefined) return result;
     const isSlow = this.#clock.monotonicMs() - startMs > SLOW_PAGE_MS;
-    if (this.#blocksLeft > 0 && !this.#seen.has(blockOf(id))) {
-      this.#isSlow = isSlow;
-      this.#fastReads = isSlow ? 0 : this.#fastReads + 1;
-      if (this.#fastReads === WASTE_KEPT_READS) this.#waste = undefined;
-    } else if (this.#evictions.note(isSlow, startMs)) {
-      this.#forgetBlocks();
-    }
+    if (this.#blocksLeft > 0 && !this.#seen.has(blockOf(id))) this.#isSlow = isSlow;
+    else if (this.#evictions.note(isSlow, startMs)) this.#forgetBlocks();
+    if (!isSlow && ++this.#fastReads === WASTE_KEPT_READS) this.#waste = undefined;
     return result;
   }
 
@@ -121,6 +117,7 @@ export class ReadAround {
     this.#seen.add(block);
     this.#order.push(block);
     this.#blocksLeft--;
+    this.#fastReads = 0;
     const waste = this.#waste ?? new Uint8Array(BLOCK_PAGES * PAGE_BYTES);
     if (this.#order.length >= SAMPLED_FROM_BLOCKS) this.#sample(waste.subarray(0, PAGE_BYTES));
     this.#waste = this.#blocksLeft === 0 ? undefined : waste;

@@ -3,7 +3,7 @@ import { toPageId, toPageLsn } from "../src/index.ts";
 import { ReadAround } from "../src/read-around.ts";
 import { makeWorld, openPager, readPageSync, writePage } from "./fixture.ts";
 
-test("a block is read once, whatever becomes of it, and every page has its own content", async () => {
+test("a block whose read fails is not tried again, and every page has its own content", async () => {
   const world = makeWorld({ buggify: ["pager.read-around"] });
   const first = await openPager(world, { frames: 8 });
   await first.grow(20);
@@ -59,11 +59,17 @@ test("among slow and fast reads, all blocks are read into the same memory", asyn
 async function systemKeeping(keptBlocks: number) {
   const { environment } = makeWorld();
   const file = await environment.disk.open("file", { create: true });
-  const system = { nowMs: 0, kept: [] as number[], blockReads: 0, stallsEvery: Infinity, pass };
+  const system = {
+    nowMs: 0,
+    kept: [] as number[],
+    blockReads: 0,
+    stalls: (_read: number): boolean => false,
+    pass,
+  };
   let reads = 0;
   file.readAtSync = (target, position) => {
     const block = Math.floor(position / BLOCK_BYTES);
-    if (!system.kept.includes(block) || ++reads % system.stallsEvery === 0) system.nowMs++;
+    if (!system.kept.includes(block) || system.stalls(++reads)) system.nowMs++;
     if (target.length === BLOCK_BYTES) {
       system.kept = [...system.kept, block].slice(-keptBlocks);
       system.blockReads++;
@@ -73,10 +79,11 @@ async function systemKeeping(keptBlocks: number) {
   const clock = { ...environment.clock, monotonicMs: () => system.nowMs };
   const around = new ReadAround({ ...environment, clock }, file, 4096);
   const page = new Uint8Array(4096);
-  /** Reads twenty pages of each block, and returns how many blocks were read whole. */
-  function pass(): number {
+  /** Reads 2,000 pages, of each block in turn or of only one, and returns how many blocks were read whole. */
+  function pass(only?: number): number {
     system.blockReads = 0;
-    for (let read = 0; read < 2000; read++) around.readSync(toPageId((read % 100) * 512 + 3), page);
+    for (let read = 0; read < 2000; read++)
+      around.readSync(toPageId((only ?? read % 100) * 512 + 3), page);
     return system.blockReads;
   }
   return system;
@@ -109,6 +116,26 @@ test("blocks are not read again because some reads lose the processor", async ()
   const system = await systemKeeping(100);
   system.pass();
 
-  system.stallsEvery = 10;
+  system.stalls = (read) => read % 10 === 0;
   expect(system.pass()).toBe(0);
+});
+
+test("a few samples in a row that lose the processor do not end the reading of blocks", async () => {
+  const system = await systemKeeping(100);
+  system.stalls = () => system.blockReads >= 20 && system.blockReads < 25;
+
+  expect(system.pass()).toBe(100);
+});
+
+test("a load that changes between hot and cold pages of a large file has blocks read twice a day", async () => {
+  const system = await systemKeeping(20);
+  system.pass();
+
+  const hours = Array.from({ length: 48 }, () => {
+    system.nowMs += HOUR_MS;
+    return system.pass(system.kept.at(-1)) + system.pass();
+  });
+
+  expect(hours.slice(24).filter((blocks) => blocks > 0)).toHaveLength(2);
+  expect(Math.max(...hours)).toBeLessThan(40);
 });
