@@ -4,7 +4,7 @@ const WINDOW_READS = 256;
 const SlowReads = { FEW: 4, MANY: 64 } as const;
 /**
  * The least time between two reports grows from ten seconds to twelve hours. A load that changes between cached and other pages
- * of a large file looks like one eviction after another.
+ * of a large file looks like one eviction after another. The time is short again after twelve more hours without a report.
  */
 const Pause = { FIRST_MS: 10_000, FACTOR: 4, LONGEST_MS: 43_200_000 } as const;
 
@@ -28,6 +28,7 @@ export class EvictionWatch {
     this.#reads = this.#slowReads = 0;
     if (!isCold || !this.#wasCached || nowMs < this.#pausedUntilMs) return false;
     this.#wasCached = false;
+    if (nowMs - this.#pausedUntilMs > Pause.LONGEST_MS) this.#pauseMs = Pause.FIRST_MS;
     this.#pausedUntilMs = nowMs + this.#pauseMs;
     this.#pauseMs = Math.min(this.#pauseMs * Pause.FACTOR, Pause.LONGEST_MS);
     return true;

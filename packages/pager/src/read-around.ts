@@ -39,7 +39,6 @@ export class ReadAround {
   readonly #isForced: boolean;
   readonly #evictions = new EvictionWatch();
   readonly #blocksMax: number;
-  #blocksLeft: number;
   #underWay = 0;
   #slowSamples = 0;
   /** Whether the disk was asked for the last page of a block that was not read. */
@@ -53,7 +52,7 @@ export class ReadAround {
     this.#clock = environment.clock;
     this.#file = file;
     this.#isForced = environment.hooks.buggify("pager.read-around");
-    this.#blocksLeft = this.#blocksMax = Math.ceil((frameCount * CACHES_MAX) / BLOCK_PAGES);
+    this.#blocksMax = Math.ceil((frameCount * CACHES_MAX) / BLOCK_PAGES);
   }
 
   /** `readFullyAtSync` of a page. */
@@ -89,12 +88,16 @@ export class ReadAround {
       });
   }
 
+  get #hasStopped(): boolean {
+    return this.#order.length === this.#blocksMax || this.#slowSamples === SLOW_SAMPLES_MAX;
+  }
+
   #timed<T>(id: PageId, read: () => T): T {
     const startMs = this.#clock.monotonicMs();
     const result = read();
     if (result === undefined) return result;
     const isSlow = this.#clock.monotonicMs() - startMs > SLOW_PAGE_MS;
-    if (this.#blocksLeft > 0 && !this.#seen.has(blockOf(id))) this.#isSlow = isSlow;
+    if (!this.#hasStopped && !this.#seen.has(blockOf(id))) this.#isSlow = isSlow;
     else if (this.#evictions.note(isSlow, startMs)) this.#forgetBlocks();
     if (!isSlow && ++this.#fastReads === WASTE_KEPT_READS) this.#waste = undefined;
     return result;
@@ -103,12 +106,11 @@ export class ReadAround {
   #forgetBlocks(): void {
     this.#seen.clear();
     this.#order.length = 0;
-    this.#blocksLeft = this.#blocksMax;
     this.#slowSamples = 0;
   }
 
   #blockToRead(id: PageId): number | undefined {
-    if (this.#blocksLeft === 0 || !(this.#isSlow || this.#isForced)) return undefined;
+    if (this.#hasStopped || !(this.#isSlow || this.#isForced)) return undefined;
     const block = blockOf(id);
     return this.#seen.has(block) ? undefined : block;
   }
@@ -116,11 +118,10 @@ export class ReadAround {
   #begin(block: number): Uint8Array {
     this.#seen.add(block);
     this.#order.push(block);
-    this.#blocksLeft--;
     this.#fastReads = 0;
     const waste = this.#waste ?? new Uint8Array(BLOCK_PAGES * PAGE_BYTES);
     if (this.#order.length >= SAMPLED_FROM_BLOCKS) this.#sample(waste.subarray(0, PAGE_BYTES));
-    this.#waste = this.#blocksLeft === 0 ? undefined : waste;
+    this.#waste = this.#hasStopped ? undefined : waste;
     return waste;
   }
 
@@ -136,7 +137,6 @@ export class ReadAround {
     }
     const isSlow = this.#clock.monotonicMs() - startMs > SLOW_PAGE_MS;
     this.#slowSamples = isSlow ? this.#slowSamples + 1 : 0;
-    if (this.#slowSamples === SLOW_SAMPLES_MAX) this.#blocksLeft = 0;
   }
 }
 

@@ -139,3 +139,16 @@ test("a load that changes between hot and cold pages of a large file has blocks 
   expect(hours.slice(24).filter((blocks) => blocks > 0)).toHaveLength(2);
   expect(Math.max(...hours)).toBeLessThan(40);
 });
+
+test("after a day without an eviction, the pause is short again", async () => {
+  const system = await systemKeeping(100);
+  const evictAfter = (hours: number) => {
+    system.pass();
+    system.nowMs += hours * HOUR_MS;
+    system.kept = [];
+    return system.pass();
+  };
+  for (let round = 0; round < 10; round++) evictAfter(13);
+
+  expect([evictAfter(25), evictAfter(1)]).toEqual([100, 100]);
+});
