@@ -1,10 +1,12 @@
-import { copyBytes, copyWords, wordsOf } from "@kvs/btree";
 import {
   ByteReader,
   type ByteSlabs,
   ByteWriter,
   compareBytes,
+  copyBytes,
+  copyWords,
   varintLength,
+  wordsOf,
   writeVarint,
 } from "@kvs/codec";
 import { type TurnBudget, assert } from "@kvs/env";

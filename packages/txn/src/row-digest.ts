@@ -9,8 +9,7 @@
  *
  * Nodes of different releases compare these hashes. The hashed bytes, `RUN_BYTES` and the length of a row must not change.
  */
-import { copyBytes } from "@kvs/btree";
-import { ByteWriter } from "@kvs/codec";
+import { ByteWriter, copyBytes } from "@kvs/codec";
 import { type Environment, type Hashes, TurnBudget, assert, hashesOf } from "@kvs/env";
 import { CATALOG_TREE } from "./forest.ts";
 import { RowBytes } from "./scan.ts";

@@ -13,7 +13,6 @@ import {
   type ValuePacking,
   cellValueAt,
   cellValueLength,
-  copyBytes,
   copyKey,
   countValues,
   entryCount,
@@ -23,7 +22,7 @@ import {
   readOverflow,
   valueMovesOf,
 } from "@kvs/btree";
-import { compareBytes } from "@kvs/codec";
+import { compareBytes, copyBytes } from "@kvs/codec";
 import { ManyFields, type TurnBudget, assert } from "@kvs/env";
 import { PageMiss, type PageView, type Pager } from "@kvs/pager";
 import { type Timestamp } from "./timestamp.ts";

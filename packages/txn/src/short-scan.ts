@@ -8,9 +8,8 @@ import {
   type TreeState,
   cellValueAt,
   cellValueLength,
-  copyBytes,
 } from "@kvs/btree";
-import { ByteSlabs } from "@kvs/codec";
+import { ByteSlabs, copyBytes } from "@kvs/codec";
 import { type Random } from "@kvs/env";
 import { PageMiss, type Pager } from "@kvs/pager";
 import { type Entry, compareKey, loadingPages } from "./scan.ts";

@@ -1,6 +1,13 @@
-import { ByteWriter, type Feature, type MemberNames, type Turns, compareBytes } from "@kvs/codec";
+import {
+  ByteWriter,
+  type Feature,
+  type MemberNames,
+  type Turns,
+  compareBytes,
+  copyBytes,
+} from "@kvs/codec";
 import { ManyFields, isKvsError } from "@kvs/env";
-import { KeySorter, type RowBytes, copyBytes, encodePuts } from "@kvs/txn";
+import { KeySorter, type RowBytes, encodePuts } from "@kvs/txn";
 import { type RowAccess } from "../rows/row-access.ts";
 import { keyOfRow, storedDocument } from "../rows/rows.ts";
 import { flagKeys } from "./index-changes.ts";

@@ -2,12 +2,13 @@ import {
   ByteWriter,
   type DocumentValue,
   EMPTY_ARRAY_KEY,
+  copyBytes,
   digestOf,
   encodeValueKey,
   readVarint,
   writeValueKey,
 } from "@kvs/codec";
-import { type RowBytes, copyBytes } from "@kvs/txn";
+import { type RowBytes } from "@kvs/txn";
 import { collate } from "../language/collation/collation.ts";
 import { SPACE_BYTES, rowKey, rowKeyOfTail } from "../rows/rows.ts";
 import type { IndexLayout } from "./index-kind.ts";

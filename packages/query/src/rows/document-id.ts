@@ -5,6 +5,7 @@ import {
   MemberWalk,
   bsonTypeOf,
   compareBytes,
+  copyBytes,
   documentOf,
   encodeBase64,
   encodeDocument,
@@ -15,7 +16,6 @@ import {
 } from "@kvs/codec";
 import { type ErrorDetails } from "@kvs/env";
 import { QUERY_LIMITS, protocolError } from "@kvs/protocol";
-import { copyBytes } from "@kvs/txn";
 import { showValue } from "../language/show-value.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import { SPACE_BYTES, rowKey, rowKeyOfTail, writeSpace } from "./rows.ts";
