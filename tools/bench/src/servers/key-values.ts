@@ -267,7 +267,12 @@ export const openRedis: OpenKeyValues = async (context) => {
     put: (index: number) => client.set(keyAt(index, keys), VALUE),
   };
   if (!isLoaded) await runCallers(LOAD_CALLERS, keys, operations.put);
-  return { run: (load) => runLoad(load, pid, operations), close: () => server.stop() };
+  const version = /redis_version:(\S+)/.exec(await client.info("server"))?.[1];
+  return {
+    note: `Redis ${version ?? "of unknown version"}, appendfsync always`,
+    run: (load) => runLoad(load, pid, operations),
+    close: () => server.stop(),
+  };
 };
 
 function runLoad(
