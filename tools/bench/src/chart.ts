@@ -1,18 +1,18 @@
-/** Draws the chart of docs/benchmarks.md from the tables of that page, so that the two cannot disagree. */
+/** Draws the chart of docs/benchmarks.md from the first table of that page, so that the two cannot disagree. */
 
-/** One table of the page that compares KVS with a peer. */
 interface Comparison {
-  readonly title: string;
-  readonly rows: { readonly label: string; readonly ratio: string }[];
+  readonly peer: string;
+  readonly label: string;
+  readonly ratio: string;
 }
 
 const WIDTH = 760;
 const MARGIN = 20;
 const ROW_HEIGHT = 19;
 const TITLE_HEIGHT = 30;
-const PLOT = { left: 290, right: 715, top: 84 };
+const PLOT = { left: 270, right: 715, top: 84 };
 /** The ratios that the axis marks. It is logarithmic, so that half and twice the speed give bars of the same length. */
-const TICKS = [0.25, 0.5, 1, 2, 4, 8, 16, 32];
+const TICKS = [0.125, 0.25, 0.5, 1, 2, 4, 8, 16];
 /** The page asks its readers to treat ratios in this range as a tie. */
 const TIE = { least: 0.8, greatest: 1.2 };
 
@@ -35,13 +35,13 @@ text { font: 13px system-ui, "Segoe UI", Helvetica, Arial, sans-serif; fill: #1f
 }
 `;
 
-/** Returns an SVG with one bar for each row of the page's tables that have the columns Operation, KVS, a peer, and Ratio. */
+/** Returns an SVG with one bar for each row of the page's first table, which has the columns Against, Operation and Ratio. */
 export function drawChart(page: string): string {
   const bars: string[] = [];
   let y = PLOT.top;
-  for (const { title, rows } of readComparisons(page)) {
+  for (const [peer, rows] of Map.groupBy(readComparisons(page), (row) => row.peer)) {
     y += TITLE_HEIGHT;
-    bars.push(text(MARGIN, y - 6, title, 'class="group"'));
+    bars.push(text(MARGIN, y - 6, `Against ${peer}`, 'class="group"'));
     for (const { label, ratio } of rows) {
       bars.push(...drawBar(y, label, ratio));
       y += ROW_HEIGHT;
@@ -49,7 +49,7 @@ export function drawChart(page: string): string {
   }
   const bottom = y + 8;
   const height = bottom + 58;
-  const title = "Speed of KVS relative to other databases";
+  const title = "KVS relative to other databases";
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}" role="img">`,
     `<title>${title}</title>`,
@@ -64,29 +64,21 @@ export function drawChart(page: string): string {
 }
 
 function readComparisons(page: string): Comparison[] {
-  const comparisons: Comparison[] = [];
-  let heading = "";
-  let current: Comparison | undefined;
-  for (const line of page.replaceAll("`", "").split("\n")) {
-    if (line.startsWith("## ")) heading = line.slice(3);
-    const [, label = "", , peer, ratio = ""] = line.split("|").map((cell) => cell.trim());
-    if (!line.startsWith("|")) {
-      current = undefined;
-    } else if (ratio === "Ratio") {
-      current = { title: `${heading}, against ${peer}`, rows: [] };
-      comparisons.push(current);
-    } else if (!label.startsWith("-")) {
-      current?.rows.push({ label, ratio });
-    }
-  }
-  return comparisons;
+  const table = /^\|.*(?:\n\|.*)+/m.exec(page.replaceAll("`", ""))?.[0] ?? "";
+  const [names, , ...rows] = table.split("\n").map((line) => line.split(/\s*\|\s*/));
+  const column = (name: string): number => {
+    if (!names!.includes(name)) throw new Error(`the first table has no column "${name}"`);
+    return names!.indexOf(name);
+  };
+  const [peer, label, ratio] = [column("Against"), column("Operation"), column("Ratio")];
+  return rows.map((cells) => ({ peer: cells[peer]!, label: cells[label]!, ratio: cells[ratio]! }));
 }
 
 function drawLegend(y: number): string[] {
   const entries = [
-    ["faster", "KVS is faster"],
+    ["faster", "KVS is better"],
     ["tie", `Tie (${TIE.least} to ${TIE.greatest})`],
-    ["slower", "KVS is slower"],
+    ["slower", "KVS is worse"],
   ] as const;
   return entries.flatMap(([kind, label], index) => {
     const x = MARGIN + 140 * index;
@@ -99,7 +91,7 @@ function drawLegend(y: number): string[] {
 
 function drawAxis(bottom: number): string[] {
   const centered = 'text-anchor="middle"';
-  const caption = "Speed of KVS divided by that of the peer (logarithmic scale)";
+  const caption = "Times as fast or as compact as the peer (logarithmic scale)";
   return [
     ...TICKS.flatMap((tick) => {
       const x = xOf(tick);

@@ -1,4 +1,4 @@
-/** Redraws docs/benchmarks.svg from the tables of docs/benchmarks.md. */
+/** Redraws docs/benchmarks.svg from the first table of docs/benchmarks.md. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { drawChart } from "./chart.ts";
 

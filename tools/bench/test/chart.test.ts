@@ -7,13 +7,13 @@ function read(path: string): string {
 }
 
 function pageWith(...ratios: string[]): string {
-  const rows = ratios.map((ratio) => `| \`a\` < ${ratio} | 1/s | 1/s | ${ratio} |`);
+  const rows = ratios.map((ratio) => `| Redis | \`a\` < ${ratio} | 1/s | 1/s | ${ratio} |`);
   const other = ["| Failure | Median | Slowest |", "|---|--:|--:|", "| Killed | 1 ms | 2 ms |"];
-  const header = ["| Operation | KVS | Redis | Ratio |", "|---|--:|--:|--:|"];
-  return ["## One server", "", ...header, ...rows, "", ...other].join("\n");
+  const header = ["| Against | Operation | KVS | Peer | Ratio |", "|---|---|--:|--:|--:|"];
+  return ["# Benchmarks", "", ...header, ...rows, "", ...other].join("\n");
 }
 
-test("the committed chart shows the tables of the page", () => {
+test("the committed chart shows the table of the page", () => {
   const chart = drawChart(read("../../../docs/benchmarks.md"));
 
   expect(read("../../../docs/benchmarks.svg"), "run node tools/bench/src/write-chart.ts").toBe(
@@ -29,11 +29,15 @@ test("half and twice the speed give bars of one length, on both sides of 1", () 
   expect(bars.map(([, kind]) => kind)).toEqual(["slower", "faster"]);
   expect(slower!.x + slower!.width).toBe(faster!.x);
   expect(Math.abs(slower!.width - faster!.width)).toBeLessThanOrEqual(1);
-  expect(chart).toContain(">One server, against Redis<");
+  expect(chart.match(/>Against Redis</g)).toHaveLength(1);
   expect(chart).toContain(">a &lt; 0.5<");
   expect(chart).not.toContain("Killed");
 });
 
 test.each(["40", "0.1", "fast"])("the ratio %s is refused, not drawn off the axis", (ratio) => {
   expect(() => drawChart(pageWith(ratio))).toThrow("is not on the chart's axis");
+});
+
+test("a page that begins with another table is refused, not drawn empty", () => {
+  expect(() => drawChart(`| Failure |\n|---|\n\n${pageWith("1")}`)).toThrow('no column "Against"');
 });
