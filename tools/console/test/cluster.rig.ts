@@ -84,6 +84,8 @@ test("the leader's page keeps what it knows when its node dies, and continues wh
   expect(link).toBe(`${follower.origin}/#/nodes`);
   await checkLook(page, "cluster-stale");
   await event(await openConsole(link!), `${leader.name} stopped answering the leader`);
+  // The verification has a poll of its own, whose next answer may come later than that of the nodes.
+  await page.route("**/cluster/verify", () => undefined);
 
   await leader.restart();
 

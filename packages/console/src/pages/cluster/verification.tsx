@@ -57,6 +57,10 @@ export function Verification({ watched }: { readonly watched: Watched }): VNode 
   const { running, last } = status.value ?? {};
   // The page says at its top that its node does not answer.
   const isStale = watched.failure !== undefined;
+  // An error from that time must not appear when the node is back, before the next poll.
+  const outageError = useRef<unknown>(undefined);
+  if (isStale) outageError.current = status.error;
+  const pollError = status.error === outageError.current ? undefined : status.error;
   const isRunning = running !== undefined && status.error === undefined;
   return (
     <Section
@@ -68,7 +72,7 @@ export function Verification({ watched }: { readonly watched: Watched }): VNode 
         </Button>
       }
     >
-      {!isStale && <ErrorNotice error={start.error ?? status.error} />}
+      {!isStale && <ErrorNotice error={start.error ?? pollError} />}
       {isRunning && <Running progress={running.progress} />}
       {status.value !== undefined && last === undefined && (
         <p class="card muted">No verification has ended yet.</p>
