@@ -24,9 +24,9 @@ text { font: 13px system-ui, "Segoe UI", Helvetica, Arial, sans-serif; fill: #1f
 .paper { fill: #ffffff }
 .grid { stroke: #d8dee4 }
 .equal { stroke: #1f2328 }
-.faster { fill: #2f81d8 }
+.better { fill: #2f81d8 }
 .tie { fill: #8c959f }
-.slower { fill: #e0761f }
+.worse { fill: #e0761f }
 @media (prefers-color-scheme: dark) {
   text { fill: #e6edf3 }
   .paper { fill: #161b22 }
@@ -76,9 +76,9 @@ function readComparisons(page: string): Comparison[] {
 
 function drawLegend(y: number): string[] {
   const entries = [
-    ["faster", "KVS is better"],
+    ["better", "KVS is better"],
     ["tie", `Tie (${TIE.least} to ${TIE.greatest})`],
-    ["slower", "KVS is worse"],
+    ["worse", "KVS is worse"],
   ] as const;
   return entries.flatMap(([kind, label], index) => {
     const x = MARGIN + 140 * index;
@@ -110,7 +110,7 @@ function drawBar(y: number, label: string, ratioText: string): string[] {
   if (!(ratio >= TICKS[0]! && ratio <= TICKS.at(-1)!)) {
     throw new RangeError(`the ratio "${ratioText}" of "${label}" is not on the chart's axis`);
   }
-  const kind = ratio <= TIE.least ? "slower" : ratio > TIE.greatest ? "faster" : "tie";
+  const kind = ratio <= TIE.least ? "worse" : ratio > TIE.greatest ? "better" : "tie";
   const [left, right] = [xOf(Math.min(ratio, 1)), xOf(Math.max(ratio, 1))];
   return [
     text(MARGIN + 12, y + 13, label),

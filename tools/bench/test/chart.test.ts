@@ -25,10 +25,10 @@ test("half and twice the speed give bars of one length, on both sides of 1", () 
   const chart = drawChart(pageWith("0.5", "2"));
 
   const bars = [...chart.matchAll(/class="(\w+)" x="(\d+)" y="\d+" width="(\d+)" height="13"/g)];
-  const [slower, faster] = bars.map(([, kind, x, width]) => ({ kind, x: +x!, width: +width! }));
-  expect(bars.map(([, kind]) => kind)).toEqual(["slower", "faster"]);
-  expect(slower!.x + slower!.width).toBe(faster!.x);
-  expect(Math.abs(slower!.width - faster!.width)).toBeLessThanOrEqual(1);
+  const [worse, better] = bars.map(([, kind, x, width]) => ({ kind, x: +x!, width: +width! }));
+  expect(bars.map(([, kind]) => kind)).toEqual(["worse", "better"]);
+  expect(worse!.x + worse!.width).toBe(better!.x);
+  expect(Math.abs(worse!.width - better!.width)).toBeLessThanOrEqual(1);
   expect(chart.match(/>Against Redis</g)).toHaveLength(1);
   expect(chart).toContain(">a &lt; 0.5<");
   expect(chart).not.toContain("Killed");
