@@ -23,6 +23,7 @@ export interface Mail {
 export interface JobQueue extends Subject {
   /** Absent if the server has several processes. */
   readonly pid?: number;
+  readonly note?: string;
   add(mail: Mail): Promise<unknown>;
   /** Whether the end of a job that has run is still to be stored. */
   isRunning(): Promise<boolean>;
@@ -64,6 +65,7 @@ export const openBullMq: OpenQueue = async (folder, handle) => {
   );
   return {
     pid: server.pid,
+    note: server.note,
     add: (mail) => queue.add(QUEUE, mail),
     isRunning: async () => (await queue.getActiveCount()) > 0,
     close: async () => {

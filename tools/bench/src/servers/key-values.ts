@@ -267,9 +267,8 @@ export const openRedis: OpenKeyValues = async (context) => {
     put: (index: number) => client.set(keyAt(index, keys), VALUE),
   };
   if (!isLoaded) await runCallers(LOAD_CALLERS, keys, operations.put);
-  const version = /redis_version:(\S+)/.exec(await client.info("server"))?.[1];
   return {
-    note: `Redis ${version ?? "of unknown version"}, appendfsync always`,
+    note: server.note,
     run: (load) => runLoad(load, pid, operations),
     close: () => server.stop(),
   };

@@ -7,11 +7,14 @@ import { endChild, startChild } from "./child-process.ts";
 /** Redis with every write synced before it is answered, and one client that gathers requests. */
 export class RedisServer {
   readonly client: Redis;
+  /** Its version and durability, for the note of a row. */
+  readonly note: string;
   readonly #process: ChildProcess;
 
-  private constructor(process: ChildProcess, client: Redis) {
+  private constructor(process: ChildProcess, client: Redis, note: string) {
     this.#process = process;
     this.client = client;
+    this.note = note;
   }
 
   /** @returns Why there is none, if the program is missing and cannot be installed. */
@@ -31,8 +34,9 @@ export class RedisServer {
     const server = startChild("redis-server", parameters, { stdio: "ignore" });
     const client = new Redis({ host: "127.0.0.1", port, enableAutoPipelining: true });
     client.on("error", () => undefined); // it tries again until the server listens
-    await client.ping();
-    return new RedisServer(server, client);
+    const version = /redis_version:(\S+)/.exec(await client.info("server"))?.[1];
+    const note = `Redis ${version ?? "of unknown version"}, appendfsync ${settings.appendfsync}`;
+    return new RedisServer(server, client, note);
   }
 
   get pid(): number {

@@ -53,7 +53,8 @@ function jobs(open: OpenQueue): Contender {
       const opened = await open(folder, () => handled.tick());
       if (typeof opened === "string") return { type: "unavailable", reason: opened };
       queue = opened;
-      return { type: "ready", dispose: () => queue.close() };
+      const { note } = queue;
+      return { type: "ready", ...(note !== undefined && { note }), dispose: () => queue.close() };
     },
     run: async (context) => {
       const count = Math.max(CALLERS, context.operations(JOBS));
