@@ -63,6 +63,12 @@ function scratchFolders(): string[] {
   return readdirSync(folder).filter((name) => /^kvs-(?:restore|verify)-/.test(name));
 }
 
+/** Only the note says so. The store's files appear earlier, and a ping may cross the link in between. */
+function isUnpacked(scratch: string): boolean {
+  const note = join(folder, scratch, "restore.json");
+  return existsSync(note) && "restored" in JSON.parse(readFileSync(note, "utf8"));
+}
+
 /** Runs a command over a link that carries nothing from the first chunk on that `stalls`, and kills it then. */
 async function killAtStall(words: string[], stalls: (chunk: Buffer) => boolean): Promise<void> {
   const { port } = new URL(url());
@@ -181,9 +187,9 @@ test("an interrupted restore is not resumed by words that mean a later moment by
   const forms = { relative: ["--at", "now"], newest: [] };
   for (const [into, at] of Object.entries(forms)) {
     const earlier = scratchFolders();
-    const isUnpacked = (name: string): boolean =>
-      !earlier.includes(name) && existsSync(join(folder, name, "store/pages.kvs"));
-    await killAtStall([...words, into, ...at], () => scratchFolders().some(isUnpacked));
+    await killAtStall([...words, into, ...at], () =>
+      scratchFolders().some((name) => !earlier.includes(name) && isUnpacked(name)),
+    );
   }
   await write("Friday");
 
