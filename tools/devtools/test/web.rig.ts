@@ -3,6 +3,7 @@ import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, readFile, readdir, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
+import { createRequire } from "node:module";
 import { type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -26,6 +27,8 @@ const QUIET = {
   DO_NOT_TRACK: "1",
   BUN_RUNTIME_TRANSPILER_CACHE_PATH: "0",
 };
+/** Room for the application's own code and the helpers of Vite, after gzip. */
+const APPLICATION_BYTES = 1000;
 const RESULT = { names: ["page", "grace", "ada"], total: 6, lastByte: 3, isEachOnce: true };
 
 let project: UserProject;
@@ -126,12 +129,13 @@ function call(page: Page, method: string, argument: unknown): Promise<unknown> {
 
 test("Vite takes the web client for kvsdb, and nothing else of the package", async () => {
   const files = await readdir(project.path("web/dist/assets"));
+  // tools/conformance/test/web.test.ts limits the size of the client itself.
+  const client = createRequire(project.path("web/package.json")).resolve("kvsdb/web");
+  const bytesMax = gzipSync(await readFile(client)).length + APPLICATION_BYTES;
 
   expect(files.map((file) => file.split("-")[0]!).toSorted()).toEqual(["index", "worker"]);
-  for (const file of files) {
-    // With the application's own code, and the helpers of Vite. The limit is that of tools/conformance/test/web.test.ts.
-    expect(gzipSync(await readBuilt(`assets/${file}`)).length).toBeLessThan(119_000);
-  }
+  for (const file of files)
+    expect(gzipSync(await readBuilt(`assets/${file}`)).length).toBeLessThan(bytesMax);
 });
 
 test("a page over plain HTTP, without crypto.subtle, works through a failover", async () => {
