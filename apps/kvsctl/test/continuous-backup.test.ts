@@ -63,7 +63,7 @@ function scratchFolders(): string[] {
   return readdirSync(folder).filter((name) => /^kvs-(?:restore|verify)-/.test(name));
 }
 
-/** Only the note says so. The store's files appear earlier, and a ping may cross the link in between. */
+/** Whether a restore has recorded its version. Its store appears earlier, when a mere ping could make `killAtStall` end it. */
 function isUnpacked(scratch: string): boolean {
   const note = join(folder, scratch, "restore.json");
   return existsSync(note) && "restored" in JSON.parse(readFileSync(note, "utf8"));
