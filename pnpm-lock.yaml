@@ -2004,9 +2004,15 @@ importers:
       '@kvs/txn':
         specifier: workspace:*
         version: link:../../packages/txn
+      '@kvs/wal':
+        specifier: workspace:*
+        version: link:../../packages/wal
       rolldown:
         specifier: 'catalog:'
         version: 1.2.19
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
     devDependencies:
       '@kvs/kvsctl-app':
         specifier: workspace:*

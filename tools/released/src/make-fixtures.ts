@@ -1,12 +1,22 @@
 // Makes the fixtures of a release anew, or those that are named: node tools/released/src/make-fixtures.ts RELEASE [NAME…]
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync } from "node:fs";
+import { cpSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { packFixture } from "./fixture.ts";
+import { APPLICATION_DATA_MAKERS } from "./make-application-data.ts";
 import { DATA_MAKERS } from "./make-data.ts";
 import { LATER_DATA_MAKERS } from "./make-later-data.ts";
+import { LAYER_DATA_MAKERS } from "./make-layer-data.ts";
 import { RELEASES, ReleasedProgram, whyAbsent } from "./released-program.ts";
+
+/** The scripts that write fixtures, each with the format of the first release that can run it. */
+const SCRIPTS = [
+  { file: "make-data.ts", makers: DATA_MAKERS, format: 1 },
+  { file: "make-later-data.ts", makers: LATER_DATA_MAKERS, format: 16 },
+  { file: "make-application-data.ts", makers: APPLICATION_DATA_MAKERS, format: 22 },
+  { file: "make-layer-data.ts", makers: LAYER_DATA_MAKERS, format: 22 },
+] as const;
 
 const [releaseName, ...given] = process.argv.slice(2);
 const release = RELEASES.find(({ name }) => name === releaseName);
@@ -19,11 +29,16 @@ try {
   // Beside the packages of the release, so that it imports those.
   const scripts = program.pathOf("tools/released/src");
   cpSync(fileURLToPath(new URL(".", import.meta.url)), scripts, { recursive: true });
-  const makers = { ...DATA_MAKERS, ...(release.format > 2 && LATER_DATA_MAKERS) };
-  for (const name of given.length > 0 ? given : Object.keys(makers)) {
+  const zod = fileURLToPath(new URL("../node_modules/zod", import.meta.url));
+  symlinkSync(zod, program.pathOf("node_modules/zod"));
+  const runnable = SCRIPTS.filter(({ format }) => format <= release.format);
+  const names = runnable.flatMap(({ makers }) => Object.keys(makers));
+  for (const name of given.length > 0 ? given : names) {
     const folder = program.pathOf(join("made", name));
     mkdirSync(folder, { recursive: true });
-    const script = name in DATA_MAKERS ? "make-data.ts" : "make-later-data.ts";
+    const script = runnable.find(({ makers }) => name in makers)?.file;
+    if (script === undefined)
+      throw new Error(`the fixture must be one of ${names.join(", ")}, but got ${name}`);
     const command = [join(scripts, script), name, folder, String(release.format)];
     const { status, signal } = spawnSync(process.execPath, command, { stdio: "inherit" });
     if (status !== 0 && signal !== "SIGKILL") throw new Error(`the data of ${name} were not made`);

@@ -20,6 +20,7 @@ export const RELEASES: readonly Release[] = [
   { name: "30e44e9", commit: "30e44e99bfa7431d2691f9f47b8b721d07ad608a", format: 1 },
   { name: "fabda1a8", commit: "fabda1a8fe48a7aa66b8fa17e7bfcf158e263e11", format: 2 },
   { name: "3f42e9e0", commit: "3f42e9e07183282fe6aa178c03bfb38d13db0374", format: 16 },
+  { name: "4e992dc7", commit: "4e992dc7fda88695756674af5889a66d0ea2506c", format: 22 },
 ];
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
@@ -28,6 +29,7 @@ const PATHS = [
   "packages",
   "apps",
   "tools/conformance",
+  "package.json",
   "pnpm-workspace.yaml",
   ":(glob)tsconfig*.json",
   ":(glob)tools/toolchain/tsconfig*.json",

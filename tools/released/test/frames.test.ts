@@ -110,7 +110,10 @@ function messagesOf(frame: Uint8Array, statusIds: readonly unknown[]): Message[]
   const text = JSON.stringify(toPlain(compared), (_name, value: unknown) => {
     if (typeof value === "number" && value > LONG_MIN) return "a version";
     if (typeof value !== "string") return value;
-    return value.replace(/\b\d{13,}\b/, "a version").replace(/^t-\w+-\d+$/, "a transaction");
+    return value
+      .replace(/\b\d{13,}\b/, "a version")
+      .replace(/^t-\w+-\d+$/, "a transaction")
+      .replace(/^t-\w+-$/, "a transaction prefix");
   });
   return JSON.parse(text) as Message[];
 }

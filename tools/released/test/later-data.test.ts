@@ -44,11 +44,19 @@ const releases = RELEASES.filter(({ format }) => format >= FIRST_LATER_FORMAT);
 describe.each(releases)("the later stored forms of $name", (release) => {
   const unpack = (name: string): LaterManifest => unpackManifest(`${release.name}/${name}`);
 
-  test("are in the fixtures, for each of its formats", () => {
-    const stored = Object.keys(LATER_DATA_MAKERS).flatMap((name) => unpack(name).formats);
+  test("are in the fixtures, for each format that the release added", () => {
+    const names = [
+      ...Object.keys(LATER_DATA_MAKERS),
+      ...(release.format >= 22 ? ["application"] : []),
+    ];
+    // A release skips some earlier formats: for example, its first search index needs 17 instead of 9.
+    const firstAdded = RELEASES[RELEASES.indexOf(release) - 1]!.format + 1;
+
+    const stored = names.flatMap((name) => unpack(name).formats);
 
     const known = Array.from({ length: release.format + 1 }, (_, format) => format);
-    expect(new Set(stored)).toEqual(new Set(known.slice(FIRST_LATER_FORMAT)));
+    expect(stored).toEqual(expect.arrayContaining(known.slice(firstAdded)));
+    expect(known.slice(FIRST_LATER_FORMAT)).toEqual(expect.arrayContaining(stored));
   });
 
   test("work in a program, which restores its backup and ends its transaction across stores", async () => {

@@ -26,6 +26,7 @@ import {
   vi,
 } from "vitest";
 import { repeats } from "../../../vitest.config.ts";
+import { SECOND_REVISION } from "../src/application.ts";
 import { bundleProgram } from "../src/bundle-program.ts";
 import { type DatabaseContent, fill, readContent } from "../src/content.ts";
 import { type Features, checkFeatures, useFeatures, writeWithFeatures } from "../src/features.ts";
@@ -86,11 +87,15 @@ for (const release of RELEASES) {
       testClusters(release);
       testNewerFormats();
       testReadReplicas();
-      test("leases and queues work on a released server, or say that it is too old", () =>
-        useReleasedServer(folder, releasedServer, release.format));
-      test("a released server serves no ruled caller", () =>
-        askReleasedUnderRules(folder, releasedServer, release.format));
-      if (release.format > 1) testDeclarations();
+      if (release.format < 22) {
+        test("leases and queues work on a released server, or say that it is too old", () =>
+          useReleasedServer(folder, releasedServer, release.format));
+        test("a released server serves no ruled caller", () =>
+          askReleasedUnderRules(folder, releasedServer, release.format));
+      } else {
+        testSharedApplication();
+      }
+      if (release.format > 1 && release.format < 21) testDeclarations();
       if (release.format === 2) testLocations();
       if (release.format === 2) testNewerIndexes();
       if (release.format === 16) {
@@ -129,6 +134,54 @@ function testReadReplicas(): void {
     expect(await database.kv.get("a", { consistency: "local" })).toBe(2);
     expect((await database.cluster().getClusterStatus()).members).toMatchObject([{ name: "n1" }]);
   });
+}
+
+function testSharedApplication(): void {
+  test.each(["released", "current"])(
+    "clients of both releases share migrations, rules, jobs and leases on a %s server",
+    async (server) => {
+      const program = server === "released" ? releasedServer : undefined;
+      await using nodes = await RunningNodes.start(folder, ["n1"], program);
+      await using current = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+      await using earlier = await connectReleased(nodes.url, { timeoutMs: PATIENCE_MS });
+      const { migrate } = released.load("packages/protocol/src/index.ts") as typeof protocol;
+      const options = { ttlMs: PATIENCE_MS };
+
+      await migrate(earlier, SECOND_REVISION, options);
+      expect(await protocol.migrate(current, SECOND_REVISION)).toEqual({
+        revision: 2,
+        applied: [],
+      });
+
+      for (const [number, producer, consumer] of [
+        [1, earlier, current],
+        [2, current, earlier],
+      ] as const) {
+        const order = {
+          _id: `${number}`,
+          owner: `user ${number}`,
+          number,
+          prices: [],
+          total: 0,
+          state: "open",
+        };
+        const lease = await producer.lease("billing", options);
+        await lease.transaction((tx) => tx.queue("orders").add(order));
+        expect(await consumer.tryLease("billing")).toBeUndefined();
+        await lease.release();
+        await using next = await consumer.lease("billing", options);
+        await using _worker = consumer
+          .queue<typeof order>("orders")
+          .work(options, ({ data, finish }) =>
+            finish((tx) => tx.collection("orders").insert(data)),
+          );
+
+        const own = producer.as({ sub: order.owner }).collection("orders");
+        await expect.poll(() => own.find().toArray(), { timeout: PATIENCE_MS }).toEqual([order]);
+        expect(next.token).toBeGreaterThan(lease.token);
+      }
+    },
+  );
 }
 
 function testDeclarations(): void {
@@ -441,10 +494,13 @@ function testClusters({ format }: Release): void {
     }
 
     await Promise.all(writers.map((writer) => writer.stop()));
-    // The leader waits 15 seconds for the released node, so the usual run does this for one release.
-    if (RELEASES.slice(-repeats(1)).some((each) => each.format === format)) {
+    // The leader waits 15 seconds for a node that cannot verify, so the usual run does this for one such release.
+    const unableToVerify = RELEASES.filter((each) => each.format < 22);
+    const canVerify = format >= 22;
+    if (canVerify || unableToVerify.slice(-repeats(1)).some((each) => each.format === format)) {
+      const incomplete = { verdict: "incomplete", ...ALL_AGREE, [first!]: "not-compared" };
       const found = await verify(nodes, second);
-      expect(found).toEqual({ verdict: "incomplete", ...ALL_AGREE, [first!]: "not-compared" });
+      expect(found).toEqual(canVerify ? { verdict: "ok", ...ALL_AGREE } : incomplete);
       await using client = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
       await vi.waitFor(() => client.cluster().transferLeadership(first), { timeout: PATIENCE_MS });
       await client.kv.put("led by the released node", 1);
