@@ -1,6 +1,7 @@
 /**
  * Every name that a release exported is still exported. The snapshots of the packages' `public-api.test.ts` list values
- * only, so this test reads the names, those of types too, from the sources of the entry points.
+ * only, so this test reads the names, those of types too, from the sources of the entry points. Entry points named
+ * `/internal` promise nothing, and are exempt.
  */
 import { globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -18,19 +19,37 @@ const COMMENT = /^\s*(?:\/\*[^]*?\*\/|\/\/.*)/gm;
 const LIST = /^export (?:type )?\{([^}]*)\}/gm;
 const DECLARATION =
   /^export (?:(?:abstract|async) )?(?:class|const|function\*?|interface|type) (\w+)/gm;
-const WHOLE_MODULE = /^export (?:type )?\* from "(\.[^"]+)"/gm;
+const WHOLE_MODULE = /^export (?:type )?\* from "([^"]+)"/gm;
 
-/** Lines such as `@kvs/query/engine EngineParts`, for each entry point of each package and app. */
+/** Lines such as `@kvs/query/engine EngineParts`, for each public entry point. */
 function exportsIn(root: string): string[] {
-  return globSync("{packages,apps}/*/package.json", { cwd: root }).flatMap((file) => {
-    const { name, exports = {} } = JSON.parse(readFileSync(join(root, file), "utf8")) as Manifest;
-    return Object.entries(exports).flatMap(([entry, source]) =>
-      namesIn(join(root, dirname(file), source)).map((each) => `${name}${entry.slice(1)} ${each}`),
-    );
-  });
+  const sources = entrySources(root);
+  return [...sources]
+    .filter(([entry]) => !entry.endsWith("/internal"))
+    .flatMap(([entry, file]) => namesIn(file, sources).map((name) => `${entry} ${name}`));
 }
 
-function namesIn(file: string): string[] {
+/** Maps each entry point of the packages, the apps and `kvsdb` to its source file. */
+function entrySources(root: string): ReadonlyMap<string, string> {
+  const sources = new Map<string, string>();
+  for (const file of globSync("{packages,apps}/*/package.json", { cwd: root })) {
+    const { name, exports = {} } = readManifest(join(root, file));
+    for (const [entry, source] of Object.entries(exports))
+      sources.set(`${name}${entry.slice(1)}`, join(root, dirname(file), source));
+  }
+  // The root manifest names bundles, which are built from the same entry points of `@kvs/kvsdb-app`.
+  for (const entry of Object.keys(readManifest(join(root, "package.json")).exports ?? {})) {
+    const source = sources.get(`@kvs/kvsdb-app${entry.slice(1)}`);
+    if (source !== undefined) sources.set(`kvsdb${entry.slice(1)}`, source);
+  }
+  return sources;
+}
+
+function readManifest(file: string): Manifest {
+  return JSON.parse(readFileSync(file, "utf8")) as Manifest;
+}
+
+function namesIn(file: string, sources: ReadonlyMap<string, string>): string[] {
   const text = readFileSync(file, "utf8").replaceAll(COMMENT, "");
   const found = (pattern: RegExp): string[] =>
     Array.from(text.matchAll(pattern), (match) => match[1]!);
@@ -38,7 +57,9 @@ function namesIn(file: string): string[] {
     // The last word of `type A as B` is the exported name.
     ...found(LIST).flatMap((list) => list.match(/\w+(?=\s*(?:,|$))/g) ?? []),
     ...found(DECLARATION),
-    ...found(WHOLE_MODULE).flatMap((other) => namesIn(join(dirname(file), other))),
+    ...found(WHOLE_MODULE).flatMap((other) =>
+      namesIn(sources.get(other) ?? join(dirname(file), other), sources),
+    ),
   ];
 }
 
@@ -55,6 +76,7 @@ for (const release of RELEASES) {
         const current = new Set(exportsIn(ROOT));
 
         expect(released).toContain("@kvs/txn CommitPipe");
+        if (release.format >= 22) expect(released).toContain("kvsdb/wal openWal");
         expect(released.filter((name) => !current.has(name))).toEqual([]);
       });
     },
