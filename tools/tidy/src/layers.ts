@@ -269,7 +269,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   "tools/kubernetes": ["@kubernetes/client-node", "mongodb", "node:*", "ws"],
   "tools/mutants": ["@stryker-mutator/instrumenter", "commander", "node:*", "vitest"],
   "tools/oracle": ["bson", "commander", "mongodb", "node:*"],
-  "tools/released": ["mongodb", "msgpackr", "node:*", "rolldown"],
+  "tools/released": ["mongodb", "msgpackr", "node:*", "rolldown", "zod"],
   "tools/simulator": ["commander", "node:*"],
   "tools/site": ["node:*", "vite", "vitepress"],
   "tools/specifications": ["commander", "mongodb", "node:*"],
