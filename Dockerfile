@@ -1,5 +1,5 @@
 # The server and kvsctl, for containers: docs/operating/containers.md.
-# Debian rather than Alpine: its perl sets the lock that a copy of the data folder cannot undo (packages/node/src/file-lock.ts).
+# Debian rather than Alpine: its perl sets the lock that a copy of the data folder cannot undo (packages/node/src/disk/file-lock.ts).
 FROM node:24-slim AS build
 WORKDIR /source
 COPY . .

@@ -198,7 +198,7 @@ async function bundleServer() {
   const opentelemetry = await bundleOne({ input: OPENTELEMETRY });
   const re2js = await bundleOne({ input: "re2js", cwd: join(root, "packages/query") });
   for (const name of WORKERS) {
-    const source = join(root, `packages/node/src/${name}.ts`);
+    const source = join(root, `packages/node/src/threads/${name}.ts`);
     const worker = await bundleOne({ input: source }, { format: "esm" });
     writeFileSync(join(dist, `${name}.js`), worker.code);
   }

@@ -49,7 +49,7 @@ export const mutants = [
   {
     id: "access.foreign-session",
     breaks: "anybody may use a session whose id it guesses",
-    file: "packages/server/src/replication/write-claims.ts",
+    file: "packages/server/src/replication/sessions/write-claims.ts",
     find: "if (session.owner !== write.owner) throw sessionExpired(write);",
     replace: "",
     tests: {

@@ -16,12 +16,12 @@ import { readFileSync } from "node:fs";
 import { nodeCiphers } from "./node-ciphers.ts";
 import { NodeClock } from "./node-clock.ts";
 import { nodeCompressors } from "./node-compressors.ts";
-import { NodeDisk } from "./node-disk.ts";
+import { NodeDisk } from "./disk/node-disk.ts";
 import { createNodeHashes } from "./node-hashes.ts";
 import { NodeRandom } from "./node-random.ts";
 import { NodeTimeZones } from "./node-time-zones.ts";
-import { IS_WINDOWS } from "./windows-files.ts";
-import { WsNetwork } from "./ws-network.ts";
+import { IS_WINDOWS } from "./disk/windows-files.ts";
+import { WsNetwork } from "./network/ws-network.ts";
 
 export interface NodeEnvironmentOptions {
   /** The directory that relative paths start from. Default: the current directory, now. */

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { NodeClock } from "../src/node-clock.ts";
-import { WsNetwork } from "../src/ws-network.ts";
+import { WsNetwork } from "../src/network/ws-network.ts";
 
 /** The most that fit the smallest usual backlog of a port, which is that of macOS. */
 const SOCKETS = 128;

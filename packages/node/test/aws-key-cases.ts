@@ -3,7 +3,7 @@ import { text } from "node:stream/consumers";
 import { inspect } from "node:util";
 import { type KeyProvider } from "@kvs/env";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { type AwsKeySource } from "../src/aws-key-provider.ts";
+import { type AwsKeySource } from "../src/keys/aws-key-provider.ts";
 import { keyProvider } from "../src/index.ts";
 import { closedAddress, recorder, serveHttp } from "./key-services.ts";
 import { tempFolder } from "./temp-folder.ts";

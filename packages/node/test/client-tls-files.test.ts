@@ -1,7 +1,7 @@
 import { mkdir, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { ClientTlsFiles } from "../src/client-tls-files.ts";
+import { ClientTlsFiles } from "../src/tls/client-tls-files.ts";
 import { hasOpenssl, makeCertificates } from "./certificates.ts";
 import { tempFolder } from "./temp-folder.ts";
 

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { inspect } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { fileKeyProvider, keyProvider, newMasterKeyLine } from "../src/index.ts";
-import { IS_WINDOWS } from "../src/windows-files.ts";
+import { IS_WINDOWS } from "../src/disk/windows-files.ts";
 import { tempFolder } from "./temp-folder.ts";
 
 const DATA_KEY = Uint8Array.from({ length: 32 }, (_, at) => at);

@@ -3,8 +3,8 @@ import { clockConformance, diskConformance, networkConformance } from "@kvs/sim"
 import { type NetworkTlsSubject } from "@kvs/sim";
 import { beforeAll, test } from "vitest";
 import { NodeClock } from "../src/node-clock.ts";
-import { NodeDisk } from "../src/node-disk.ts";
-import { WsNetwork } from "../src/ws-network.ts";
+import { NodeDisk } from "../src/disk/node-disk.ts";
+import { WsNetwork } from "../src/network/ws-network.ts";
 import { hasOpenssl, makeTlsSubject } from "./certificates.ts";
 import { tempFolder } from "./temp-folder.ts";
 

@@ -1,6 +1,6 @@
 import { KvsError } from "@kvs/env";
 import { expect, test } from "vitest";
-import { diskError, errnoOf, fromSystemError } from "../src/disk-error.ts";
+import { diskError, errnoOf, fromSystemError } from "../src/disk/disk-error.ts";
 
 const fault = { operation: "write", path: "a/b", outcome: "unknown" as const };
 const system = (code: string): Error => Object.assign(new Error(`${code}: failed`), { code });

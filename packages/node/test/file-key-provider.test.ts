@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isSecretOfContainer } from "../src/file-key-provider.ts";
+import { isSecretOfContainer } from "../src/keys/file-key-provider.ts";
 
 const MOUNTS = `901 880 0:61 /..2026_12_23_05_44_00.1234567890/master.keys /etc/kvs/master.keys ro,relatime - tmpfs tmpfs rw
 902 880 8:1 /srv/master.keys /etc/kvs/own.keys ro,relatime - ext4 /dev/sda1 rw

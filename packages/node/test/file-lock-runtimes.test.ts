@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { lockFile } from "../src/file-lock.ts";
+import { lockFile } from "../src/disk/file-lock.ts";
 import { tempFolder } from "./temp-folder.ts";
 
 // macOS locks the file without SQLite.

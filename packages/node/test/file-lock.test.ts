@@ -5,8 +5,8 @@ import { cp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
-import { ownersIn, tableNamesOf } from "../src/file-lock.ts";
-import { NodeDisk } from "../src/node-disk.ts";
+import { ownersIn, tableNamesOf } from "../src/disk/file-lock.ts";
+import { NodeDisk } from "../src/disk/node-disk.ts";
 import { tempFolder } from "./temp-folder.ts";
 
 const HOLDER = fileURLToPath(new URL("lock-holder.ts", import.meta.url));
@@ -421,7 +421,7 @@ test.skipIf(!canMount)(
     // Each new tmpfs numbers its inodes from the start.
     const program = `import { execFileSync } from "node:child_process";
     import { writeFileSync } from "node:fs";
-    import { lockFile, shareLock } from "${new URL("../src/file-lock.ts", import.meta.url).href}";
+    import { lockFile, shareLock } from "${new URL("../src/disk/file-lock.ts", import.meta.url).href}";
     const [written, read] = process.argv.slice(1).map((folder) => {
       execFileSync("mount", ["-t", "tmpfs", "none", folder]);
       writeFileSync(folder + "/lock", "");

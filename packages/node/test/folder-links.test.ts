@@ -16,7 +16,7 @@ test.each(["all", "narrow"])(
       `--allow-fs-write=${kind === "all" ? "*" : release}`,
     ];
     const program = `import { writeFileSync } from "node:fs";
-    import { followLinks, withoutLinks } from "${new URL("../src/folder-links.ts", import.meta.url).href}";
+    import { followLinks, withoutLinks } from "${new URL("../src/disk/folder-links.ts", import.meta.url).href}";
     for (const path of [withoutLinks(process.argv[1]), await followLinks(process.argv[1])]) {
       writeFileSync(path + "/file", "");
       console.log(path);

@@ -1,7 +1,7 @@
 import { createRandom } from "@kvs/env";
 import { expect, test, vi } from "vitest";
 import { repeats } from "../../../vitest.config.ts";
-import { FrameHeads, binaryFrame } from "../src/frame-heads.ts";
+import { FrameHeads, binaryFrame } from "../src/network/frame-heads.ts";
 
 /** A frame as a client sends it: masked, its length in as few bytes as it takes. */
 function frameOf(length: number): Buffer {

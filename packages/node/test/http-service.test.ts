@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect as connectTcp, createServer } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { type WsNetwork } from "../src/ws-network.ts";
+import { type WsNetwork } from "../src/network/ws-network.ts";
 import { connectTo, loopback, socketTo, testedNetwork } from "./loopback.ts";
 
 const text = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();

@@ -5,8 +5,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { createThreadedNetwork } from "../src/threaded-network.ts";
-import { WsNetwork } from "../src/ws-network.ts";
+import { createThreadedNetwork } from "../src/threads/threaded-network.ts";
+import { WsNetwork } from "../src/network/ws-network.ts";
 
 const REQUEST = "GET / HTTP/1.1\r\nHost: h\r\n\r\n";
 /** An exchange may take three times as long. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { lockDoubtIn } from "../src/lock-doubt.ts";
+import { lockDoubtIn } from "../src/disk/lock-doubt.ts";
 
 const TABLE = String.raw`20 1 0:50 / / rw,relatime master:1 - overlay overlay rw
 21 20 0:52 /ada/shop /data rw,nosuid - fakeowner /run/host_mark/Users rw,fakeowner

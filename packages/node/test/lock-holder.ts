@@ -9,7 +9,7 @@
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { noTrace } from "@kvs/env";
-import { NodeDisk } from "../src/node-disk.ts";
+import { NodeDisk } from "../src/disk/node-disk.ts";
 
 const path = process.argv[2];
 const disk = new NodeDisk("/", noTrace);

@@ -10,7 +10,7 @@ import {
 import { once } from "node:events";
 import { type Socket, connect } from "node:net";
 import { afterAll, beforeAll, onTestFinished } from "vitest";
-import { WsNetwork } from "../src/ws-network.ts";
+import { WsNetwork } from "../src/network/ws-network.ts";
 
 /** A thread takes long to start, so the tests that want one share it. Its events go to the latest test. */
 const shared: { network?: WsNetwork | undefined; trace: Trace } = { trace: noTrace };

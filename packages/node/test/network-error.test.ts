@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { fromSocketError, networkError } from "../src/network-error.ts";
+import { fromSocketError, networkError } from "../src/network/network-error.ts";
 
 const fault = { target: "ws://h:1/" };
 const system = (code: string): Error => Object.assign(new Error(`${code} text`), { code });

@@ -4,7 +4,7 @@ import { chmod, mkdir, mkdtemp, readFile, rm, stat, writeFile } from "node:fs/pr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { NodeDisk, spaceOf } from "../src/node-disk.ts";
+import { NodeDisk, spaceOf } from "../src/disk/node-disk.ts";
 import { tempFolder } from "./temp-folder.ts";
 
 async function tempDisk(): Promise<{ disk: NodeDisk; folder: string }> {
@@ -107,7 +107,7 @@ test("a directory is synced; a missing one is not", async () => {
 /** A program that is no administrator: it syncs the directory that it is told. */
 const SYNC_AS_USER = `
   import { noTrace } from "${import.meta.resolve("@kvs/env")}";
-  import { NodeDisk } from "${import.meta.resolve("../src/node-disk.ts")}";
+  import { NodeDisk } from "${import.meta.resolve("../src/disk/node-disk.ts")}";
   const disk = new NodeDisk("/", noTrace);
   if (process.getuid() === 0) process.setuid(65_534);
   await disk.syncDirectory(process.argv[1]).then(() => console.log("done"), ({ code }) => console.log(code));

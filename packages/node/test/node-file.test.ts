@@ -13,8 +13,8 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { NodeDisk } from "../src/node-disk.ts";
-import { SharedSyncs } from "../src/node-file.ts";
+import { NodeDisk } from "../src/disk/node-disk.ts";
+import { SharedSyncs } from "../src/disk/node-file.ts";
 import { tempFolder } from "./temp-folder.ts";
 
 const isLinux = process.platform === "linux";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { QuickCalls } from "../src/quick-calls.ts";
+import { QuickCalls } from "../src/disk/quick-calls.ts";
 
 /** Makes calls of this length, one after the other, while they may begin. Returns when that ended. */
 function callEach(calls: QuickCalls, tookMs: number, fromMs: number, count: number): number {

@@ -4,7 +4,7 @@ import { type Socket } from "node:net";
 import { text as readText } from "node:stream/consumers";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { WsNetwork } from "../src/ws-network.ts";
+import { WsNetwork } from "../src/network/ws-network.ts";
 import { loopback, socketTo, socketsTo } from "./loopback.ts";
 
 const HEAD = "POST / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n";

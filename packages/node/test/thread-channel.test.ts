@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { MessageChannel, Worker } from "node:worker_threads";
 import { expect, onTestFinished, test } from "vitest";
-import { type Progress, ThreadChannel } from "../src/thread-channel.ts";
+import { type Progress, ThreadChannel } from "../src/threads/thread-channel.ts";
 
 interface Calls {
   twice(number: number): Promise<number>;
@@ -81,7 +81,7 @@ test("what has come before a turn is read before the actions that were deferred 
 test("the network thread waits while the main thread has 8 MiB to read", async () => {
   const [backlog, sent] = [sharedNumber(), sharedNumber()];
   const program = `import { workerData } from "node:worker_threads";
-    import { ThreadChannel } from "${new URL("../src/thread-channel.ts", import.meta.url).href}";
+    import { ThreadChannel } from "${new URL("../src/threads/thread-channel.ts", import.meta.url).href}";
     const { backlog, sent, port } = workerData;
     const channel = new ThreadChannel({ thread: "network", backlog, port });
     for (; sent[0] < 30; Atomics.add(sent, 0, 1)) channel.send(1, new Uint8Array(1 << 20));`;

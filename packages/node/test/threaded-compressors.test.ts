@@ -1,10 +1,10 @@
 import { type CompressionMethod, createRandom, noTrace } from "@kvs/env";
 import type { Worker } from "node:worker_threads";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { SLOT_BYTES } from "../src/compression-calls.ts";
+import { SLOT_BYTES } from "../src/threads/compression-calls.ts";
 import { nodeCompressors } from "../src/node-compressors.ts";
-import { startWorker } from "../src/start-worker.ts";
-import { WorkerThread } from "../src/threaded-compressors.ts";
+import { startWorker } from "../src/threads/start-worker.ts";
+import { WorkerThread } from "../src/threads/threaded-compressors.ts";
 
 const PLAINS = [0, 1500, 40_000].map((length) => new Uint8Array(length).map((_, at) => at % 251));
 

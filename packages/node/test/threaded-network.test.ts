@@ -14,9 +14,9 @@ import { promisify } from "node:util";
 import { Worker } from "node:worker_threads";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { NodeClock } from "../src/node-clock.ts";
-import { startWorker } from "../src/start-worker.ts";
-import { ThreadedNetwork } from "../src/threaded-network.ts";
-import { WsNetwork } from "../src/ws-network.ts";
+import { startWorker } from "../src/threads/start-worker.ts";
+import { ThreadedNetwork } from "../src/threads/threaded-network.ts";
+import { WsNetwork } from "../src/network/ws-network.ts";
 import { hasOpenssl, makeTlsSubject } from "./certificates.ts";
 import {
   type Loopback,
@@ -223,8 +223,8 @@ test.each([
 });
 
 test("a process ends once its listeners are closed, and with an error if the thread ends before", async () => {
-  const program = `import { startWorker } from "${new URL("../src/start-worker.ts", import.meta.url).href}";
-    import { ThreadedNetwork } from "${new URL("../src/threaded-network.ts", import.meta.url).href}";
+  const program = `import { startWorker } from "${new URL("../src/threads/start-worker.ts", import.meta.url).href}";
+    import { ThreadedNetwork } from "${new URL("../src/threads/threaded-network.ts", import.meta.url).href}";
     let worker;
     const network = new ThreadedNetwork({}, (data) => (worker = startWorker("network-worker", data)));
     const listen = () => network.listenStreams({ host: "127.0.0.1", port: 0, stream() {} });

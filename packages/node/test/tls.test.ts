@@ -1,7 +1,7 @@
 import { connect as connectTls } from "node:tls";
 import { once } from "node:events";
 import { beforeAll, describe, expect, test } from "vitest";
-import { alternativeNames } from "../src/peer-identity.ts";
+import { alternativeNames } from "../src/tls/peer-identity.ts";
 import { type Certificates, hasOpenssl, makeCertificates } from "./certificates.ts";
 import { type Loopback, connectTo, frameOf, loopback, numberOf } from "./loopback.ts";
 

@@ -4,7 +4,7 @@ import { inspect } from "node:util";
 import { type KeyProvider } from "@kvs/env";
 import { expect, vi } from "vitest";
 import { keyProvider } from "../src/index.ts";
-import { type VaultKeySource } from "../src/vault-key-provider.ts";
+import { type VaultKeySource } from "../src/keys/vault-key-provider.ts";
 import { askVault } from "./key-services.ts";
 import { tempFolder } from "./temp-folder.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { problemOfName, whileHeld } from "../src/windows-files.ts";
+import { problemOfName, whileHeld } from "../src/disk/windows-files.ts";
 
 /** A call that fails with these errors, one each time, and then answers how often it was made. */
 function failing(...codes: string[]): () => Promise<number> {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { WriteTimes } from "../src/write-times.ts";
+import { WriteTimes } from "../src/disk/write-times.ts";
 
 function timesAfter(...ms: number[]): WriteTimes {
   const times = new WriteTimes();

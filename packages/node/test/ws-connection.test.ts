@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect as connectTcp } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket, WebSocketServer } from "ws";
-import { WsNetwork } from "../src/ws-network.ts";
+import { WsNetwork } from "../src/network/ws-network.ts";
 import { Recorder, connectTo, frameOf, loopback, numberOf } from "./loopback.ts";
 
 test("frames arrive whole, once, in order, in both directions", async () => {

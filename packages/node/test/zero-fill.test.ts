@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { fillWithZeros } from "../src/zero-fill.ts";
+import { fillWithZeros } from "../src/disk/zero-fill.ts";
 
 const KIB = 1024;
 

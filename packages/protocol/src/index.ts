@@ -24,7 +24,7 @@ export {
   type FindOneOptions,
   type Stored,
   type UpdateOptions,
-} from "./api/collection.ts";
+} from "./api/collections/collection.ts";
 export {
   INDEX_SYNTAX,
   type IndexDefinition,
@@ -44,8 +44,8 @@ export {
   type SortOf,
   type TypedCollection,
   type Update,
-} from "./api/typed-collection.ts";
-export { type DatabaseDefinition, defineDatabase } from "./api/definition.ts";
+} from "./api/typed/typed-collection.ts";
+export { type DatabaseDefinition, defineDatabase } from "./api/typed/definition.ts";
 export type {
   ChangeOf,
   DefinedCollection,
@@ -55,7 +55,7 @@ export type {
   TypedPast,
   TypedRuledDatabase,
   TypedTransaction,
-} from "./api/typed-database.ts";
+} from "./api/typed/typed-database.ts";
 export {
   type Declaration,
   type JsonSchema,
@@ -73,7 +73,7 @@ export {
   checkCallerLimits,
   retryAfterMsOf,
 } from "./security/caller-limits.ts";
-export { ExecutorCollection } from "./api/collection.ts";
+export { ExecutorCollection } from "./api/collections/collection.ts";
 export {
   CHANGE_LIMITS,
   type Modification,
@@ -99,18 +99,18 @@ export {
   type UpdateOneOptions,
   type UpdateResult,
   checkFlag,
-} from "./api/write-options.ts";
+} from "./api/collections/write-options.ts";
 export { CallerStackExecutor, rejectWithCallerStack } from "./api/caller-stack.ts";
-export type { Cursor, Page } from "./api/cursor.ts";
+export type { Cursor, Page } from "./api/collections/cursor.ts";
 export {
   type MigrateOptions,
   type MigrateResult,
   migrate,
   migrationStatus,
   undeclare,
-} from "./api/migrate.ts";
-export type { MigrationProgress, MigrationStatus } from "./api/migration-record.ts";
-export type { Migration, MigrationStep, WalkOptions } from "./api/migration.ts";
+} from "./api/migrations/migrate.ts";
+export type { MigrationProgress, MigrationStatus } from "./api/migrations/migration-record.ts";
+export type { Migration, MigrationStep, WalkOptions } from "./api/migrations/migration.ts";
 export { type Backups, type AnyDatabase, type Database, ExecutorDatabase } from "./api/database.ts";
 export type { DatabaseStats, TransactionFigures, HistoryStatus } from "./data/database-stats.ts";
 export { type ItemWriter, NOTHING, NUMBER } from "./requests/answer-formats.ts";
@@ -158,7 +158,7 @@ export {
   memberAdvice,
   returnNotice,
   survivalText,
-} from "./api/cluster-advice.ts";
+} from "./api/admin/cluster-advice.ts";
 export type { Operation, Target } from "./requests/targets.ts";
 export {
   type BackupOverview,
@@ -193,7 +193,7 @@ export {
   type SearchQuery,
   type SearchResult,
 } from "./data/search.ts";
-export { type AggregateCursor } from "./api/aggregate-cursor.ts";
+export { type AggregateCursor } from "./api/collections/aggregate-cursor.ts";
 export { type AccessRequest, type Authorize, authorized } from "./executors/authorized.ts";
 export {
   Encoded,
@@ -221,7 +221,7 @@ export {
   isDocumentId,
   isQueryForFilter,
   listOf,
-} from "./api/document-input.ts";
+} from "./api/collections/document-input.ts";
 export { readError, toKvsError, writeError, writeGoodbye } from "./wire/error-message.ts";
 export {
   type Explanation,
@@ -249,7 +249,7 @@ export {
   readWelcome,
   welcomeDocument,
 } from "./wire/handshake.ts";
-export { afterParts, cutsAfter, modifyInParts } from "./api/in-parts.ts";
+export { afterParts, cutsAfter, modifyInParts } from "./api/collections/in-parts.ts";
 export {
   type HttpCaller,
   type HttpExchange,
@@ -390,7 +390,7 @@ export {
   SEARCH_INDEX_TYPES,
   listedCollection,
   listedIndex,
-} from "./api/mongodb-listings.ts";
+} from "./api/collections/mongodb-listings.ts";
 export {
   FIRST_VERSION_MS,
   VERSIONS_PER_MS,
@@ -414,7 +414,7 @@ export {
   type FollowRequest,
   type NodeClaim,
 } from "./requests/follow-requests.ts";
-export { ExecutorOperations, type Operations } from "./api/operations.ts";
+export { ExecutorOperations, type Operations } from "./api/admin/operations.ts";
 export type {
   CallerDescription,
   CollectionUsage,
@@ -440,7 +440,7 @@ export {
   type AcrossOptions,
   type TransactionsOf,
   transactionAcross,
-} from "./api/transaction-across.ts";
+} from "./api/transactions/transaction-across.ts";
 export {
   type AcrossParty,
   type AcrossResolution,
@@ -448,7 +448,7 @@ export {
   preparedParts,
   resolveAcross,
   resolveParts,
-} from "./api/resolve-across.ts";
+} from "./api/transactions/resolve-across.ts";
 export {
   type AcrossDecision,
   type AcrossKey,
@@ -495,9 +495,13 @@ export {
   freshnessOf,
   stalenessOf,
 } from "./data/read-options.ts";
-export { type TransactionRunner, runTransaction } from "./api/run-transaction.ts";
-export type { AtCommit, WritesAtCommit } from "./api/at-commit.ts";
-export { type Savepoint, type Transaction, checkSavepoint } from "./api/transaction.ts";
+export { type TransactionRunner, runTransaction } from "./api/transactions/run-transaction.ts";
+export type { AtCommit, WritesAtCommit } from "./api/transactions/at-commit.ts";
+export {
+  type Savepoint,
+  type Transaction,
+  checkSavepoint,
+} from "./api/transactions/transaction.ts";
 export {
   checkTransactionOptions,
   readTransactionOptions,
@@ -508,7 +512,7 @@ export {
   type BeginOptions,
   type ShareOwned,
 } from "./data/transaction-options.ts";
-export { UuidSource } from "./api/uuid.ts";
+export { UuidSource } from "./api/collections/uuid.ts";
 export type { Principal } from "./base/principal.ts";
 export {
   SCRAM_ITERATIONS,
@@ -549,7 +553,7 @@ export {
   type UserChange,
   type Users,
   maskClientKey,
-} from "./api/users.ts";
+} from "./api/admin/users.ts";
 export {
   type TenantChange,
   type TenantDescription,
@@ -574,7 +578,7 @@ export {
   type TenantCredentials,
   type Tenants,
   unknownTenant,
-} from "./api/tenants.ts";
+} from "./api/admin/tenants.ts";
 export { requestRanges } from "./requests/request-ranges.ts";
 export { type TakenBackup, takeFullBackup } from "./requests/cluster-requests.ts";
 export { type CompactionResult, compactStore } from "./requests/store-requests.ts";
@@ -602,10 +606,10 @@ export type {
   Queue,
   QueueStats,
   QueueWriter,
-} from "./api/queue.ts";
-export { existingQueue } from "./api/existing-queue.ts";
-export type { Job, JobHandler } from "./api/queue-job.ts";
-export type { QueueWorker, WorkOptions, WorkerCloseOptions } from "./api/queue-worker.ts";
+} from "./api/queues/queue.ts";
+export { existingQueue } from "./api/queues/existing-queue.ts";
+export type { Job, JobHandler } from "./api/queues/queue-job.ts";
+export type { QueueWorker, WorkOptions, WorkerCloseOptions } from "./api/queues/queue-worker.ts";
 export {
   type ClaimAnswer,
   JOBS_MAX,
@@ -614,10 +618,10 @@ export {
   type WorkerDocument,
   claimsOf,
 } from "./requests/queue-requests.ts";
-export type { Lease, LeaseOptions } from "./api/lease.ts";
-export type { JoiningCursor } from "./api/live-group.ts";
-export type { LiveCursors, LiveLoop, LiveResults } from "./api/live-loop.ts";
-export { type LiveChange, type LiveOptions, type LiveResult } from "./api/live-query.ts";
+export type { Lease, LeaseOptions } from "./api/leases/lease.ts";
+export type { JoiningCursor } from "./api/live/live-group.ts";
+export type { LiveCursors, LiveLoop, LiveResults } from "./api/live/live-loop.ts";
+export { type LiveChange, type LiveOptions, type LiveResult } from "./api/live/live-query.ts";
 export {
   LIVE_WAIT_MS,
   type LiveAllRequest,
@@ -644,7 +648,7 @@ export {
   type VerifyStatus,
   findingsOfCopy,
 } from "./data/verification.ts";
-export { type VerifyOptions, runVerification } from "./api/run-verification.ts";
+export { type VerifyOptions, runVerification } from "./api/admin/run-verification.ts";
 export { type RuledDatabase, executorAs } from "./api/ruled-database.ts";
 export { plainError } from "./base/plain-errors.ts";
 export {

@@ -7,8 +7,12 @@ export {
   parsePath,
   valuesAt,
 } from "./language/document-path.ts";
-export { ChangeDescriber, type DescribedChange } from "./engine/change-describer.ts";
-export { DeletionNames, type NamedDeletion, type WatchedKeys } from "./engine/deletion-names.ts";
+export { ChangeDescriber, type DescribedChange } from "./engine/inspect/change-describer.ts";
+export {
+  DeletionNames,
+  type NamedDeletion,
+  type WatchedKeys,
+} from "./engine/inspect/deletion-names.ts";
 export { compileFilter } from "./language/filter/compile-filter.ts";
 export {
   type ComparisonOperator,
@@ -41,8 +45,8 @@ export {
   checkIndexes,
   checkSomeIndexes,
   indexAdvice,
-} from "./engine/check-indexes.ts";
-export { type StoreMoment, describePosition } from "./engine/describe-position.ts";
+} from "./engine/inspect/check-indexes.ts";
+export { type StoreMoment, describePosition } from "./engine/inspect/describe-position.ts";
 export { type IndexErrorCode } from "./indexes/index-error.ts";
 export { type QueryErrorCode } from "./language/query-error.ts";
 export {
@@ -70,14 +74,22 @@ export {
   engineDependenciesOf,
   openDatabase,
   openEngine,
-} from "./engine/open-database.ts";
+} from "./engine/open/open-database.ts";
 export { type FollowedKey, KeyFollower } from "./engine/key-follower.ts";
 export { LocalDatabase } from "./engine/local-database.ts";
 export { KeyValueView, enginePartsOf } from "./engine/deprecated.ts";
 export { type EngineParts, type EnginePipe } from "./engine/engine-pipe.ts";
 export { type RowSource } from "./rows/row-store.ts";
-export { noteStandalone, removeStandaloneNote, takeProgramFork } from "./engine/server-folder.ts";
+export {
+  noteStandalone,
+  removeStandaloneNote,
+  takeProgramFork,
+} from "./engine/open/server-folder.ts";
 export { versionOfToken } from "./rows/change-log-rows.ts";
-export { type ContinuousBackup } from "./engine/backup-options.ts";
-export { type FolderOpener, type FolderRequest, type FolderStore } from "./engine/folder-store.ts";
+export { type ContinuousBackup } from "./engine/open/backup-options.ts";
+export {
+  type FolderOpener,
+  type FolderRequest,
+  type FolderStore,
+} from "./engine/open/folder-store.ts";
 export { LongWorkSteps } from "./engine/long-work-steps.ts";

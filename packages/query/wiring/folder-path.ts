@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { badArgument } from "@kvs/protocol";
 import { storePaths } from "@kvs/txn";
-import { checkFolder } from "../src/engine/open-database.ts";
+import { checkFolder } from "../src/engine/open/open-database.ts";
 
 /** What `open` needs of a `URL`, whose type a program may not have. */
 export interface FileUrl {

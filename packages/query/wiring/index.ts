@@ -16,8 +16,12 @@ export {
   type BackupOptions,
   type ContinuousBackup,
   type EmbeddedDatabase,
-} from "../src/engine/backup-options.ts";
+} from "../src/engine/open/backup-options.ts";
 export { identifyFile } from "./folder-path.ts";
 export { open, openWith } from "./open.ts";
-export { type OpenOptions, type OpenedStore, openEngine } from "../src/engine/open-database.ts";
+export {
+  type OpenOptions,
+  type OpenedStore,
+  openEngine,
+} from "../src/engine/open/open-database.ts";
 export { type QueryErrorCode } from "../src/language/query-error.ts";

@@ -8,15 +8,15 @@ import {
   hostedExecutor,
   rejectWithCallerStack,
 } from "@kvs/protocol";
-import { type EmbeddedDatabase } from "../src/engine/backup-options.ts";
-import { type FolderOpener, openAlone } from "../src/engine/folder-store.ts";
+import { type EmbeddedDatabase } from "../src/engine/open/backup-options.ts";
+import { type FolderOpener, openAlone } from "../src/engine/open/folder-store.ts";
 import {
   type OpenOptions,
   chooseCacheBytes,
   openDatabase,
   readOpenOptions,
   shortcutsOffOf,
-} from "../src/engine/open-database.ts";
+} from "../src/engine/open/open-database.ts";
 import { type FileUrl, folderOf } from "./folder-path.ts";
 import { openHandle } from "./open-handle.ts";
 import { openInThread } from "./shared-store.ts";

@@ -13,20 +13,20 @@ import { type Environment, KvsError, isKvsError, quote, withoutCode } from "@kvs
 import { canonicalPath, withoutLinks } from "@kvs/node";
 import { DEFAULT_DATABASE, badArgument } from "@kvs/protocol";
 import { dataKeysOf, storePaths } from "@kvs/txn";
-import { type EmbeddedDatabase } from "../src/engine/backup-options.ts";
+import { type EmbeddedDatabase } from "../src/engine/open/backup-options.ts";
 import {
   type FolderOpener,
   type FolderRequest,
   type FolderStore,
-} from "../src/engine/folder-store.ts";
-import { HandleExecutor } from "../src/engine/handle-executor.ts";
+} from "../src/engine/open/folder-store.ts";
+import { HandleExecutor } from "../src/engine/open/handle-executor.ts";
 import {
   type BackupPlan,
   type OpenOptions,
   historyMsOf,
   shortcutsOffOf,
   storeHistoryOf,
-} from "../src/engine/open-database.ts";
+} from "../src/engine/open/open-database.ts";
 import { identifyFile } from "./folder-path.ts";
 import { openHandle } from "./open-handle.ts";
 

@@ -10,9 +10,9 @@ import {
 import { type Environment, type KvsError } from "@kvs/env";
 import { withoutLinks } from "@kvs/node";
 import { type Store } from "@kvs/txn";
-import { type RunningBackup, uploadIntervalMsOf } from "../src/engine/backup-options.ts";
-import { DeletionNames } from "../src/engine/deletion-names.ts";
-import { type BackupPlan, type OpenOptions } from "../src/engine/open-database.ts";
+import { type RunningBackup, uploadIntervalMsOf } from "../src/engine/open/backup-options.ts";
+import { DeletionNames } from "../src/engine/inspect/deletion-names.ts";
+import { type BackupPlan, type OpenOptions } from "../src/engine/open/open-database.ts";
 
 /**
  * Checks the settings of a backup before its store is opened. The target gets no request until `start`.

@@ -50,15 +50,15 @@ export {
   parseAddress,
   parseClusterNodes,
 } from "./replication/cluster-options.ts";
-export { type JoinOptions } from "./replication/identify.ts";
-export { type MembershipSettings } from "./replication/membership-settings.ts";
+export { type JoinOptions } from "./replication/membership/identify.ts";
+export { type MembershipSettings } from "./replication/membership/membership-settings.ts";
 
-export { isLocationName } from "./replication/location.ts";
-export { type AddNodeOptions } from "./replication/membership.ts";
-export { WIDE_AREA_ELECTION_TIMEOUT_MS } from "./replication/wide-area.ts";
-export { type ClusterRecovery, recoverCluster } from "./replication/recover-cluster.ts";
+export { isLocationName } from "./replication/membership/location.ts";
+export { type AddNodeOptions } from "./replication/membership/membership.ts";
+export { WIDE_AREA_ELECTION_TIMEOUT_MS } from "./replication/membership/wide-area.ts";
+export { type ClusterRecovery, recoverCluster } from "./replication/membership/recover-cluster.ts";
 export { ReplicatedNode, type ReplicatedNodeOptions } from "./nodes/replicated-node.ts";
-export { type StoppedNode, findStoppedNode } from "./replication/node-file.ts";
+export { type StoppedNode, findStoppedNode } from "./replication/membership/node-file.ts";
 export { Server } from "./server/server.ts";
 export { type ServerErrorCode } from "./base/server-error.ts";
 export { type ServerOptions } from "./server/server-options.ts";

@@ -13,7 +13,7 @@ export const mutants = [
   {
     id: "server.tls-no-newcomers",
     breaks: "a node refuses a leader that joined while it was down",
-    file: "packages/server/src/replication/peer-finder.ts",
+    file: "packages/server/src/replication/membership/peer-finder.ts",
     find: "roster.introduce(status.members);",
     replace: "",
     tests: { [TESTS]: "a node that was down follows a leader that joined meanwhile" },

@@ -1,6 +1,6 @@
 /** What earlier releases exported, and how it is turned into what the package uses. */
 import type { Clock } from "@kvs/env";
-import type { Mutation } from "./batch-format.ts";
+import type { Mutation } from "./commit/batch-format.ts";
 import {
   type Commit,
   type CommitDependency,
@@ -9,7 +9,7 @@ import {
   type WriteNumber,
   reportOutcome,
   simpleCommitLog,
-} from "./commit-log.ts";
+} from "./commit/commit-log.ts";
 import type { Timestamp } from "./timestamp.ts";
 import type {
   CatalogDependency,

@@ -9,8 +9,8 @@ import {
 } from "@kvs/btree";
 import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
 import { type PageId, type Pager } from "@kvs/pager";
-import { MAIN_TREE } from "./batch-format.ts";
-import { type MiniTransaction } from "./mini-transaction.ts";
+import { MAIN_TREE } from "./commit/batch-format.ts";
+import { type MiniTransaction } from "./commit/mini-transaction.ts";
 import { type Timestamp } from "./timestamp.ts";
 import { txnError } from "./txn-error.ts";
 

@@ -22,7 +22,7 @@
  */
 import { type Clock } from "@kvs/env";
 import { type HeaderHistory, type PageFileHeader } from "@kvs/pager";
-import { type Publisher } from "./publisher.ts";
+import { type Publisher } from "./commit/publisher.ts";
 import {
   TICKS_PER_MS,
   type Timestamp,

@@ -11,17 +11,17 @@ export {
   encodeDistinctInTurns,
   onePut,
   takeHeadroom,
-} from "./batch-format.ts";
+} from "./commit/batch-format.ts";
 export {
   INLINE_CELL_BYTES_MAX,
   LEAF_REST_OFFSET,
   OVERFLOW_PAGE_BYTES,
   copyBytes,
 } from "@kvs/btree";
-export { KeySorter } from "./key-sorter.ts";
+export { KeySorter } from "./commit/key-sorter.ts";
 export { type WriteWatch } from "./transactions/write-watch.ts";
-export { type StampedBatch } from "./batch-run.ts";
-export { type StoreFinding } from "./check.ts";
+export { type StampedBatch } from "./commit/batch-run.ts";
+export { type StoreFinding } from "./maintenance/check.ts";
 export {
   type ChangeStage,
   type Commit,
@@ -34,13 +34,13 @@ export {
   type WriteNumber,
   appendAndWait,
   simpleCommitLog,
-} from "./commit-log.ts";
+} from "./commit/commit-log.ts";
 export {
   type CommitStream,
   type CommitStreamOptions,
   type StreamedCommits,
-} from "./commit-stream.ts";
-export { type CompactionReport } from "./compactor.ts";
+} from "./commit/commit-stream.ts";
+export { type CompactionReport } from "./maintenance/compactor.ts";
 export {
   type BatchLink,
   type BatchWriter,
@@ -54,14 +54,20 @@ export {
   type WriteBasis,
   commitLogOf,
 } from "./deprecated.ts";
-export { recordKindName } from "./engine-record.ts";
-export { HotCopy, type HotCopyOptions, writeCopy } from "./hot-copy.ts";
-export { wholeCopy } from "./hot-copy-format.ts";
-export { type KeyInfo, KeyRing, type KeyRingOptions, dataKeysOf, listKeys } from "./key-ring.ts";
-export { type RotatedKeys } from "./key-ring-rotation.ts";
-export { type RecoveryProgress, type RecoveryReport } from "./recovery.ts";
-export { type ReplicatedWrites } from "./replicated-writes.ts";
-export { type RestoredCopy, restoreCopy } from "./restore-copy.ts";
+export { recordKindName } from "./recovery/engine-record.ts";
+export { HotCopy, type HotCopyOptions, writeCopy } from "./copies/hot-copy.ts";
+export { wholeCopy } from "./copies/hot-copy-format.ts";
+export {
+  type KeyInfo,
+  KeyRing,
+  type KeyRingOptions,
+  dataKeysOf,
+  listKeys,
+} from "./keys/key-ring.ts";
+export { type RotatedKeys } from "./keys/key-ring-rotation.ts";
+export { type RecoveryProgress, type RecoveryReport } from "./recovery/recovery.ts";
+export { type ReplicatedWrites } from "./commit/replicated-writes.ts";
+export { type RestoredCopy, restoreCopy } from "./copies/restore-copy.ts";
 export { type Entry, type EntryBatch, RowBytes, type ScanRange } from "./scan.ts";
 export { type KeyInterval } from "./short-scan.ts";
 export { HISTORY_MS_MAX, type KeptHistory } from "./history.ts";
@@ -130,8 +136,8 @@ export {
 } from "./transactions/two-phase-commit.ts";
 export { type LoadResult } from "./tree-loader.ts";
 export { type TxnErrorCode, isStoreDamage } from "./txn-error.ts";
-export { IdleLog, type LogUse, RECLAIM_LOOK_MS } from "./space-reclaimer.ts";
-export { preferredSegmentBytes, smallestSegmentBytes } from "./space-reservation.ts";
+export { IdleLog, type LogUse, RECLAIM_LOOK_MS } from "./maintenance/space-reclaimer.ts";
+export { preferredSegmentBytes, smallestSegmentBytes } from "./commit/space-reservation.ts";
 export { SEGMENT_BYTES_DEFAULT } from "@kvs/wal";
 export { type ReaderMemory } from "./value-memory.ts";
 export type { DraftedWrite } from "./transactions/drafted-write.ts";
@@ -142,4 +148,4 @@ export {
   type RowDigest,
   type RowPosition,
   digestRows,
-} from "./row-digest.ts";
+} from "./copies/row-digest.ts";

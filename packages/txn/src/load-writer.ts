@@ -11,7 +11,7 @@ import {
   pageIdOf,
   pageType,
 } from "@kvs/pager";
-import { type MiniTransaction } from "./mini-transaction.ts";
+import { type MiniTransaction } from "./commit/mini-transaction.ts";
 
 /** What stands for the frame of a page that is in no frame. */
 const NO_FRAME: Frame = -1;

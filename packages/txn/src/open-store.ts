@@ -1,19 +1,19 @@
 import { type Environment, type FileLock, KvsError, type Random } from "@kvs/env";
 import { NO_PAGE, type PageFileHeader, Pager, createPageFile, toPageLsn } from "@kvs/pager";
 import { Wal, type WalOptions } from "@kvs/wal";
-import { MAIN_TREE } from "./batch-format.ts";
-import { keptLogBytes, smallestSegmentBytes } from "./space-reservation.ts";
+import { MAIN_TREE } from "./commit/batch-format.ts";
+import { keptLogBytes, smallestSegmentBytes } from "./commit/space-reservation.ts";
 import { CATALOG_TREE, Forest } from "./forest.ts";
-import { KeyRing, keyRingPath } from "./key-ring.ts";
-import { LogHolds } from "./checkpoint.ts";
-import { MiniTransaction } from "./mini-transaction.ts";
-import { MutationGuard } from "./mutation-guard.ts";
-import { type Analysis, analyzeAndRedo } from "./recovery.ts";
-import { isRestoring, restoreIncomplete } from "./restore-copy.ts";
+import { KeyRing, keyRingPath } from "./keys/key-ring.ts";
+import { LogHolds } from "./recovery/checkpoint.ts";
+import { MiniTransaction } from "./commit/mini-transaction.ts";
+import { MutationGuard } from "./commit/mutation-guard.ts";
+import { type Analysis, analyzeAndRedo } from "./recovery/recovery.ts";
+import { isRestoring, restoreIncomplete } from "./copies/restore-copy.ts";
 import { type ResolvedStoreOptions } from "./store-options.ts";
 import { makeDirectory, storePaths } from "./store-files.ts";
 import { txnError } from "./txn-error.ts";
-import { undoBatch } from "./undo.ts";
+import { undoBatch } from "./recovery/undo.ts";
 
 /** An engine that has recovered, before it takes writes. */
 export interface OpenedEngine {

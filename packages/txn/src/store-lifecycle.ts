@@ -1,29 +1,29 @@
 import { type Environment, TurnBudget, isKvsError, shortcutsOf } from "@kvs/env";
 import { type ValuePacking } from "@kvs/btree";
 import { type Wal } from "@kvs/wal";
-import { BatchApplication } from "./batch-application.ts";
-import { BatchQueue, LeafPrefetch } from "./batch-queue.ts";
-import { BatchRun } from "./batch-run.ts";
-import { SpaceReclaimer } from "./space-reclaimer.ts";
-import { SpaceReservation } from "./space-reservation.ts";
-import { CheckpointSchedule, Checkpointer } from "./checkpoint.ts";
-import { CommitStream } from "./commit-stream.ts";
-import { Compactor } from "./compactor.ts";
+import { BatchApplication } from "./commit/batch-application.ts";
+import { BatchQueue, LeafPrefetch } from "./commit/batch-queue.ts";
+import { BatchRun } from "./commit/batch-run.ts";
+import { SpaceReclaimer } from "./maintenance/space-reclaimer.ts";
+import { SpaceReservation } from "./commit/space-reservation.ts";
+import { CheckpointSchedule, Checkpointer } from "./recovery/checkpoint.ts";
+import { CommitStream } from "./commit/commit-stream.ts";
+import { Compactor } from "./maintenance/compactor.ts";
 import { History } from "./history.ts";
-import { HistoryLimit } from "./history-limit.ts";
-import { Vacuum } from "./vacuum.ts";
-import { KeyRotation, PageRewriter } from "./key-ring-rotation.ts";
-import { LogSync } from "./log-sync.ts";
+import { HistoryLimit } from "./maintenance/history-limit.ts";
+import { Vacuum } from "./maintenance/vacuum.ts";
+import { KeyRotation, PageRewriter } from "./keys/key-ring-rotation.ts";
+import { LogSync } from "./commit/log-sync.ts";
 import { type OpenedEngine } from "./open-store.ts";
-import { Publisher } from "./publisher.ts";
-import { ReplicatedWrites } from "./replicated-writes.ts";
+import { Publisher } from "./commit/publisher.ts";
+import { ReplicatedWrites } from "./commit/replicated-writes.ts";
 import { type ResolvedStoreOptions } from "./store-options.ts";
 import { StoreReads } from "./store-reads.ts";
 import { ReadMemory } from "./value-memory.ts";
 import { CountingClock, HybridClock, type Timestamp, type TimestampSource } from "./timestamp.ts";
 import { TreeLoader } from "./tree-loader.ts";
 import { TreeMaker } from "./tree-maker.ts";
-import { LiveUndo } from "./undo.ts";
+import { LiveUndo } from "./recovery/undo.ts";
 
 /** What a store consists of. */
 export interface StoreDependencies {

@@ -1,8 +1,8 @@
 import { type KeyProvider, assert } from "@kvs/env";
 import { type WalArchive } from "@kvs/wal";
-import type { CommitStreamOptions } from "./commit-stream.ts";
+import type { CommitStreamOptions } from "./commit/commit-stream.ts";
 import { HISTORY_MS_MAX } from "./history.ts";
-import { type RecoveryProgress } from "./recovery.ts";
+import { type RecoveryProgress } from "./recovery/recovery.ts";
 
 /** Page cache unless told: half of what a node of 512 MB has for pages. */
 const MEMORY_BYTES_DEFAULT: number = 128 << 20;

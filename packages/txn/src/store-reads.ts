@@ -21,10 +21,10 @@ import {
 import { ByteSlabs } from "@kvs/codec";
 import { type Random, type Shortcut, type TurnBudget, isKvsError } from "@kvs/env";
 import { PageMiss, type Pager } from "@kvs/pager";
-import { MAIN_TREE, checkKeySize } from "./batch-format.ts";
+import { MAIN_TREE, checkKeySize } from "./commit/batch-format.ts";
 import { type Forest } from "./forest.ts";
 import { type History } from "./history.ts";
-import { type Publisher } from "./publisher.ts";
+import { type Publisher } from "./commit/publisher.ts";
 import {
   type Entry,
   type EntryBatch,

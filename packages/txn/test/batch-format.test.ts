@@ -16,7 +16,7 @@ import {
   encodeBatchInTurns,
   takeHeadroom,
   writeMutation,
-} from "../src/batch-format.ts";
+} from "../src/commit/batch-format.ts";
 import { bytes, codeIs, del, put, text } from "./fixture.ts";
 
 const MUTATION_PUT = 1;

@@ -1,7 +1,7 @@
 import { ByteSlabs, ByteWriter } from "@kvs/codec";
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { BatchMemory, encodeBatch } from "../src/batch-format.ts";
+import { BatchMemory, encodeBatch } from "../src/commit/batch-format.ts";
 import { bytes, newStorage, put, withStore } from "./fixture.ts";
 
 test("copies that are out at the same time share nothing", () => {

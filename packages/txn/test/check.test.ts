@@ -3,7 +3,7 @@ import { PageView, bitOf, setBits, toPageId } from "@kvs/pager";
 import { InstantWorld, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { checkStore } from "../src/check.ts";
+import { checkStore } from "../src/maintenance/check.ts";
 import { type Store } from "../src/index.ts";
 import { type Forest } from "../src/forest.ts";
 import { type OpenedEngine, openEngine } from "../src/open-store.ts";

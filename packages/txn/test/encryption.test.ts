@@ -4,7 +4,7 @@ import { Wal } from "@kvs/wal";
 import { expect, test } from "vitest";
 
 import { Store, type StoreOptions, listKeys, restoreCopy } from "../src/index.ts";
-import { FRAME_LOG, FRAME_PAGES } from "../src/hot-copy-format.ts";
+import { FRAME_LOG, FRAME_PAGES } from "../src/copies/hot-copy-format.ts";
 import { copyOf, inPieces, restoreInto } from "./copy-fixture.ts";
 import {
   SMALL,

@@ -13,7 +13,7 @@ import {
   readMiniHead,
   readTimestamp,
   writeBeginCheckpoint,
-} from "../src/engine-record.ts";
+} from "../src/recovery/engine-record.ts";
 import { bytes, codeIs } from "./fixture.ts";
 
 const TIMESTAMP = 2 ** 53 - 5;

@@ -14,7 +14,7 @@ import {
   encodeBegin,
   encodeEnd,
   readFrames,
-} from "../src/hot-copy-format.ts";
+} from "../src/copies/hot-copy-format.ts";
 import { inPieces } from "./copy-fixture.ts";
 import { codeIs } from "./fixture.ts";
 

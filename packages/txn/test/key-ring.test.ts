@@ -4,8 +4,8 @@ import { type Environment, createRandom } from "@kvs/env";
 import { InstantWorld, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { KeyRing, type KeyRingOptions, keyRingPath, listKeys } from "../src/key-ring.ts";
-import { decodeRing, encodeRing } from "../src/key-ring-format.ts";
+import { KeyRing, type KeyRingOptions, keyRingPath, listKeys } from "../src/keys/key-ring.ts";
+import { decodeRing, encodeRing } from "../src/keys/key-ring-format.ts";
 import { codeIs, newStorage } from "./fixture.ts";
 import { testProvider } from "./test-keys.ts";
 

@@ -1,6 +1,6 @@
 import { createRandom, pick } from "@kvs/env";
 import { expect, test } from "vitest";
-import { KeySorter } from "../src/key-sorter.ts";
+import { KeySorter } from "../src/commit/key-sorter.ts";
 
 test.each([0, 1, 16, 17, 300, 5000])("%i keys get the order of a stable sort by bytes", (count) => {
   const random = createRandom(count);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { LogHolds } from "../src/checkpoint.ts";
+import { LogHolds } from "../src/recovery/checkpoint.ts";
 
 test("the lowest position that somebody holds counts, until it is let go", () => {
   const holds = new LogHolds();

@@ -2,7 +2,7 @@ import { ByteWriter } from "@kvs/codec";
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
 
-import { MINI_IN_BATCH, MiniHeadReader, readMiniHead } from "../src/engine-record.ts";
+import { MINI_IN_BATCH, MiniHeadReader, readMiniHead } from "../src/recovery/engine-record.ts";
 import { codeIs } from "./fixture.ts";
 
 test("the quick reader of heads agrees with the other one, on heads and on any bytes", () => {

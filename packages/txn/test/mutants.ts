@@ -35,7 +35,7 @@ export const mutants = [
   {
     id: "txn.floor-rises-under-copy",
     breaks: "a copy gets pruning that its header does not know of",
-    file: "packages/txn/src/space-reclaimer.ts",
+    file: "packages/txn/src/maintenance/space-reclaimer.ts",
     find: "if (!holds.isHeld) history.useDurableBase();",
     replace: "history.useDurableBase();",
     tests: { "packages/txn/test/history.test.ts": "a copy that began before" },
@@ -43,7 +43,7 @@ export const mutants = [
   {
     id: "txn.floor-not-durable",
     breaks: "an idle store prunes up to a floor that a crash takes back",
-    file: "packages/txn/src/space-reclaimer.ts",
+    file: "packages/txn/src/maintenance/space-reclaimer.ts",
     find: "history.isFloorLate) await checkpointer.run();",
     replace: "history.isFloorLate) history.noteDurable(history.toHeader()!);",
     tests: { "packages/txn/test/history.test.ts": "a crash after an idle store" },
@@ -59,7 +59,7 @@ export const mutants = [
   {
     id: "txn.ack-before-durable",
     breaks: "a batch is answered once it is applied, durable or not",
-    file: "packages/txn/src/publisher.ts",
+    file: "packages/txn/src/commit/publisher.ts",
     find: "this.#settlers.push({ resolve, reject });",
     replace: "this.#settlers.push({ resolve, reject });\n      this.advance(lsn);",
     tests: { "packages/txn/test/reliability.test.ts": "writes that a power cut reorders" },
@@ -68,7 +68,7 @@ export const mutants = [
   {
     id: "txn.publish-early",
     breaks: "readers see a batch that is not durable",
-    file: "packages/txn/src/publisher.ts",
+    file: "packages/txn/src/commit/publisher.ts",
     find: "this.#settlers.push({ resolve, reject });",
     replace: "this.#settlers.push({ resolve, reject });\n      this.#publishedTs = timestamp;",
     tests: {
@@ -80,7 +80,7 @@ export const mutants = [
   {
     id: "txn.commit-before-mini",
     breaks: "the commit record goes before the rows",
-    file: "packages/txn/src/batch-application.ts",
+    file: "packages/txn/src/commit/batch-application.ts",
     find: "mini.owner.joinsRows = this.#batch.remaining > 1;",
     replace:
       "mini.owner.joinsRows = this.#batch.remaining > 1;\n    if (this.#batch.remaining > 1) this.#appendCommit();",
@@ -92,7 +92,7 @@ export const mutants = [
   {
     id: "txn.checkpoint-forgets-freed",
     breaks: "a checkpoint leaves out a page that was freed by a record that is not durable",
-    file: "packages/txn/src/checkpoint.ts",
+    file: "packages/txn/src/recovery/checkpoint.ts",
     find: "await wal.sync(mini.freedLsn);",
     replace: "",
     tests: { "packages/txn/test/fuzzy-checkpoint.test.ts": "a leaf that is merged away" },
@@ -100,7 +100,7 @@ export const mutants = [
   {
     id: "txn.checkpoint-timestamp-lags",
     breaks: "the header of a replicated store names an older batch than its pages hold",
-    file: "packages/txn/src/checkpoint.ts",
+    file: "packages/txn/src/recovery/checkpoint.ts",
     find: "Math.max(publishedTs, publisher.durableTs)",
     replace: "publisher.durableTs",
     tests: { "packages/txn/test/replicated-writes.test.ts": "a checkpoint names the last batch" },
@@ -108,7 +108,7 @@ export const mutants = [
   {
     id: "txn.skip-page-images",
     breaks: "the first change of a page after a checkpoint is logged without its image",
-    file: "packages/txn/src/mini-transaction.ts",
+    file: "packages/txn/src/commit/mini-transaction.ts",
     find: "return pageLsn(view) <= this.checkpointLsn;",
     replace: "return false;",
     tests: {
@@ -119,7 +119,7 @@ export const mutants = [
   {
     id: "txn.skip-compensation",
     breaks: "what undo does is not said to be undo, so that recovery does it once more",
-    file: "packages/txn/src/mini-transaction.ts",
+    file: "packages/txn/src/commit/mini-transaction.ts",
     find: 'undo !== "none" && owner.timestamp !== 0',
     replace: 'undo !== "none" && owner.timestamp !== 0 && !owner.isCompensation',
     tests: {
@@ -139,7 +139,7 @@ export const mutants = [
   {
     id: "txn.undo-next-ignored",
     breaks: "undo that was cut short begins anew",
-    file: "packages/txn/src/undo.ts",
+    file: "packages/txn/src/recovery/undo.ts",
     find: "const next = head.previousStart;",
     replace: "const next = batch.lastStart;",
     tests: { "packages/txn/test/recovery-crash.test.ts": "a crash at each disk call of recovery" },
@@ -147,7 +147,7 @@ export const mutants = [
   {
     id: "txn.undo-last-row-only",
     breaks: "of the rows of a record only the last is taken back",
-    file: "packages/txn/src/undo.ts",
+    file: "packages/txn/src/recovery/undo.ts",
     find: "for (let at = 0; at < head.rows.length; at++) {",
     replace: "for (let at = Math.max(0, head.rows.length - 1); at < head.rows.length; at++) {",
     tests: {
@@ -158,7 +158,7 @@ export const mutants = [
   {
     id: "txn.skip-live-undo",
     breaks: "a batch that failed half way is not taken back",
-    file: "packages/txn/src/undo.ts",
+    file: "packages/txn/src/recovery/undo.ts",
     find: "if (guard.isPoisoned) return;",
     replace: "return;",
     tests: {
@@ -168,7 +168,7 @@ export const mutants = [
   {
     id: "txn.truncate-log-early",
     breaks: "a checkpoint cuts the log of a batch that is under way",
-    file: "packages/txn/src/checkpoint.ts",
+    file: "packages/txn/src/recovery/checkpoint.ts",
     find: "const firstStart = active?.firstStart;",
     replace: "const firstStart = undefined;",
     tests: { "packages/txn/test/fuzzy-checkpoint.test.ts": "the log is never cut too early" },
@@ -177,7 +177,7 @@ export const mutants = [
   {
     id: "txn.checkpoint-skips-page",
     breaks: "a checkpoint leaves changed pages in memory",
-    file: "packages/txn/src/checkpoint.ts",
+    file: "packages/txn/src/recovery/checkpoint.ts",
     find: "await pager.flushBefore(toPageLsn(beginLsn), { syncPages: SYNC_PAGES });",
     replace: "",
     tests: { "packages/txn/test/fuzzy-checkpoint.test.ts": "a leaf that is merged away" },
@@ -186,7 +186,7 @@ export const mutants = [
   {
     id: "txn.spares-on-a-tight-disk",
     breaks: "a busy log keeps its segments where pages need the space",
-    file: "packages/txn/src/checkpoint.ts",
+    file: "packages/txn/src/recovery/checkpoint.ts",
     find: "freeBytes >= SPARES_FREE_FACTOR * count * segmentBytes",
     replace: "freeBytes >= 0",
     tests: {
@@ -196,7 +196,7 @@ export const mutants = [
   {
     id: "txn.answers-overtake",
     breaks: "a batch that found its pages is answered before an earlier one that did not",
-    file: "packages/txn/src/batch-queue.ts",
+    file: "packages/txn/src/commit/batch-queue.ts",
     find: "return Promise.resolve(isPublished).then((published) => published);",
     replace: "return isPublished;",
     tests: { "packages/txn/test/batch-queue.test.ts": "batches of one turn are answered in their" },
@@ -204,7 +204,7 @@ export const mutants = [
   {
     id: "txn.copy-without-hold",
     breaks: "the log is cut while a copy reads it",
-    file: "packages/txn/src/checkpoint.ts",
+    file: "packages/txn/src/recovery/checkpoint.ts",
     find: "for (const { position } of this.#positions) lowest = Math.min(lowest, position);",
     replace: "",
     tests: {
@@ -214,7 +214,7 @@ export const mutants = [
   {
     id: "txn.copy-skips-log",
     breaks: "a copy has its pages without the log that makes them whole",
-    file: "packages/txn/src/hot-copy.ts",
+    file: "packages/txn/src/copies/hot-copy.ts",
     find: "for (let base = from; base < end; base += segmentBytes) {",
     replace: "for (let base = end; base < end; base += segmentBytes) {",
     tests: {
@@ -234,7 +234,7 @@ export const mutants = [
   {
     id: "txn.reuse-batch-early",
     breaks: "memory is given out again while the batch in it still waits",
-    file: "packages/txn/src/batch-format.ts",
+    file: "packages/txn/src/commit/batch-format.ts",
     find: "batch.set(only.value, writer.position);",
     replace: "batch.set(only.value, writer.position);\n    this.giveBack(batch);",
     tests: {
@@ -244,7 +244,7 @@ export const mutants = [
   {
     id: "txn.destroy-key-early",
     breaks: "keys go while pages and log still need them",
-    file: "packages/txn/src/key-ring-rotation.ts",
+    file: "packages/txn/src/keys/key-ring-rotation.ts",
     find: 'const retired = ring.idsIn("retired");',
     replace: 'const retired: number[] = [];\n    await ring.destroy(ring.idsIn("retired"));',
     tests: { "packages/txn/test/key-ring-rotation.test.ts": "a crash at any moment of a rotation" },
@@ -278,7 +278,7 @@ export const mutants = [
   {
     id: "txn.run-names-next-batch",
     breaks: "a record of a run commits a batch that is not in it",
-    file: "packages/txn/src/mini-transaction.ts",
+    file: "packages/txn/src/commit/mini-transaction.ts",
     find: "record.u64(this.#timestamp);",
     replace: "record.u64(owner.timestamp);",
     tests: {
@@ -289,7 +289,7 @@ export const mutants = [
   {
     id: "txn.run-does-not-commit",
     breaks: "recovery takes the records of a run for undecided",
-    file: "packages/txn/src/mini-transaction.ts",
+    file: "packages/txn/src/commit/mini-transaction.ts",
     find: "isLast || this.owner.isRun;",
     replace: "isLast;",
     tests: {
@@ -316,7 +316,7 @@ export const mutants = [
   {
     id: "txn.load-before-checkpoint",
     breaks: "a load extends the file by pages that redo overwrites",
-    file: "packages/txn/src/checkpoint.ts",
+    file: "packages/txn/src/recovery/checkpoint.ts",
     find: "if (this.#count === 0 || isDue())",
     replace: "if (isDue())",
     tests: { "packages/txn/test/load-writer.test.ts": "redo lays nothing over a load" },
@@ -324,7 +324,7 @@ export const mutants = [
   {
     id: "txn.copy-misses-load",
     breaks: "a copy has the commit of a load without its pages",
-    file: "packages/txn/src/hot-copy.ts",
+    file: "packages/txn/src/copies/hot-copy.ts",
     find: "while (this.#nextPage < pager.pageCount);",
     replace: "while (false);",
     tests: { "packages/txn/test/load-writer.test.ts": "a copy that has read its last page" },
@@ -332,7 +332,7 @@ export const mutants = [
   {
     id: "txn.rotation-misses-load",
     breaks: "a key goes that a load under way has sealed pages with",
-    file: "packages/txn/src/key-ring-rotation.ts",
+    file: "packages/txn/src/keys/key-ring-rotation.ts",
     find: "await queue.drain();",
     replace: "",
     tests: { "packages/txn/test/load-writer.test.ts": "a rotation keeps the old key" },

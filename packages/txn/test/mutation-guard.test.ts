@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { MutationGuard } from "../src/mutation-guard.ts";
+import { MutationGuard } from "../src/commit/mutation-guard.ts";
 import { codeIs } from "./fixture.ts";
 
 test("what is thrown in a mutation poisons, and is passed on", () => {

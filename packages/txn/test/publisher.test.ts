@@ -1,7 +1,7 @@
 import { KvsError } from "@kvs/env";
 import { expect, test } from "vitest";
 
-import { Publisher } from "../src/publisher.ts";
+import { Publisher } from "../src/commit/publisher.ts";
 
 test("batches become visible in order, together with all before them, and then are answered", async () => {
   const publisher = new Publisher(5);

@@ -4,7 +4,12 @@ import { InstantWorld, type SimStorage } from "@kvs/sim";
 import { Wal } from "@kvs/wal";
 import { expect, test } from "vitest";
 
-import { MINI_IN_BATCH, RECORD_COMMIT, RECORD_MINI, UNDO_NONE } from "../src/engine-record.ts";
+import {
+  MINI_IN_BATCH,
+  RECORD_COMMIT,
+  RECORD_MINI,
+  UNDO_NONE,
+} from "../src/recovery/engine-record.ts";
 import { codeIs, contentOf, del, expectSound, newStorage, put, withStore } from "./fixture.ts";
 
 test("a record that changes one page several times is redone whole", async () => {

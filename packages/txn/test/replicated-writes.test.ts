@@ -5,7 +5,12 @@ import { Wal } from "@kvs/wal";
 import { expect, test, vi } from "vitest";
 
 import { seeds } from "../../../vitest.config.ts";
-import { MINI_COMMITS, MINI_IN_BATCH, RECORD_MINI, readMiniHead } from "../src/engine-record.ts";
+import {
+  MINI_COMMITS,
+  MINI_IN_BATCH,
+  RECORD_MINI,
+  readMiniHead,
+} from "../src/recovery/engine-record.ts";
 import { encodeBatch, type Mutation, type Store, type Timestamp } from "../src/index.ts";
 import {
   bytes,

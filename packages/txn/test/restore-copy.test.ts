@@ -19,7 +19,7 @@ import {
   encodeEnd,
   readFrames,
   wholeCopy,
-} from "../src/hot-copy-format.ts";
+} from "../src/copies/hot-copy-format.ts";
 import { dataKeysOf } from "../src/index.ts";
 import { copyOf, inPieces, restoreInto } from "./copy-fixture.ts";
 import { codeIs, contentOf, newStorage, put, withStore } from "./fixture.ts";

@@ -9,11 +9,11 @@ import { BITMAP_BITS } from "@kvs/pager";
 import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { Checkpointer } from "../src/checkpoint.ts";
-import { HotCopy } from "../src/hot-copy.ts";
-import { restoreCopy } from "../src/restore-copy.ts";
+import { Checkpointer } from "../src/recovery/checkpoint.ts";
+import { HotCopy } from "../src/copies/hot-copy.ts";
+import { restoreCopy } from "../src/copies/restore-copy.ts";
 import { type OpenedEngine, openEngine } from "../src/open-store.ts";
-import { Publisher } from "../src/publisher.ts";
+import { Publisher } from "../src/commit/publisher.ts";
 import { resolveStoreOptions } from "../src/store-options.ts";
 import { storePaths } from "../src/store-files.ts";
 import { copyOf, restored } from "./copy-fixture.ts";

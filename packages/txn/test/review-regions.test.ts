@@ -2,9 +2,9 @@ import { BITMAP_BITS } from "@kvs/pager";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { Checkpointer } from "../src/checkpoint.ts";
+import { Checkpointer } from "../src/recovery/checkpoint.ts";
 import { openEngine } from "../src/open-store.ts";
-import { Publisher } from "../src/publisher.ts";
+import { Publisher } from "../src/commit/publisher.ts";
 import { resolveStoreOptions } from "../src/store-options.ts";
 import { SMALL, contentOf, expectSound, newStorage, put, withStore } from "./fixture.ts";
 

@@ -109,7 +109,9 @@ export const AREAS: readonly Area[] = [
   },
   {
     name: "sessions",
-    files: ["packages/server/src/replication/{repeat-write,session-table,write-claims}.ts"],
+    files: [
+      "packages/server/src/replication/sessions/{repeat-write,session-table,write-claims}.ts",
+    ],
     quickTests: testsIn("server/test/replication", [
       "session-table",
       "write-claims",

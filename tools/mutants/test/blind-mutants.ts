@@ -86,7 +86,7 @@ export const mutants: readonly Mutant[] = [
     id: "blind.across-forget-too-early",
     breaks:
       "a committed transaction over three stores is rolled back in one that was absent from an earlier resolveAcross",
-    file: "packages/protocol/src/api/resolve-across.ts",
+    file: "packages/protocol/src/api/transactions/resolve-across.ts",
     find: 'if (outcomes.some((outcome) => typeof outcome === "object")) leftCount++;',
     replace:
       'if (outcomes.length > 0 && outcomes.every((outcome) => typeof outcome === "object")) leftCount++;',
@@ -156,7 +156,7 @@ export const mutants: readonly Mutant[] = [
     id: "blind.across-databases-of-one-store",
     breaks:
       "transactionAcross over two databases of one store writes everything into the first database",
-    file: "packages/protocol/src/api/transaction-across.ts",
+    file: "packages/protocol/src/api/transactions/transaction-across.ts",
     find: "ofStore.find(({ database }) => database === one.database)!",
     replace: "ofStore[0]!",
     tests: { "tools/simulator/test/transaction-across.test.ts": "a database that is given twice" },

@@ -15,7 +15,7 @@ export const mutants = [
   {
     id: "protocol.across-unknown-is-abort",
     breaks: "a client rolls the participants back when the answer to the home's commit is lost",
-    file: "packages/protocol/src/api/transaction-across.ts",
+    file: "packages/protocol/src/api/transactions/transaction-across.ts",
     find: 'if (error.outcome !== "none") await this.#requireCommitted(error);',
     replace: "if (false) await this.#requireCommitted(error);",
     tests: { [TESTS]: "after a lost" },
@@ -24,7 +24,7 @@ export const mutants = [
   {
     id: "protocol.across-commits-after-one-prepare",
     breaks: "the home commits although only one of two participants is prepared",
-    file: "packages/protocol/src/api/transaction-across.ts",
+    file: "packages/protocol/src/api/transactions/transaction-across.ts",
     find: "await allOrFirstError(this.#others.map(prepare));",
     replace:
       "const all = this.#others.map(prepare); await Promise.any(all).catch(() => allOrFirstError(all));",
@@ -33,7 +33,7 @@ export const mutants = [
   {
     id: "protocol.across-one-confirmation",
     breaks: "a client has the decision removed although only one of two participants has committed",
-    file: "packages/protocol/src/api/transaction-across.ts",
+    file: "packages/protocol/src/api/transactions/transaction-across.ts",
     find: "if (late !== -1) throw",
     replace: 'if (late !== -1 && !outcomes.includes("committed")) throw',
     tests: { [FAILURES]: "three stores agree with each other" },
@@ -41,7 +41,7 @@ export const mutants = [
   {
     id: "protocol.across-one-delivery",
     breaks: "a home removes its decision although only one of two participants has got it",
-    file: "packages/protocol/src/api/resolve-across.ts",
+    file: "packages/protocol/src/api/transactions/resolve-across.ts",
     find: 'outcomes.some((outcome) => typeof outcome === "object")',
     replace: 'outcomes.length > 0 && outcomes.every((outcome) => typeof outcome === "object")',
     tests: { [FAILURES]: "resolveAcross can be repeated" },

@@ -5,7 +5,7 @@ export const mutants = [
   {
     id: "queues.lease-without-fence",
     breaks: "a holder that was frozen commits after its lease was taken over",
-    file: "packages/protocol/src/api/lease.ts",
+    file: "packages/protocol/src/api/leases/lease.ts",
     find: "(await read(tx))?.holder !== this.#holder",
     replace: "false",
     tests: { "packages/query/test/engine/migrate.test.ts": "has lost its lease alters nothing" },
@@ -13,7 +13,7 @@ export const mutants = [
   {
     id: "queues.finish-without-job",
     breaks: "a worker that was frozen gives a job its second result",
-    file: "packages/protocol/src/api/queue-job.ts",
+    file: "packages/protocol/src/api/queues/queue-job.ts",
     find: "deletedCount === 0",
     replace: "false",
     tests: { [CLAIMS]: "a late finish writes nothing" },
@@ -23,7 +23,7 @@ export const mutants = [
   {
     id: "queues.finish-without-claim",
     breaks: "a late finish removes the next job that has its key",
-    file: "packages/protocol/src/api/queue-job.ts",
+    file: "packages/protocol/src/api/queues/queue-job.ts",
     find: "_id: this.job.key, claim: this.claim",
     replace: "_id: this.job.key",
     tests: { [CLAIMS]: "a late finish writes nothing" },
@@ -55,7 +55,7 @@ export const mutants = [
   {
     id: "queues.walk-without-checkpoint",
     breaks: "a walk that is resumed changes its first documents again",
-    file: "packages/protocol/src/api/migration-record.ts",
+    file: "packages/protocol/src/api/migrations/migration-record.ts",
     find: "update(ID, record, {",
     replace:
       'update(ID, { ...record, migrations: record.migrations.map((it) => ({ ...it, walk: it.walk && { ...it.walk, after: "" } })) }, {',

@@ -21,7 +21,7 @@ export const mutants = [
   {
     id: "server.leader-stays-away",
     breaks: "a leader outside the preferred region keeps leading",
-    file: "packages/server/src/replication/leader-placement.ts",
+    file: "packages/server/src/replication/membership/leader-placement.ts",
     find: "await transfer(id);",
     replace: "",
     seeds: { regions: 1 },

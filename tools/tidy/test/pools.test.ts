@@ -53,7 +53,7 @@ const SHARED: readonly SharedPool[] = [
     what: "requests of the HTTP API under way",
     at: [
       "server/src/gateway/http-api.ts EXCHANGES_MAX ALL_EXCHANGES_MAX MemoryBudget",
-      "node/src/http-service.ts REQUESTS_MAX PIPELINED_REQUESTS_MAX",
+      "node/src/network/http-service.ts REQUESTS_MAX PIPELINED_REQUESTS_MAX",
     ],
     tests: [
       "http/test/shares.test.ts only its share of the places",
@@ -62,7 +62,7 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "the bodies of HTTP requests",
-    at: ["node/src/request-bodies.ts BODIES_MAX_BYTES UNOWNED_MAX_BYTES MemoryBudget"],
+    at: ["node/src/network/request-bodies.ts BODIES_MAX_BYTES UNOWNED_MAX_BYTES MemoryBudget"],
     tests: [
       "http/test/shares.test.ts only its share of the bodies",
       "node/test/request-bodies.test.ts short bodies that never end",
@@ -70,7 +70,7 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "short answers over HTTP that are not read, of which the oldest reader loses its socket",
-    at: ["node/src/unread-answers.ts UNREAD_MAX_BYTES"],
+    at: ["node/src/network/unread-answers.ts UNREAD_MAX_BYTES"],
     tests: ["node/test/unread-answers.test.ts more answers than it may leave unread"],
   },
   {
@@ -80,12 +80,15 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "connections",
-    at: ["node/src/open-port.ts CONNECTIONS_MAX", "server/src/limits/limiter.ts MemoryBudget"],
+    at: [
+      "node/src/network/open-port.ts CONNECTIONS_MAX",
+      "server/src/limits/limiter.ts MemoryBudget",
+    ],
     tests: [`${OF_CLIENT} only its share of the connections`],
   },
   {
     what: "other sockets, of which the address with the most loses one",
-    at: ["node/src/open-port.ts PLAIN_SOCKETS_MAX"],
+    at: ["node/src/network/open-port.ts PLAIN_SOCKETS_MAX"],
     tests: ["node/test/port-sockets.test.ts more sockets than a port has"],
   },
   {
@@ -160,7 +163,7 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "the sessions of writes, of which the account with the most loses one",
-    at: ["server/src/replication/session-table.ts SESSIONS_MAX"],
+    at: ["server/src/replication/sessions/session-table.ts SESSIONS_MAX"],
     tests: ["server/test/replication/session-table.test.ts opens too many sessions"],
   },
   {
@@ -277,8 +280,8 @@ const NO_POOL: Readonly<Record<Place, string>> = {
   "mongodb/src/commands/profiler.ts DATABASES_MAX":
     "only an administrator of the whole server has a database profiled",
   "mongodb/src/commit-delay.ts WAITING_MAX": "beyond it, writes go on at once",
-  "node/src/accept-batches.ts BATCH_SOCKETS_MAX": "beyond it, sockets are served at once",
-  "node/src/http-service.ts BATCH_REQUESTS_MAX": "beyond it, requests begin at once",
+  "node/src/network/accept-batches.ts BATCH_SOCKETS_MAX": "beyond it, sockets are served at once",
+  "node/src/network/http-service.ts BATCH_REQUESTS_MAX": "beyond it, requests begin at once",
   "query/src/engine/database-engine.ts MemoryBudget":
     "the sorts of an embedded database, which has no accounts",
   "query/src/indexes/search/search-index.ts CHECK_CACHE_BYTES": "of one check of an index",

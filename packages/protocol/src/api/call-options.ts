@@ -5,7 +5,7 @@ import type {
   CollectionOptions,
   DocumentCondition,
   UpdateOptions,
-} from "./collection.ts";
+} from "./collections/collection.ts";
 import type { KeyOperation, KeyRangeOptions, PutOptions, VersionCondition } from "./key-value.ts";
 import { protocolError } from "../base/protocol-error.ts";
 import type { ValidationOptions } from "../requests/schema-rules.ts";

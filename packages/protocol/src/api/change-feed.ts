@@ -18,13 +18,13 @@ import {
   type WatchQuery,
   readChanges,
 } from "../requests/change-requests.ts";
-import type { Stored } from "./collection.ts";
+import type { Stored } from "./collections/collection.ts";
 import { Encoded, objectOf } from "../data/encoded.ts";
 import type { Executor } from "../executors/executor.ts";
 import { KnownOptions } from "../base/known-options.ts";
 import { CURSOR_BATCH_DEFAULT } from "../base/limits.ts";
 import { QUERY_LIMITS, checkMember } from "../requests/query-document.ts";
-import { checkFlag } from "./write-options.ts";
+import { checkFlag } from "./collections/write-options.ts";
 
 /**
  * Commits as they happen: whole, in their order, each once. The loop ends with `break`, with `close`, or when its

@@ -1,6 +1,6 @@
 import { type DocumentValue, toPlain } from "@kvs/codec";
 import { type Clock, type Random, quote } from "@kvs/env";
-import type { RunningCommits } from "./at-commit.ts";
+import type { RunningCommits } from "./transactions/at-commit.ts";
 import { CallerStackExecutor, withCallerStack } from "./caller-stack.ts";
 import {
   type CollectionChanges,
@@ -22,14 +22,14 @@ import {
   type ChangeRetention,
   checkedRetention,
 } from "../requests/change-requests.ts";
-import { openCollection } from "./collection-setup.ts";
-import type { Collection } from "./collection.ts";
+import { openCollection } from "./collections/collection-setup.ts";
+import type { Collection } from "./collections/collection.ts";
 import { type CompactionResult, compactStore } from "../requests/store-requests.ts";
-import type { HolderContext } from "./holding.ts";
-import { type Lease, type LeaseOptions, Leases } from "./lease.ts";
-import { GroupLoop, type LiveCursors, type LiveLoop } from "./live-loop.ts";
-import type { LiveOptions, LiveReaders } from "./live-query.ts";
-import type { HasCollections } from "./typed-collection.ts";
+import type { HolderContext } from "./leases/holding.ts";
+import { type Lease, type LeaseOptions, Leases } from "./leases/lease.ts";
+import { GroupLoop, type LiveCursors, type LiveLoop } from "./live/live-loop.ts";
+import type { LiveOptions, LiveReaders } from "./live/live-query.ts";
+import type { HasCollections } from "./typed/typed-collection.ts";
 import { type DatabaseExecutor, type Executor, PLAIN } from "../executors/executor.ts";
 import type { HostedDatabase } from "./hosted-database.ts";
 import { ExecutorKeyValue, type KeyValue } from "./key-value.ts";
@@ -39,9 +39,9 @@ import { checkCollectionName } from "../base/names.ts";
 import { type PastDatabase, executorAt, versionOfMoment } from "./past-database.ts";
 import { type PreparedTransaction, checkGlobalId } from "../data/prepared-transaction.ts";
 import { protocolError } from "../base/protocol-error.ts";
-import { ExecutorQueue, type Queue, queueNames } from "./queue.ts";
+import { ExecutorQueue, type Queue, queueNames } from "./queues/queue.ts";
 import { RawView } from "./deprecated.ts";
-import { type TransactionRunner, runTransaction } from "./run-transaction.ts";
+import { type TransactionRunner, runTransaction } from "./transactions/run-transaction.ts";
 import {
   checkTransactionOptions,
   type Isolation,
@@ -49,14 +49,14 @@ import {
   type TransactionOptions,
   type BeginOptions,
 } from "../data/transaction-options.ts";
-import { ExecutorTransaction, type Transaction } from "./transaction.ts";
-import { type VerifyOptions, runVerification } from "./run-verification.ts";
+import { ExecutorTransaction, type Transaction } from "./transactions/transaction.ts";
+import { type VerifyOptions, runVerification } from "./admin/run-verification.ts";
 import type { VerifyReport } from "../data/verification.ts";
-import type { DatabaseDefinition } from "./definition.ts";
-import type { TypedDatabase } from "./typed-database.ts";
-import { withDefinition } from "./with-definition.ts";
-import type { Users } from "./users.ts";
-import { checkFlag } from "./write-options.ts";
+import type { DatabaseDefinition } from "./typed/definition.ts";
+import type { TypedDatabase } from "./typed/typed-database.ts";
+import { withDefinition } from "./typed/with-definition.ts";
+import type { Users } from "./admin/users.ts";
+import { checkFlag } from "./collections/write-options.ts";
 import type { DatabaseStats } from "../data/database-stats.ts";
 import { checkedClaims } from "../data/document-rules.ts";
 import { type RuledDatabase, executorAs } from "./ruled-database.ts";

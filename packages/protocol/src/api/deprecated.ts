@@ -1,5 +1,5 @@
 import type { DocumentObject } from "@kvs/codec";
-import { type Collection, ExecutorCollection } from "./collection.ts";
+import { type Collection, ExecutorCollection } from "./collections/collection.ts";
 import { type Executor, OpenBatches, PLAIN, type RequestContext } from "../executors/executor.ts";
 import type { AggregateIntoRequest, AggregateRequest } from "../requests/aggregate.ts";
 import { type AnswerTo, type DataRequest, REQUEST_FORMATS } from "../requests/requests.ts";

@@ -1,11 +1,11 @@
 import type { DocumentObject, Feature } from "@kvs/codec";
 import type { KvsError } from "@kvs/env";
 import type { RequestContext } from "../executors/executor.ts";
-import type { Collection } from "./collection.ts";
+import type { Collection } from "./collections/collection.ts";
 import type { Database } from "./database.ts";
 import type { TransactionFigures, HistoryStatus } from "../data/database-stats.ts";
 import type { Freshness, NumberedWrite } from "../data/numbered-write.ts";
-import type { Transaction } from "./transaction.ts";
+import type { Transaction } from "./transactions/transaction.ts";
 import type { Isolation, TransactionOptions } from "../data/transaction-options.ts";
 import type { RawEntry, RawRange, RawScanEntry } from "../data/encoded.ts";
 

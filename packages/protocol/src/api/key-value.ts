@@ -2,7 +2,7 @@ import { type DocumentValue, type Key, type KeyPart, decodeDocument, decodeKey }
 import { batchTooLarge, checkInteger, refuseCallback } from "../base/arguments.ts";
 import { withCallerStack } from "./caller-stack.ts";
 import { type Executor, OpenBatches, PLAIN } from "../executors/executor.ts";
-import { listOf } from "./document-input.ts";
+import { listOf } from "./collections/document-input.ts";
 import type { RawEntry } from "../data/encoded.ts";
 import { keyBounds } from "./key-bounds.ts";
 import { DELETE_OPTIONS, PUT_OPTIONS, SCAN_OPTIONS, checkOperation } from "./call-options.ts";

@@ -4,7 +4,7 @@
  * their documents therefore has the member `_kvs`, and a collection whose first document lacks it is left to its user.
  */
 import { foreignCollection } from "../base/names.ts";
-import type { Collection } from "./collection.ts";
+import type { Collection } from "./collections/collection.ts";
 
 /** @throws {KvsError} `COLLECTION_EXISTS` if the collection holds a user's documents. */
 export async function requireOwn(

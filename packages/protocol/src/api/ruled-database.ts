@@ -3,10 +3,10 @@ import type { DatabaseExecutor } from "../executors/executor.ts";
 import { PassedTransaction } from "../executors/passed-transaction.ts";
 import { notUnderRules, requireUnderRules } from "../executors/under-rules.ts";
 import type { DataRequest } from "../requests/requests.ts";
-import { detached } from "./collection-setup.ts";
+import { detached } from "./collections/collection-setup.ts";
 import type { Database } from "./database.ts";
-import type { DatabaseDefinition } from "./definition.ts";
-import type { TypedRuledDatabase } from "./typed-database.ts";
+import type { DatabaseDefinition } from "./typed/definition.ts";
+import type { TypedRuledDatabase } from "./typed/typed-database.ts";
 
 /** A database as one user may use it: docs/rules.md. It holds nothing open between calls, so it is never closed. */
 export interface RuledDatabase extends Pick<

@@ -7,7 +7,7 @@ import {
   encodeDocument,
   isEncodedObject,
 } from "@kvs/codec";
-import type { DocumentCondition } from "../api/collection.ts";
+import type { DocumentCondition } from "../api/collections/collection.ts";
 import type { FindQuery } from "../data/query-spelling.ts";
 import type {
   Batches,
@@ -32,7 +32,7 @@ import { PassedTransaction } from "../executors/passed-transaction.ts";
 import { decodeQuery } from "../requests/query-document.ts";
 import type { RawView } from "../api/deprecated.ts";
 import { freshnessOf } from "../data/read-options.ts";
-import { ExecutorTransaction, type Savepoint } from "../api/transaction.ts";
+import { ExecutorTransaction, type Savepoint } from "../api/transactions/transaction.ts";
 
 /**
  * The executor through which a server uses a database. A program may implement `HostedDatabase` itself, or replace

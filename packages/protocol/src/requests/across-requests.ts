@@ -1,5 +1,5 @@
 /**
- * The requests of a transaction across stores. api/transaction-across.ts tells the protocol, and docs/formats/across.md
+ * The requests of a transaction across stores. api/transactions/transaction-across.ts tells the protocol, and docs/formats/across.md
  * has the stored forms.
  */
 import { type AnswerFormat, NOTHING } from "./answer-formats.ts";

@@ -1,6 +1,6 @@
 import { KvsError } from "@kvs/env";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { ExecutorCollection } from "../../src/api/collection.ts";
+import { ExecutorCollection } from "../../src/api/collections/collection.ts";
 
 function failingWith(error: Error): ExecutorCollection<object> {
   return new ExecutorCollection({ execute: () => Promise.reject(error) }, "things");

@@ -1,6 +1,6 @@
 import type { ClusterMember, ClusterStatus, Survival } from "../../src/index.ts";
 import { expect, test } from "vitest";
-import { locationAdvice, returnNotice, survivalText } from "../../src/api/cluster-advice.ts";
+import { locationAdvice, returnNotice, survivalText } from "../../src/api/admin/cluster-advice.ts";
 
 const ZONES: Survival = {
   largest: "zone",

@@ -1,6 +1,6 @@
 import { KvsError } from "@kvs/env";
 import { expect, test } from "vitest";
-import { openCollection } from "../../src/api/collection-setup.ts";
+import { openCollection } from "../../src/api/collections/collection-setup.ts";
 import { type Executor } from "../../src/executors/executor.ts";
 
 const CHECKED = { checkedCount: 1, invalidCount: 0, violations: [], next: undefined };

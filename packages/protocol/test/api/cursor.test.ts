@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { readAll } from "../../src/api/cursor.ts";
+import { readAll } from "../../src/api/collections/cursor.ts";
 import { type FoundDocument } from "../../src/data/encoded.ts";
 
 test("reading all asks for the next step before it decodes the one that has come", async () => {

@@ -1,5 +1,5 @@
 import { expect, expectTypeOf, test } from "vitest";
-import { type LiveEntry as Entry, changesBetween } from "../../src/api/live-changes.ts";
+import { type LiveEntry as Entry, changesBetween } from "../../src/api/live/live-changes.ts";
 import type { LiveResult, TypedCollection } from "../../src/index.ts";
 
 type LiveEntry = Entry<{ key: string }>;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { refuseUndefined } from "../../src/api/update-input.ts";
+import { refuseUndefined } from "../../src/api/collections/update-input.ts";
 
 test.each([
   [{ $push: { a: { $each: undefined } } }, "update.$push.a.$each"],

@@ -1,6 +1,6 @@
 import { type Clock, createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { UuidSource } from "../../src/api/uuid.ts";
+import { UuidSource } from "../../src/api/collections/uuid.ts";
 
 const FORM = /^[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/;
 

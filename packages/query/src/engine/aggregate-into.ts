@@ -19,7 +19,7 @@ import {
   afterParts,
   protocolError,
 } from "@kvs/protocol";
-import { type CollectionService } from "./collection-service.ts";
+import { type CollectionService } from "./catalog/collection-service.ts";
 import { type DocumentRows } from "../execution/document-rows.ts";
 import { insertInto } from "../execution/collection-writes.ts";
 import { ModifyDocuments } from "../execution/modify-documents.ts";

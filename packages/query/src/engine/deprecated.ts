@@ -2,7 +2,7 @@ import type { Environment } from "@kvs/env";
 import { ExecutorKeyValue, type HostedDatabase, hostedExecutor } from "@kvs/protocol";
 import type { Store } from "@kvs/txn";
 import type { EngineParts } from "./engine-pipe.ts";
-import { engineDependenciesOf } from "./open-database.ts";
+import { engineDependenciesOf } from "./open/open-database.ts";
 
 /** What keys and values are read from and written to. */
 export type RawKeyValue = Pick<

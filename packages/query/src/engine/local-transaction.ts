@@ -17,8 +17,8 @@ import {
 import { type PreparedTransactions, type Transaction, type WriteCall } from "@kvs/txn";
 import { type KeyRows } from "../execution/key-rows.ts";
 import { type AcrossDecisions } from "./across-decisions.ts";
-import { impliedCollection } from "./implied-collection.ts";
-import { NewCollections } from "./new-collections.ts";
+import { impliedCollection } from "./catalog/implied-collection.ts";
+import { NewCollections } from "./catalog/new-collections.ts";
 import type { Queues } from "./queues/queues.ts";
 import { RowExecutor, type RowExecutorDependencies } from "./row-executor.ts";
 import { type RowStore } from "../rows/row-store.ts";

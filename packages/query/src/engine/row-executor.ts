@@ -29,7 +29,7 @@ import {
 import { type Snapshot } from "@kvs/txn";
 import { PipelineResults, aggregateResults } from "../execution/aggregate/aggregate.ts";
 import { searchResults } from "../execution/search/search.ts";
-import { checkSchema, readSchema } from "./schema-requests.ts";
+import { checkSchema, readSchema } from "./catalog/schema-requests.ts";
 import { withSizes } from "../indexes/collection-sizes.ts";
 import { insertInto } from "../execution/collection-writes.ts";
 import { DocumentRows } from "../execution/document-rows.ts";

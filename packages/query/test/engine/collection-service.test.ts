@@ -3,11 +3,11 @@ import { KvsError, createRandom, sleep } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
 import { type Store } from "@kvs/txn";
 import { expect, test, vi } from "vitest";
-import { engineDependenciesOf } from "../../src/engine/open-database.ts";
+import { engineDependenciesOf } from "../../src/engine/open/open-database.ts";
 import { RowStore } from "../../src/rows/row-store.ts";
 import { FIRST_SPACE, SPACE_CATALOG, rowRange } from "../../src/rows/rows.ts";
 import { DatabaseEngine } from "../../src/index.ts";
-import { checkIndexes } from "../../src/engine/check-indexes.ts";
+import { checkIndexes } from "../../src/engine/inspect/check-indexes.ts";
 import { type Opened, withThings } from "../indexes/fixture.ts";
 import { collect, newStorage, withRows } from "../fixture.ts";
 

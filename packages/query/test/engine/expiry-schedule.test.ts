@@ -1,6 +1,6 @@
 import { sleep } from "@kvs/env";
 import { expect, test, vi } from "vitest";
-import { ExpirySchedule } from "../../src/engine/expiry-schedule.ts";
+import { ExpirySchedule } from "../../src/engine/background/expiry-schedule.ts";
 import { newStorage } from "../fixture.ts";
 import { type Opened, withThings } from "../indexes/fixture.ts";
 

@@ -3,7 +3,7 @@ export const mutants = [
   {
     id: "protocol.walk-not-resumed",
     breaks: "a walk that was cut off counts as finished",
-    file: "packages/protocol/src/api/migration-steps.ts",
+    file: "packages/protocol/src/api/migrations/migration-steps.ts",
     find: "count === steps.length && walk !== undefined",
     replace: "false",
     tests: { "packages/sharing/test/migrations.test.ts": "one of the other processes finishes it" },

@@ -3,7 +3,7 @@ import { InstantWorld } from "@kvs/sim";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { type OpenOptions, openDatabase, openEngine } from "../../src/index.ts";
-import { chooseCacheBytes } from "../../src/engine/open-database.ts";
+import { chooseCacheBytes } from "../../src/engine/open/open-database.ts";
 import { SPACE_EXPIRY, rowKey } from "../../src/rows/rows.ts";
 import { SMALL, codeIs, newStorage } from "../fixture.ts";
 

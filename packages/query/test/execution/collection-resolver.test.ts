@@ -1,7 +1,7 @@
 import { sleep } from "@kvs/env";
 import { Transactions } from "@kvs/txn";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { checkIndexes } from "../../src/engine/check-indexes.ts";
+import { checkIndexes } from "../../src/engine/inspect/check-indexes.ts";
 import { newStorage } from "../fixture.ts";
 import { type Opened, type Things, withThings } from "../indexes/fixture.ts";
 

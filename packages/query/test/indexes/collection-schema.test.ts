@@ -5,7 +5,7 @@ import { InstantWorld, type SimStorage } from "@kvs/sim";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { openDatabase } from "../../src/index.ts";
-import { PART_DOCUMENTS } from "../../src/engine/schema-requests.ts";
+import { PART_DOCUMENTS } from "../../src/engine/catalog/schema-requests.ts";
 import { SMALL, newStorage, withDatabase } from "../fixture.ts";
 
 const NATURAL = { properties: { n: { minimum: 0 } } };

@@ -41,7 +41,7 @@ export const mutants = [
   {
     id: "indexes.build-without-locks",
     breaks: "a build writes the entries of documents that others change meanwhile",
-    file: "packages/query/src/engine/index-builder.ts",
+    file: "packages/query/src/engine/background/index-builder.ts",
     find: "await rows.write(keys, async (): Promise<Evaluation> => {\n      const current",
     replace: "await rows.write([], async (): Promise<Evaluation> => {\n      const current",
     tests: {
@@ -52,7 +52,7 @@ export const mutants = [
   {
     id: "indexes.build-from-old-slice",
     breaks: "a build writes the entries of documents that have changed since it read them",
-    file: "packages/query/src/engine/index-builder.ts",
+    file: "packages/query/src/engine/background/index-builder.ts",
     find: "for (const key of keys) run.noteChanged(key);",
     replace: "",
     tests: { [BUILDER]: "a build has no old entry of a document that is" },
@@ -78,7 +78,7 @@ export const mutants = [
   {
     id: "indexes.build-in-doubt",
     breaks: "a build begins before the documents that precede it can be seen",
-    file: "packages/query/src/engine/index-builder.ts",
+    file: "packages/query/src/engine/background/index-builder.ts",
     find: "if (version > this.#rows.publishedTs) {",
     replace: "if (false) {",
     tests: { [BUILDER]: "a build has the documents that a full disk left in doubt" },
@@ -86,7 +86,7 @@ export const mutants = [
   {
     id: "indexes.expire-moved",
     breaks: "a document expires whose date was moved while expiry waited for it",
-    file: "packages/query/src/engine/index-builder.ts",
+    file: "packages/query/src/engine/background/index-builder.ts",
     find: "entry?.version === entries[at]!.version",
     replace: "true",
     tests: { [BUILDER]: "a document stays whose date is moved while expiry waits for it" },

@@ -35,7 +35,7 @@ import { type LogIndex, type Term } from "@kvs/raft";
 import { type Timestamp } from "@kvs/txn";
 import { timelinesIn } from "../follow/archive-source.ts";
 import { RaftCommitStream, type StreamPosition } from "../follow/raft-commit-stream.ts";
-import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
+import { CLUSTER_DATABASE } from "../replication/membership/membership-store.ts";
 import { readPosition, readWriters, updateWriters, writePosition } from "./backup-rows.ts";
 import { LogHold } from "./log-hold.ts";
 import {

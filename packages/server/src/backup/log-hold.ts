@@ -12,7 +12,7 @@
 import { type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
 import { type LogIndex } from "@kvs/raft";
 import { type StreamPosition } from "../follow/raft-commit-stream.ts";
-import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
+import { CLUSTER_DATABASE } from "../replication/membership/membership-store.ts";
 import { readPosition } from "./backup-rows.ts";
 import { type NodeBackupDependencies } from "./node-backup.ts";
 

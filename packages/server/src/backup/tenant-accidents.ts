@@ -1,6 +1,6 @@
 import { type WatchedKeys } from "@kvs/query/engine";
 import { type TenantRecord } from "../accounts/tenant-rows.ts";
-import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
+import { CLUSTER_DATABASE } from "../replication/membership/membership-store.ts";
 
 /**
  * The drop of a tenant, and the restore that replaces its data, each begin with a commit that only changes its record. From that

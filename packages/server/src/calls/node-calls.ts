@@ -103,7 +103,7 @@ interface NodeCalls {
   readonly replicaReport: ConnectionCall;
   /** A standby node or a read replica reads the stream of commits; see follow/commit-stream-server.ts. */
   readonly follow: ConnectionCall;
-  /** A new node asks to become a member; see replication/membership.ts. */
+  /** A new node asks to become a member; see replication/membership/membership.ts. */
   readonly join: ConnectionCall;
 }
 

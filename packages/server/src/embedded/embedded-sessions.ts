@@ -31,16 +31,16 @@ import {
   encodeBatch,
 } from "@kvs/txn";
 import { shuttingDown } from "../connection/exchange.ts";
-import { PassedWrites } from "../replication/passed-writes.ts";
+import { PassedWrites } from "../replication/sessions/passed-writes.ts";
 import {
   type NumberingLog,
   failWrite,
   outcomeOf,
   repeatWrite,
-} from "../replication/repeat-write.ts";
+} from "../replication/sessions/repeat-write.ts";
 import { answersOf } from "../replication/replicated-executor.ts";
-import { NO_EFFECT } from "../replication/session-table.ts";
-import { answeredBefore, writeKnown } from "../replication/write-claims.ts";
+import { NO_EFFECT } from "../replication/sessions/session-table.ts";
+import { answeredBefore, writeKnown } from "../replication/sessions/write-claims.ts";
 
 /** A session is forgotten after this time without a write, as its receipts are. */
 const IDLE_MS = 3_600_000;

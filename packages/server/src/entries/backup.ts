@@ -8,5 +8,5 @@ export {
   StoppedCommits,
   type StoppedCommitsOptions,
 } from "../diverged/stopped-commits.ts";
-export { CLUSTER_DATABASE } from "../replication/membership-store.ts";
+export { CLUSTER_DATABASE } from "../replication/membership/membership-store.ts";
 export { archiveSource } from "../follow/archive-source.ts";

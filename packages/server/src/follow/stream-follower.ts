@@ -13,7 +13,7 @@ import { type DatabaseEngine, removeStandaloneNote } from "@kvs/query/engine";
 import { type Store, type StoreOptions, type Timestamp, timestampToMs } from "@kvs/txn";
 import { serverError } from "../base/server-error.ts";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
-import { NodeFile } from "../replication/node-file.ts";
+import { NodeFile } from "../replication/membership/node-file.ts";
 import { permitsRepair } from "../replication/repair-permit.ts";
 import { type ReplicatedAccounts } from "../replication/replicated-accounts.ts";
 import { type StoreCondition } from "../replication/store-condition.ts";

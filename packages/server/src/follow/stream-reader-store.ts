@@ -12,7 +12,7 @@ import {
 import { type DatabaseEngine } from "@kvs/query/engine";
 import { type StoreOptions, type Timestamp } from "@kvs/txn";
 import { hasOwnData } from "../replication/data-log.ts";
-import { type NodeFile } from "../replication/node-file.ts";
+import { type NodeFile } from "../replication/membership/node-file.ts";
 import { openReader } from "../replication/replica-access.ts";
 import { ReplicaState } from "../replication/replica-state.ts";
 import { ReplicatedAccounts } from "../replication/replicated-accounts.ts";

@@ -11,7 +11,7 @@ import {
 import { compileFilter, parseFilter } from "@kvs/query/engine";
 import { serverError } from "../base/server-error.ts";
 import { CURSOR_PAUSE_MS, DRAIN_POLL_MS } from "../connection/exchange.ts";
-import { locationOf } from "../replication/location.ts";
+import { locationOf } from "../replication/membership/location.ts";
 import { GatewayConnection, type PortDependencies } from "./gateway-connection.ts";
 import { type GatewayDependencies } from "./gateway-dependencies.ts";
 import { GatewayFinder } from "./gateway-finder.ts";

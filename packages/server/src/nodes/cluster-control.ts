@@ -13,7 +13,7 @@ import type { NodeBackupStatus } from "../backup/node-backup.ts";
 import type { CommitStreamServer } from "../follow/commit-stream-server.ts";
 import type { NodeIntegrity } from "../follow/node-integrity.ts";
 import type { FollowerStatus } from "../follow/stream-follower.ts";
-import { type AddNodeOptions } from "../replication/membership.ts";
+import { type AddNodeOptions } from "../replication/membership/membership.ts";
 import { type SiteControl } from "../standby/site-control.ts";
 import type { Verifier } from "../verify/verifier.ts";
 

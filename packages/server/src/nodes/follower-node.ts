@@ -23,7 +23,7 @@ import {
   StreamFollower,
   type StreamFollowerOptions,
 } from "../follow/stream-follower.ts";
-import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
+import { CLUSTER_DATABASE } from "../replication/membership/membership-store.ts";
 import { ReplicatedDatabase } from "../replication/replicated-database.ts";
 import { type SiteControl } from "../standby/site-control.ts";
 import { LAGGING_MS, type ReplicaRole, type StandbyRole } from "../verify/verified-node.ts";

@@ -39,22 +39,26 @@ import { isCompressibleCommand } from "../replication/compressible-command.ts";
 import { DATA_GROUP, hasOwnData, logKeys, openLog } from "../replication/data-log.ts";
 import { DiskSpace } from "../replication/disk-space.ts";
 import { Fence } from "../replication/fence.ts";
-import { Founding, PeerGate, originOf } from "../replication/founding.ts";
-import { type JoinOptions, hasData, identify } from "../replication/identify.ts";
-import { type CurrentZone, checkLocation, locationNow } from "../replication/location.ts";
-import { type MemberService, openMembers } from "../replication/member-service.ts";
-import { type MembershipSettings } from "../replication/membership-settings.ts";
+import { Founding, PeerGate, originOf } from "../replication/membership/founding.ts";
+import { type JoinOptions, hasData, identify } from "../replication/membership/identify.ts";
+import {
+  type CurrentZone,
+  checkLocation,
+  locationNow,
+} from "../replication/membership/location.ts";
+import { type MemberService, openMembers } from "../replication/membership/member-service.ts";
+import { type MembershipSettings } from "../replication/membership/membership-settings.ts";
 import { NodeCompactor } from "../replication/node-compactor.ts";
-import { NodeFile, type NodeIdentity } from "../replication/node-file.ts";
+import { NodeFile, type NodeIdentity } from "../replication/membership/node-file.ts";
 import { ReplicaAccess } from "../replication/replica-access.ts";
 import { ReplicaState } from "../replication/replica-state.ts";
 import { ReplicatedAccounts } from "../replication/replicated-accounts.ts";
 import { dataDiffer } from "../replication/replication-error.ts";
-import { Roster } from "../replication/roster.ts";
-import { SessionFile } from "../replication/session-table.ts";
+import { Roster } from "../replication/membership/roster.ts";
+import { SessionFile } from "../replication/sessions/session-table.ts";
 import { StoreMachine } from "../replication/store-machine.ts";
 import { Timelines } from "../replication/timelines.ts";
-import { raftSettingsAt, transportOptionsAt } from "../replication/wide-area.ts";
+import { raftSettingsAt, transportOptionsAt } from "../replication/membership/wide-area.ts";
 import type { PrimaryParts } from "../standby/primary-site.ts";
 import { type SiteControl } from "../standby/site-control.ts";
 import { type History } from "../timelines/history.ts";

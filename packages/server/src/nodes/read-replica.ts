@@ -33,9 +33,9 @@ import {
   locationNow,
   locationOf,
   withLocation,
-} from "../replication/location.ts";
-import { MEMBERS_KEY, type MemberList } from "../replication/membership-store.ts";
-import { NodeFile } from "../replication/node-file.ts";
+} from "../replication/membership/location.ts";
+import { MEMBERS_KEY, type MemberList } from "../replication/membership/membership-store.ts";
+import { NodeFile } from "../replication/membership/node-file.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { amongNodes } from "../tls/node-network.ts";
 import { type Verifier } from "../verify/verifier.ts";

@@ -2,9 +2,9 @@ import { type Environment, Mutex, isKvsError } from "@kvs/env";
 import { type HostedDatabase, checkNodeName, protocolError } from "@kvs/protocol";
 import { parseAddress } from "../replication/cluster-options.ts";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
-import { checkLocation } from "../replication/location.ts";
-import { findToken, spendToken } from "../replication/membership.ts";
-import { type MembershipStore } from "../replication/membership-store.ts";
+import { checkLocation } from "../replication/membership/location.ts";
+import { findToken, spendToken } from "../replication/membership/membership.ts";
+import { type MembershipStore } from "../replication/membership/membership-store.ts";
 import { type History } from "../timelines/history.ts";
 import {
   REPLICAS_KEY,

@@ -7,13 +7,13 @@ import {
   notLeader,
 } from "@kvs/protocol";
 import { type JoinGuard } from "../base/peer-listener.ts";
-import { type MemberService } from "../replication/member-service.ts";
-import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
-import { type NodeFile } from "../replication/node-file.ts";
+import { type MemberService } from "../replication/membership/member-service.ts";
+import { CLUSTER_DATABASE } from "../replication/membership/membership-store.ts";
+import { type NodeFile } from "../replication/membership/node-file.ts";
 import { type ReplicaAccess } from "../replication/replica-access.ts";
 import { type ReplicatedAccounts } from "../replication/replicated-accounts.ts";
 import { ReplicatedDatabase } from "../replication/replicated-database.ts";
-import { type Roster } from "../replication/roster.ts";
+import { type Roster } from "../replication/membership/roster.ts";
 import { type Timelines } from "../replication/timelines.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { type ReportingReplica, type SourceMember, chooseSources } from "./choose-sources.ts";

@@ -2,7 +2,7 @@ import { isKvsError } from "@kvs/env";
 import { type DatabaseEngine } from "@kvs/query/engine";
 import { BatchReader, MAIN_TREE } from "@kvs/txn";
 import { decodeCommand } from "./command.ts";
-import { CLUSTER_DATABASE } from "./membership-store.ts";
+import { CLUSTER_DATABASE } from "./membership/membership-store.ts";
 
 /** The most rows that are examined to find the database. Rows of indexes and of expiry do not name one. */
 const ROWS_MAX = 4096;

@@ -3,7 +3,7 @@ import { type NodeRecord } from "@kvs/protocol";
 import { type LogIndex } from "@kvs/raft";
 import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
 import { KeyRing, type Store, type StoreOptions } from "@kvs/txn";
-import { type NodeFile } from "./node-file.ts";
+import { type NodeFile } from "./membership/node-file.ts";
 import { type StoreMachine } from "./store-machine.ts";
 
 /** The id of the Raft group that replicates the data. There is no other group. */

@@ -1,7 +1,7 @@
 import { type Environment } from "@kvs/env";
 import { makeDirectory, removeTree, storePaths } from "@kvs/txn";
 import { TIMELINES_FILE } from "../timelines/timelines-file.ts";
-import { type NodeFile } from "./node-file.ts";
+import { type NodeFile } from "./membership/node-file.ts";
 
 /** A folder that the administrator has renamed is not removed. */
 const FOLDER_NAME = /^evidence-\d+$/;

@@ -2,10 +2,10 @@ import { type Feature, FIRST_FORMAT, newestFormat } from "@kvs/codec";
 import { type Environment, Mutex, sleep } from "@kvs/env";
 import { type NodeRecord, notLeader, protocolError } from "@kvs/protocol";
 import { type NodeId, type RaftNode, membersOf } from "@kvs/raft";
-import { type MembershipStore } from "./membership-store.ts";
-import { type NodeFile } from "./node-file.ts";
+import { type MembershipStore } from "./membership/membership-store.ts";
+import { type NodeFile } from "./membership/node-file.ts";
 import { type ReplicaState } from "./replica-state.ts";
-import { type Roster } from "./roster.ts";
+import { type Roster } from "./membership/roster.ts";
 
 /** Pause between two checks of the formats that members have reported. */
 const LOOK_MS = 20;

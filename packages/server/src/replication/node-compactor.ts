@@ -14,9 +14,9 @@ import { type CompactionResult } from "@kvs/protocol";
 import { type LogIndex, type RaftNode } from "@kvs/raft";
 import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
 import { IdleLog, RECLAIM_LOOK_MS, preferredSegmentBytes } from "@kvs/txn";
-import { type MembershipStore } from "./membership-store.ts";
+import { type MembershipStore } from "./membership/membership-store.ts";
 import { type ReplicaState } from "./replica-state.ts";
-import { type Roster } from "./roster.ts";
+import { type Roster } from "./membership/roster.ts";
 import { type StoreMachine } from "./store-machine.ts";
 
 /** As much as the store's own log holds between two checkpoints. */

@@ -12,10 +12,10 @@ import { type RaftNode, type Submitter, type Term } from "@kvs/raft";
 import { CommandEncoder, NO_BATCH } from "./command.ts";
 import { type DiskSpace } from "./disk-space.ts";
 import { type Fence, fenced } from "./fence.ts";
-import { PassedWrites } from "./passed-writes.ts";
+import { PassedWrites } from "./sessions/passed-writes.ts";
 import { toClientError } from "./replication-error.ts";
 import { type CommandResult, type StoreMachine } from "./store-machine.ts";
-import { WriteClaims } from "./write-claims.ts";
+import { WriteClaims } from "./sessions/write-claims.ts";
 
 /** Two clusters whose numbers of timelines differ, but by less than this, never give out the same session id. */
 const SESSION_ID_STRIDE = 8;

@@ -11,16 +11,21 @@ import { type RaftNode, readByLease } from "@kvs/raft";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
 import { type DiskSpace } from "./disk-space.ts";
 import { type Fence, fenced } from "./fence.ts";
-import { type PeerGate } from "./founding.ts";
+import { type PeerGate } from "./membership/founding.ts";
 import { type Get, GetRounds } from "./get-rounds.ts";
 import { Leadership } from "./leadership.ts";
-import { CLUSTER_DATABASE } from "./membership-store.ts";
+import { CLUSTER_DATABASE } from "./membership/membership-store.ts";
 import { PacedQuestions } from "./paced-questions.ts";
-import { type NumberingLog, type WriteAnswers, failWrite, repeatWrite } from "./repeat-write.ts";
+import {
+  type NumberingLog,
+  type WriteAnswers,
+  failWrite,
+  repeatWrite,
+} from "./sessions/repeat-write.ts";
 import { type Replica } from "./replica.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { toClientError } from "./replication-error.ts";
-import { type Roster } from "./roster.ts";
+import { type Roster } from "./membership/roster.ts";
 import { type StoreCondition } from "./store-condition.ts";
 import { type StoreMachine } from "./store-machine.ts";
 import { type Timelines } from "./timelines.ts";

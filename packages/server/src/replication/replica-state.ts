@@ -8,8 +8,8 @@ import {
   writeTimelinesFile,
 } from "../timelines/timelines-file.ts";
 import { keepEvidence } from "./evidence.ts";
-import { type NodeFile } from "./node-file.ts";
-import { SessionFile } from "./session-table.ts";
+import { type NodeFile } from "./membership/node-file.ts";
+import { SessionFile } from "./sessions/session-table.ts";
 import { StoreCondition } from "./store-condition.ts";
 
 /** Snapshots for other nodes are not throttled. */

@@ -21,7 +21,7 @@ import { evaluateChange, storesRuled } from "../accounts/evaluate-change.ts";
 import { grantsOf } from "../accounts/rights.ts";
 import { type TenantRecord } from "../accounts/tenant-rows.ts";
 import { ClusterRows } from "./cluster-rows.ts";
-import { CLUSTER_DATABASE, listsMember } from "./membership-store.ts";
+import { CLUSTER_DATABASE, listsMember } from "./membership/membership-store.ts";
 import { type Replica } from "./replica.ts";
 import { type StoreCopy } from "./replica-state.ts";
 

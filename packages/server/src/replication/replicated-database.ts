@@ -11,9 +11,9 @@ import {
 } from "@kvs/protocol";
 import { type DatabaseEngine } from "@kvs/query/engine";
 import { type Replica } from "./replica.ts";
-import { storedOwner } from "./session-table.ts";
+import { storedOwner } from "./sessions/session-table.ts";
 import { ReplicatedExecutor } from "./replicated-executor.ts";
-import { outcomeOf } from "./repeat-write.ts";
+import { outcomeOf } from "./sessions/repeat-write.ts";
 
 export interface ReplicatedDatabaseDependencies {
   readonly clock: Clock;

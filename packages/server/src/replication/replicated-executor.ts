@@ -32,8 +32,8 @@ import {
 } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../base/server-error.ts";
-import { CLUSTER_DATABASE } from "./membership-store.ts";
-import { type Recall, type WriteAnswers } from "./repeat-write.ts";
+import { CLUSTER_DATABASE } from "./membership/membership-store.ts";
+import { type Recall, type WriteAnswers } from "./sessions/repeat-write.ts";
 import { type Replica } from "./replica.ts";
 import { toClientError } from "./replication-error.ts";
 

@@ -22,7 +22,7 @@ import {
 } from "@kvs/env";
 import { type LeaderHint, notLeader, protocolError } from "@kvs/protocol";
 import { type Store, isStoreDamage, removeTree, replaceFile } from "@kvs/txn";
-import { type NodeFile } from "./node-file.ts";
+import { type NodeFile } from "./membership/node-file.ts";
 
 const QUARANTINE_FILE = "quarantine";
 /** The reason is part of every refusal, so it is cut to this many characters. */

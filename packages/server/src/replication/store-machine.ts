@@ -19,7 +19,7 @@ import {
 import { type Timestamp, timestampFromMs } from "@kvs/txn";
 import { type Command, decodeCommand } from "./command.ts";
 import { type ReplicaState } from "./replica-state.ts";
-import { type SessionFile, SessionTable } from "./session-table.ts";
+import { type SessionFile, SessionTable } from "./sessions/session-table.ts";
 import { dataDiffer } from "./replication-error.ts";
 
 /** How long a command waits for a full disk, or for memory, before it is tried again. */

@@ -10,8 +10,8 @@ import {
   supersedes,
 } from "../timelines/history.ts";
 import { type ClusterRows } from "./cluster-rows.ts";
-import { CLUSTER_DATABASE } from "./membership-store.ts";
-import { type NodeFile } from "./node-file.ts";
+import { CLUSTER_DATABASE } from "./membership/membership-store.ts";
+import { type NodeFile } from "./membership/node-file.ts";
 import { type ReplicaState } from "./replica-state.ts";
 
 /** The key of the row in the cluster's database that lists the timelines. */

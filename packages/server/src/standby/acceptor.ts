@@ -2,7 +2,7 @@ import { type Environment, assert, within } from "@kvs/env";
 import { type PeerRequest } from "../calls/site-messages.ts";
 import { type CommitSource } from "../follow/commit-source.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
-import { type NodeFile } from "../replication/node-file.ts";
+import { type NodeFile } from "../replication/membership/node-file.ts";
 import { type Position, leadsTo } from "../timelines/history.ts";
 import { type StandbyRecord } from "../timelines/site-record.ts";
 import { CatchUp } from "./catch-up.ts";

@@ -17,10 +17,10 @@ import { type Timestamp } from "@kvs/txn";
 import { type NodeBackup } from "../backup/node-backup.ts";
 import { type PeerAnswer, type PeerState } from "../calls/site-messages.ts";
 import { FENCE_KEY, type Fence, type FenceRow } from "../replication/fence.ts";
-import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
-import { type NodeFile } from "../replication/node-file.ts";
+import { CLUSTER_DATABASE } from "../replication/membership/membership-store.ts";
+import { type NodeFile } from "../replication/membership/node-file.ts";
 import { type ReplicaAccess } from "../replication/replica-access.ts";
-import { type Roster } from "../replication/roster.ts";
+import { type Roster } from "../replication/membership/roster.ts";
 import { TIMELINES_KEY, type Timelines } from "../replication/timelines.ts";
 import {
   type History,

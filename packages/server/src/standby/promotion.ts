@@ -52,7 +52,7 @@ import { type Founder, type PromotionResult } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../base/server-error.ts";
 import { type PeerAnswer, type PeerRequest, type PeerState } from "../calls/site-messages.ts";
-import { drawClusterId } from "../replication/identify.ts";
+import { drawClusterId } from "../replication/membership/identify.ts";
 import {
   type History,
   type Position,

@@ -1,5 +1,5 @@
 import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
-import { type NodeFile } from "../replication/node-file.ts";
+import { type NodeFile } from "../replication/membership/node-file.ts";
 import { FIRST_EPOCH, type NextRole } from "../timelines/site-record.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { type OtherSite } from "./other-site.ts";

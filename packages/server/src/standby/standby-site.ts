@@ -18,7 +18,7 @@ import { type PeerAnswer, type PeerRequest, type PeerState } from "../calls/site
 import { type CommitSource } from "../follow/commit-source.ts";
 import { NodeSource } from "../follow/node-source.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
-import { type NodeFile } from "../replication/node-file.ts";
+import { type NodeFile } from "../replication/membership/node-file.ts";
 import { type Position, forkOf, leadsTo } from "../timelines/history.ts";
 import { type NextRole, type Promotion, asStandby } from "../timelines/site-record.ts";
 import { Acceptor } from "./acceptor.ts";

@@ -2,7 +2,7 @@ import { ignoreFailure } from "@kvs/env";
 import { type DatabaseEngine } from "@kvs/query/engine";
 import { replaceFile } from "@kvs/txn";
 import { readSmallFile } from "../base/read-small-file.ts";
-import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
+import { CLUSTER_DATABASE } from "../replication/membership/membership-store.ts";
 import { REPAIR_KEY } from "../replication/repair-permit.ts";
 import { withoutNames } from "./run-report.ts";
 import { type VerifiedNode } from "./verified-node.ts";

@@ -2,7 +2,7 @@ import { type Environment } from "@kvs/env";
 import { type VerifyReport } from "@kvs/protocol";
 import { type DatabaseEngine } from "@kvs/query/engine";
 import { type NodeIntegrity } from "../follow/node-integrity.ts";
-import { type NodeFile } from "../replication/node-file.ts";
+import { type NodeFile } from "../replication/membership/node-file.ts";
 import { type ReplicaState } from "../replication/replica-state.ts";
 import { type ReplicatedAccounts } from "../replication/replicated-accounts.ts";
 import { type SiteSource } from "../standby/other-site.ts";

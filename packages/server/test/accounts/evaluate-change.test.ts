@@ -3,7 +3,7 @@ import { type AccountChange } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { AccountRows } from "../../src/accounts/account-rows.ts";
 import { evaluateChange } from "../../src/accounts/evaluate-change.ts";
-import { SessionTable } from "../../src/replication/session-table.ts";
+import { SessionTable } from "../../src/replication/sessions/session-table.ts";
 
 const environment = { random: createRandom(1), clock: { wallMs: () => 1 } } as Environment;
 const account = { stamp: "", roles: ["admin"], createdAtMs: 0, isDisabled: false };

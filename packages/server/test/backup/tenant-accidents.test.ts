@@ -2,7 +2,7 @@ import { listDeletions } from "@kvs/archive/core";
 import { MemoryObjectStore } from "@kvs/archive/testing";
 import { expect, test } from "vitest";
 import { tenantKey } from "../../src/accounts/tenant-rows.ts";
-import { CLUSTER_DATABASE } from "../../src/replication/membership-store.ts";
+import { CLUSTER_DATABASE } from "../../src/replication/membership/membership-store.ts";
 import { withBackups } from "./backup-world.ts";
 
 test("the drop and the restore of a tenant are listed with the version before they change its record", async () => {

@@ -5,7 +5,7 @@ import { type Caller } from "../../src/base/guard.ts";
 import { RuledCallers } from "../../src/limits/ruled-callers.ts";
 import { resolveRuledLimits } from "../../src/limits/ruled-limits.ts";
 import { Operation, type OperationFacts } from "../../src/operations/operation.ts";
-import { SessionTable } from "../../src/replication/session-table.ts";
+import { SessionTable } from "../../src/replication/sessions/session-table.ts";
 import { ANN, withHost } from "../audit-world.ts";
 import { withFollowers } from "../follow/follow-world.ts";
 

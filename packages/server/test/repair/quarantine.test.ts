@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { NodeSource } from "../../src/follow/node-source.ts";
 import { type FollowerNode } from "../../src/nodes/follower-node.ts";
 import { roleOf } from "../../src/nodes/node-role.ts";
-import { recoverCluster } from "../../src/replication/recover-cluster.ts";
+import { recoverCluster } from "../../src/replication/membership/recover-cluster.ts";
 import { withReplicas } from "../replicas/replica-world.ts";
 import { withNodes } from "../replication/cluster-world.ts";
 import { withSites } from "../standby/sites-world.ts";

@@ -1,7 +1,7 @@
 import { type HostedDatabase } from "@kvs/protocol";
 import { type ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { REPAIR_KEY } from "../../src/replication/repair-permit.ts";
-import { CLUSTER_DATABASE } from "../../src/replication/membership-store.ts";
+import { CLUSTER_DATABASE } from "../../src/replication/membership/membership-store.ts";
 import { type ClusterWorld } from "../replication/cluster-world.ts";
 import { type RowFault, spoilRow } from "./spoil.ts";
 

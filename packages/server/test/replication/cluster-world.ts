@@ -9,7 +9,10 @@ import {
 } from "@kvs/sim";
 import { type StoreOptions } from "@kvs/txn";
 import { ReplicatedNode, type ReplicatedNodeOptions } from "../../src/nodes/replicated-node.ts";
-import { type ClusterRecovery, recoverCluster } from "../../src/replication/recover-cluster.ts";
+import {
+  type ClusterRecovery,
+  recoverCluster,
+} from "../../src/replication/membership/recover-cluster.ts";
 import { Server } from "../../src/server/server.ts";
 import { type ServerOptions } from "../../src/server/server-options.ts";
 import { type NetworkTls } from "../../src/tls/network-tls.ts";

@@ -8,7 +8,7 @@ import {
   joinRequestDocument,
   readInvitation,
 } from "@kvs/protocol";
-import { type JoinOptions } from "../../src/replication/identify.ts";
+import { type JoinOptions } from "../../src/replication/membership/identify.ts";
 import { Peer } from "../peer.ts";
 
 const PORT = 5000;

@@ -1,6 +1,10 @@
 import { type NodeLocation } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { checkLocation, locationOf, preferredRegionOf } from "../../src/replication/location.ts";
+import {
+  checkLocation,
+  locationOf,
+  preferredRegionOf,
+} from "../../src/replication/membership/location.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 import { join } from "./growth.ts";
 

@@ -25,7 +25,7 @@ export const mutants = [
   {
     id: "server.repeat-after-leader-change",
     breaks: "nobody knows which writes earlier leaders have executed",
-    file: "packages/server/src/replication/session-table.ts",
+    file: "packages/server/src/replication/sessions/session-table.ts",
     find: "if (records[at] === sequence) return records[at + 1];",
     replace: "",
     tests: {
@@ -36,7 +36,7 @@ export const mutants = [
   {
     id: "server.repeat-in-flight",
     breaks: "a write is evaluated again while a copy of it is under way",
-    file: "packages/server/src/replication/write-claims.ts",
+    file: "packages/server/src/replication/sessions/write-claims.ts",
     find: "throw tooManyRecords();\n    this.#note(claims, sequence);",
     replace: "throw tooManyRecords();",
     tests: {
@@ -47,7 +47,7 @@ export const mutants = [
   {
     id: "server.ignore-floor",
     breaks: "a write that was answered and forgotten is executed again",
-    file: "packages/server/src/replication/write-claims.ts",
+    file: "packages/server/src/replication/sessions/write-claims.ts",
     find: "if (write.sequence < session.floor) throw answeredBefore(write);",
     replace: "",
     tests: {
@@ -58,7 +58,7 @@ export const mutants = [
   {
     id: "server.token-twice",
     breaks: "a token lets more than one node join",
-    file: "packages/server/src/replication/membership.ts",
+    file: "packages/server/src/replication/membership/membership.ts",
     find: 'if (token.attempt !== "") {',
     replace: 'if (token.attempt === "never") {',
     tests: {
@@ -68,7 +68,7 @@ export const mutants = [
   {
     id: "server.reuse-node-id",
     breaks: "a new node gets the number of one that is gone",
-    file: "packages/server/src/replication/membership.ts",
+    file: "packages/server/src/replication/membership/membership.ts",
     find: "const id = list.nextId;",
     replace: "let id = 1;\n    while (list.members.some((each) => each.id === id)) id++;",
     tests: {
@@ -79,7 +79,7 @@ export const mutants = [
   {
     id: "server.promote-early",
     breaks: "a node votes before it has caught up",
-    file: "packages/server/src/replication/membership-reconciler.ts",
+    file: "packages/server/src/replication/membership/membership-reconciler.ts",
     find: "changeMembership(operations);",
     replace: "changeMembership(operations, { allowLagging: true });",
     tests: {
@@ -276,7 +276,7 @@ export const mutants = [
   {
     id: "server.found-alone",
     breaks: "a founder becomes a member without waiting for the others",
-    file: "packages/server/src/replication/node-file.ts",
+    file: "packages/server/src/replication/membership/node-file.ts",
     find: "return this.diskId !== undefined && this.founders === undefined;",
     replace: "return false;",
     tests: {
@@ -287,7 +287,7 @@ export const mutants = [
   {
     id: "server.trust-addresses",
     breaks: "a node looks for the others only at their old addresses",
-    file: "packages/server/src/replication/peer-finder.ts",
+    file: "packages/server/src/replication/membership/peer-finder.ts",
     find: "this.#deps = deps;\n    this.#schedule();",
     replace: "this.#deps = deps;",
     tests: {

@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { seeds } from "../../../../vitest.config.ts";
 import { ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { type ClusterNode } from "../../src/replication/cluster-options.ts";
-import { NodeFile } from "../../src/replication/node-file.ts";
+import { NodeFile } from "../../src/replication/membership/node-file.ts";
 import { ReplicaState } from "../../src/replication/replica-state.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 

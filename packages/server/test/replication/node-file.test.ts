@@ -1,7 +1,7 @@
 import { MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { expect, test } from "vitest";
-import { NodeFile } from "../../src/replication/node-file.ts";
+import { NodeFile } from "../../src/replication/membership/node-file.ts";
 
 test("a node whose file was removed before it got the store's lock does not start", async () => {
   const environment = { ...createNodeEnvironment(), disk: new MemoryDisk() };

@@ -1,7 +1,10 @@
 import { type HttpResponse, KvsError, type Network } from "@kvs/env";
 import { expect, test } from "vitest";
-import { PeerFinder, type PeerFinderDependencies } from "../../src/replication/peer-finder.ts";
-import { Roster } from "../../src/replication/roster.ts";
+import {
+  PeerFinder,
+  type PeerFinderDependencies,
+} from "../../src/replication/membership/peer-finder.ts";
+import { Roster } from "../../src/replication/membership/roster.ts";
 import { withNodes } from "./cluster-world.ts";
 
 test("a member that answers only at its IP address is dialled there, and keeps its name for clients", async () => {

@@ -3,7 +3,7 @@ import { type Environment, KvsError, createRandom } from "@kvs/env";
 import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim";
 import { encodeBatch } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { NodeFile } from "../../src/replication/node-file.ts";
+import { NodeFile } from "../../src/replication/membership/node-file.ts";
 import { ReplicaState } from "../../src/replication/replica-state.ts";
 
 const OPTIONS = { memoryBytes: 1 << 20, segmentBytes: 1 << 16 };

@@ -2,7 +2,7 @@ import { ByteWriter } from "@kvs/codec";
 import { timestampFromMs } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { type Command } from "../../src/replication/command.ts";
-import { SessionTable } from "../../src/replication/session-table.ts";
+import { SessionTable } from "../../src/replication/sessions/session-table.ts";
 
 const HOUR_MS = 3_600_000;
 const BEGIN_MS: number = Date.UTC(2026, 0, 1);

@@ -5,9 +5,9 @@ import { type DiskCall, type DiskVerdict, Simulation } from "@kvs/sim";
 import { encodeBatch, replaceFile } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { CommandEncoder } from "../../src/replication/command.ts";
-import { NodeFile } from "../../src/replication/node-file.ts";
+import { NodeFile } from "../../src/replication/membership/node-file.ts";
 import { ReplicaState } from "../../src/replication/replica-state.ts";
-import { SessionFile } from "../../src/replication/session-table.ts";
+import { SessionFile } from "../../src/replication/sessions/session-table.ts";
 import { StoreMachine } from "../../src/replication/store-machine.ts";
 
 const FULL: DiskVerdict = { type: "error", code: "DISK_FULL" };

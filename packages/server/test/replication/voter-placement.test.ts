@@ -2,12 +2,12 @@ import { type Random, createRandom, shuffle } from "@kvs/env";
 import { type LossUnit } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../vitest.config.ts";
-import { survivalOf } from "../../src/replication/survival.ts";
+import { survivalOf } from "../../src/replication/membership/survival.ts";
 import {
   type PlacedMember,
   type Placement,
   voterChanges,
-} from "../../src/replication/voter-placement.ts";
+} from "../../src/replication/membership/voter-placement.ts";
 
 const UNITS: readonly LossUnit[] = ["none", "node", "zone", "region"];
 

@@ -1,8 +1,8 @@
 import { type NumberedWrite } from "@kvs/protocol";
 import { timestampFromMs } from "@kvs/txn";
 import { beforeEach, expect, test } from "vitest";
-import { SessionTable } from "../../src/replication/session-table.ts";
-import { WriteClaims } from "../../src/replication/write-claims.ts";
+import { SessionTable } from "../../src/replication/sessions/session-table.ts";
+import { WriteClaims } from "../../src/replication/sessions/write-claims.ts";
 
 const BEGIN_MS: number = Date.UTC(2026, 0, 1);
 const SESSION: number = timestampFromMs(BEGIN_MS);

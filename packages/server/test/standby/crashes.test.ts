@@ -9,7 +9,7 @@ import { isKvsError } from "@kvs/env";
 import { subsetsInTurn, subsetsOf } from "@kvs/sim";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { fixtureSize, repeats } from "../../../../vitest.config.ts";
-import { NodeFile } from "../../src/replication/node-file.ts";
+import { NodeFile } from "../../src/replication/membership/node-file.ts";
 import { type Sites, withSites } from "./sites-world.ts";
 
 /** The steps that a node makes durable in its `node.json`, and the fence, which is a commit of the primary. */

@@ -1,6 +1,6 @@
 import { type Clock, type KvsError, ManyFields, type Span, isKvsError, yieldTurn } from "@kvs/env";
-import { MAIN_TREE } from "../batch-format.ts";
-import type { Commit, CommitDependency, CommitLog, Route } from "../commit-log.ts";
+import { MAIN_TREE } from "../commit/batch-format.ts";
+import type { Commit, CommitDependency, CommitLog, Route } from "../commit/commit-log.ts";
 import type { Timestamp } from "../timestamp.ts";
 import type { TreeKey } from "./evaluation.ts";
 import { type LockKeySet, SEPARATE_LOCKS_MAX, type WrittenKeys, lockKeyOf } from "./lock-key.ts";
@@ -45,7 +45,7 @@ interface AutocommitRequest {
 }
 
 /**
- * A write that belongs to no transaction. The [commit pipeline](../commit-pipeline.ts) takes it through its stages. This
+ * A write that belongs to no transaction. The [commit pipeline](../commit/commit-pipeline.ts) takes it through its stages. This
  * class holds its state, and is the owner of its locks.
  */
 export class AutocommitWrite

@@ -14,9 +14,9 @@
  * 4. One is answered before it is published only while no transaction is open: that could read past it.
  */
 import { type KvsError, assert } from "@kvs/env";
-import { MAIN_TREE } from "../batch-format.ts";
-import type { CommitListener } from "../commit-log.ts";
-import type { CommitPipeline } from "../commit-pipeline.ts";
+import { MAIN_TREE } from "../commit/batch-format.ts";
+import type { CommitListener } from "../commit/commit-log.ts";
+import type { CommitPipeline } from "../commit/commit-pipeline.ts";
 import type { Timestamp } from "../timestamp.ts";
 import type { ConflictWindow, WindowEntry } from "./conflict-window.ts";
 import { lockKeyOf } from "./lock-key.ts";

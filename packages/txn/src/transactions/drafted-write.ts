@@ -13,7 +13,7 @@
  * then waits for the lock of that index entry, and sees that it has changed. The second draft finds the name free.
  */
 import { type Soon, andThen, isKvsError } from "@kvs/env";
-import type { Mutation } from "../batch-format.ts";
+import type { Mutation } from "../commit/batch-format.ts";
 import {
   type DependentWrite,
   type Evaluation,

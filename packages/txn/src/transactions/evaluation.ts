@@ -1,6 +1,6 @@
 /** What the caller of `Transactions.write` gives to the commit pipeline, and what its evaluation returns. */
-import { MAIN_TREE, type Mutation } from "../batch-format.ts";
-import type { Commit } from "../commit-log.ts";
+import { MAIN_TREE, type Mutation } from "../commit/batch-format.ts";
+import type { Commit } from "../commit/commit-log.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { lockKeyOf } from "./lock-key.ts";
 

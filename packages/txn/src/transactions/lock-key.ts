@@ -1,5 +1,5 @@
 import type { TurnBudget } from "@kvs/env";
-import { KEY_BYTES_MAX, MAIN_TREE } from "../batch-format.ts";
+import { KEY_BYTES_MAX, MAIN_TREE } from "../commit/batch-format.ts";
 import type { KeyInterval } from "../short-scan.ts";
 
 /**

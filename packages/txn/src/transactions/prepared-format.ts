@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { BatchReader, checkSizes, writeMutation } from "../batch-format.ts";
+import { BatchReader, checkSizes, writeMutation } from "../commit/batch-format.ts";
 import { txnError } from "../txn-error.ts";
 import { type LockKeyRange, lockKeyOf, keyOfLockKey, treeOfLockKey } from "./lock-key.ts";
 import { type Footprint } from "./read-set.ts";

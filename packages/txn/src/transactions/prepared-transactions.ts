@@ -1,7 +1,7 @@
 import { type ByteWriter, decodeUtf8, encodeUtf8, utf8Length } from "@kvs/codec";
 import { type Clock, type KvsError, MemoryBudget, Mutex, assert, isKvsError } from "@kvs/env";
-import { BatchReader, writeMutation } from "../batch-format.ts";
-import type { CommitPipeline } from "../commit-pipeline.ts";
+import { BatchReader, writeMutation } from "../commit/batch-format.ts";
+import type { CommitPipeline } from "../commit/commit-pipeline.ts";
 import { type LockOwner, type LockTable } from "./lock-table.ts";
 import { type Timestamp, timestampToMs } from "../timestamp.ts";
 import { type ConflictWindow } from "./conflict-window.ts";

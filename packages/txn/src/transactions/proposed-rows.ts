@@ -1,4 +1,4 @@
-import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "../batch-format.ts";
+import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "../commit/batch-format.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { lockKeyOf } from "./lock-key.ts";
 

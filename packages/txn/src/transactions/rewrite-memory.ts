@@ -1,5 +1,5 @@
 import { type Clock, MemoryBudget } from "@kvs/env";
-import { MAIN_TREE } from "../batch-format.ts";
+import { MAIN_TREE } from "../commit/batch-format.ts";
 import { LONG_BYTES, type ReaderMemory, ValueMemory } from "../value-memory.ts";
 import { lockKeyOf } from "./lock-key.ts";
 import { type LockTable } from "./lock-table.ts";

@@ -1,6 +1,6 @@
 import type { ByteSlabs, ByteWriter } from "@kvs/codec";
 import type { KvsError, TurnBudget } from "@kvs/env";
-import type { CommitPipeline } from "../commit-pipeline.ts";
+import type { CommitPipeline } from "../commit/commit-pipeline.ts";
 import type { Snapshot } from "../snapshots.ts";
 import type { Store } from "../store.ts";
 import type { Timestamp } from "../timestamp.ts";

@@ -1,5 +1,5 @@
 import { type Entry, type EntryBatch, type ScanRange, batchOf, isBatchFull } from "../scan.ts";
-import { MAIN_TREE } from "../batch-format.ts";
+import { MAIN_TREE } from "../commit/batch-format.ts";
 import { type KeyInterval } from "../short-scan.ts";
 import { type Snapshot } from "../snapshots.ts";
 import { type Timestamp } from "../timestamp.ts";

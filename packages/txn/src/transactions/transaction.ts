@@ -1,5 +1,5 @@
 import { type KvsError, ManyFields, type Span, isKvsError } from "@kvs/env";
-import { MAIN_TREE, checkSizes } from "../batch-format.ts";
+import { MAIN_TREE, checkSizes } from "../commit/batch-format.ts";
 import { type Via, routeOf } from "../deprecated.ts";
 import { type LockOwner } from "./lock-table.ts";
 import { type Requester } from "./lock-wait.ts";

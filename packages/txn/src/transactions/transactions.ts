@@ -12,9 +12,9 @@ import {
   shortcutsOf,
   sleep,
 } from "@kvs/env";
-import { MAIN_TREE } from "../batch-format.ts";
-import { type ChangeStage, type CommitLog } from "../commit-log.ts";
-import { CommitPipeline } from "../commit-pipeline.ts";
+import { MAIN_TREE } from "../commit/batch-format.ts";
+import { type ChangeStage, type CommitLog } from "../commit/commit-log.ts";
+import { CommitPipeline } from "../commit/commit-pipeline.ts";
 import { type TransactionsOptions, type Via, commitLogOf, routeOf } from "../deprecated.ts";
 import { type GuardedKeys } from "./lock-guards.ts";
 import { LockTable } from "./lock-table.ts";
@@ -113,7 +113,7 @@ export interface TransactionsConfig {
  * the store goes through it.
  *
  * It owns the locks, the conflict window and the list of open transactions. The path of a write through them is in
- * [commit-pipeline.ts](../commit-pipeline.ts).
+ * [commit-pipeline.ts](../commit/commit-pipeline.ts).
  */
 export class Transactions extends ManyFields {
   readonly #environment: Environment;

@@ -8,9 +8,9 @@ import {
   sleep,
   withoutCode,
 } from "@kvs/env";
-import { type CommitLog, appendAndWait } from "../commit-log.ts";
+import { type CommitLog, appendAndWait } from "../commit/commit-log.ts";
 import { type TwoPhaseCommitParts, commitLogOf } from "../deprecated.ts";
-import { type Mutation, encodeBatch } from "../batch-format.ts";
+import { type Mutation, encodeBatch } from "../commit/batch-format.ts";
 import { type TransactionSource } from "./transaction-context.ts";
 
 /** Pause before a participant that did not answer is told again; it doubles up to the most. */

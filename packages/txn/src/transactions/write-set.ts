@@ -1,7 +1,7 @@
 import { type ByteSlabs, ByteWriter } from "@kvs/codec";
 import { type Clock, MemoryBudget, type Soon, type TurnBudget, assert } from "@kvs/env";
-import { type Mutation, encodeDistinctInTurns, writeMutation } from "../batch-format.ts";
-import { type PastWrite } from "../commit-log.ts";
+import { type Mutation, encodeDistinctInTurns, writeMutation } from "../commit/batch-format.ts";
+import { type PastWrite } from "../commit/commit-log.ts";
 import {
   type LockKeyRange,
   type LockKeySet,

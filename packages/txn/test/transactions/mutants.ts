@@ -88,7 +88,7 @@ export const mutants = [
   {
     id: "txn.drop-in-flight",
     breaks: "commits do not see writes that are on their way",
-    file: "packages/txn/src/commit-pipeline.ts",
+    file: "packages/txn/src/commit/commit-pipeline.ts",
     find: "window.note(keys.lockKeys, keys.lockKeySet, batch);",
     replace: "window.note([]);",
     tests: {
@@ -100,7 +100,7 @@ export const mutants = [
   {
     id: "txn.timestamp-before-visibility",
     breaks: "a write counts as older than it is",
-    file: "packages/txn/src/commit-pipeline.ts",
+    file: "packages/txn/src/commit/commit-pipeline.ts",
     find: "this.#addChanges(commit, route);",
     replace:
       "this.#addChanges(commit, route);\n      entry.timestamp = this.#deps.source.publishedTs;",
@@ -110,7 +110,7 @@ export const mutants = [
   {
     id: "txn.unlock-before-publish",
     breaks: "locks are released before what was written can be read",
-    file: "packages/txn/src/commit-pipeline.ts",
+    file: "packages/txn/src/commit/commit-pipeline.ts",
     find: "this.#addChanges(commit, route);",
     replace:
       "this.#addChanges(commit, route);\n      if (owner !== undefined) this.#deps.locks.releaseAll(owner);",
@@ -147,7 +147,7 @@ export const mutants = [
   {
     id: "txn.answer-what-may-be-lost",
     breaks: "a write is answered by what a crash may take back",
-    file: "packages/txn/src/commit-pipeline.ts",
+    file: "packages/txn/src/commit/commit-pipeline.ts",
     find: "const durable = this.#untilDurable(write);",
     replace: "const durable = undefined;",
     tests: { "tools/simulator/test/database-lives.test.ts": "a database keeps its promises" },
@@ -314,7 +314,7 @@ export const mutants = [
   {
     id: "txn.skip-secondary-locks",
     breaks: "two writes both find a key free that only their evaluation named",
-    file: "packages/txn/src/commit-pipeline.ts",
+    file: "packages/txn/src/commit/commit-pipeline.ts",
     find: "const locking = write.lockSecondary(lockKey);",
     replace: "const locking = undefined;",
     tests: {
@@ -326,7 +326,7 @@ export const mutants = [
   {
     id: "txn.propose-on-old-catalog",
     breaks: "a write is proposed though its catalog changed while it waited for its turn",
-    file: "packages/txn/src/commit-pipeline.ts",
+    file: "packages/txn/src/commit/commit-pipeline.ts",
     find: " && encoded.catalog?.isCurrent !== false;",
     replace: ";",
     tests: {
@@ -370,7 +370,7 @@ export const mutants = [
   {
     id: "txn.blind-write-noted-late",
     breaks: "a blind write enters the window behind a later batch",
-    file: "packages/txn/src/commit-pipeline.ts",
+    file: "packages/txn/src/commit/commit-pipeline.ts",
     find: "this.lockBlindWrites(); // invariant 3: they are in the log already",
     replace: "",
     tests: {
@@ -381,7 +381,7 @@ export const mutants = [
   {
     id: "txn.blind-write-of-locked-key",
     breaks: "a blind write ignores the lock of its key",
-    file: "packages/txn/src/commit-pipeline.ts",
+    file: "packages/txn/src/commit/commit-pipeline.ts",
     find: "if (!locks.isEmpty && !locks.isFree(lockKeyOf(MAIN_TREE, key))) return undefined;",
     replace: "",
     tests: {

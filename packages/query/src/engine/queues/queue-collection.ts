@@ -7,7 +7,7 @@ import { collectionMoved } from "../../indexes/named-writes.ts";
 import type { SpaceList } from "../../indexes/space-list.ts";
 import type { RowStore } from "../../rows/row-store.ts";
 import { decodeDocumentRow, rowRange } from "../../rows/rows.ts";
-import type { IndexService } from "../index-service.ts";
+import type { IndexService } from "../catalog/index-service.ts";
 
 export interface QueueDependencies {
   readonly rows: RowStore;

@@ -9,7 +9,7 @@
 import { compareBytes } from "@kvs/codec";
 import type { Declaration } from "@kvs/protocol";
 import type { CatalogEntry } from "../../indexes/catalog.ts";
-import { collectionDeclared } from "../schema-requests.ts";
+import { collectionDeclared } from "../catalog/schema-requests.ts";
 import { requireRuledKind } from "./rules-requests.ts";
 
 /** The rules that a collection has after a declaration. @throws {KvsError} `COLLECTION_DECLARED`, `BAD_OPTION`. */

@@ -27,7 +27,7 @@ import { indexesForFilter } from "../../plans/index-advice.ts";
 import { checkedIdKey } from "../../rows/document-id.ts";
 import { type RowView, sharedView } from "../../rows/row-access.ts";
 import { rowKey, storedDocument } from "../../rows/rows.ts";
-import { collectionDeclared } from "../schema-requests.ts";
+import { collectionDeclared } from "../catalog/schema-requests.ts";
 
 /**
  * Sets or removes the rules. When this resolves, no write under the old ones commits any more.

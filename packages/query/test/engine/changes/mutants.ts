@@ -31,7 +31,7 @@ export const mutants = [
   {
     id: "changes.blind-while-on",
     breaks: "puts of one key do not wait for each other while the change log is on",
-    file: "packages/txn/src/commit-pipeline.ts",
+    file: "packages/txn/src/commit/commit-pipeline.ts",
     find: "log.appliesBeforeSync || changes?.takesCommits === true",
     replace: "log.appliesBeforeSync",
     tests: {

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { type DatabaseEngine } from "../../../src/engine/database-engine.ts";
 import { LiveCollection } from "../../../src/engine/live/live-collection.ts";
 import { LiveQuery } from "../../../src/engine/live/live-query.ts";
-import { openEngine } from "../../../src/engine/open-database.ts";
+import { openEngine } from "../../../src/engine/open/open-database.ts";
 import { newStorage } from "../../fixture.ts";
 import { Reader } from "./reader.ts";
 

@@ -3,7 +3,7 @@ import { type FindQuery, type HostedDatabase } from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { type DatabaseEngine } from "../../../src/engine/database-engine.ts";
-import { openEngine } from "../../../src/engine/open-database.ts";
+import { openEngine } from "../../../src/engine/open/open-database.ts";
 import { newStorage } from "../../fixture.ts";
 import { Reader } from "./reader.ts";
 

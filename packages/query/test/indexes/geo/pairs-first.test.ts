@@ -1,7 +1,7 @@
 import { GEOJSON_FIRST, GEO_INDEXES } from "@kvs/codec";
 import type { CreateCollectionOptions } from "@kvs/protocol";
 import { expect, test, vi } from "vitest";
-import { checkIndexes } from "../../../src/engine/check-indexes.ts";
+import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { newStorage } from "../../fixture.ts";
 import { type Opened, type Things, withThings } from "../fixture.ts";
 import { besideOlderNode } from "../older-node.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { checkIndexes } from "../../../src/engine/check-indexes.ts";
+import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { newStorage } from "../../fixture.ts";
 import { type Opened, type Things, withThings } from "../fixture.ts";
 

@@ -2,7 +2,7 @@ import { ByteWriter, ObjectId } from "@kvs/codec";
 import { hostedExecutor } from "@kvs/protocol";
 import { encodeBatch } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { checkIndexes } from "../../../src/engine/check-indexes.ts";
+import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { FIRST_SPACE, rowRange } from "../../../src/rows/rows.ts";
 import { collect, newStorage } from "../../fixture.ts";
 import { type Opened, type Things, withThings } from "../fixture.ts";

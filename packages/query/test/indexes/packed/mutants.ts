@@ -24,7 +24,7 @@ export const mutants = [
   {
     id: "packed.ready-early",
     breaks: "an index is ready after the first slice of its build",
-    file: "packages/query/src/engine/index-packer.ts",
+    file: "packages/query/src/engine/background/index-packer.ts",
     find: "this.#isWalked = !slice.isFull;",
     replace: "this.#isWalked = true;",
     tests: { [PACKER]: "takes a slice at a time" },
@@ -33,7 +33,7 @@ export const mutants = [
   {
     id: "packed.ignore-generation",
     breaks: "a packing is committed on rows that it has not read",
-    file: "packages/query/src/engine/index-packer.ts",
+    file: "packages/query/src/engine/background/index-packer.ts",
     find: "if (generationOf(await rows.readForWrite(key)) !== generation) return [];",
     replace: "",
     tests: { [PACKER]: "a packing is not committed if another has come" },

@@ -3,7 +3,7 @@ import { type Environment, IndexCaches, MemoryBudget, sleep } from "@kvs/env";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { type DatabaseEngine } from "../../../src/engine/database-engine.ts";
-import { openEngine } from "../../../src/engine/open-database.ts";
+import { openEngine } from "../../../src/engine/open/open-database.ts";
 import { PendingCache } from "../../../src/indexes/packed/pending-documents.ts";
 import { newStorage } from "../../fixture.ts";
 import { type Things } from "../fixture.ts";

@@ -3,7 +3,7 @@ import { sleep } from "@kvs/env";
 import type { CreateCollectionOptions, Explanation } from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { checkIndexes } from "../../../src/engine/check-indexes.ts";
+import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { openEngine } from "../../../src/index.ts";
 import { presenceKey } from "../../../src/indexes/series/directory-rows.ts";
 import { seriesOf } from "../../../src/indexes/series/series-rows.ts";

@@ -2,7 +2,7 @@ import { ObjectId } from "@kvs/codec";
 import { sleep } from "@kvs/env";
 import type { CreateCollectionOptions } from "@kvs/protocol";
 import { describe, expect, test } from "vitest";
-import { checkIndexes } from "../../../src/engine/check-indexes.ts";
+import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { pointCountOf } from "../../../src/indexes/series/check-series.ts";
 import { isBucketKey } from "../../../src/indexes/series/series-rows.ts";
 import { FIRST_SPACE, rowRange } from "../../../src/rows/rows.ts";

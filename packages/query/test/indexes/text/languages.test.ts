@@ -2,7 +2,7 @@
 import { type Feature, INDEXES, TEXT_LANGUAGES } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { expect, test } from "vitest";
-import { checkIndexes } from "../../../src/engine/check-indexes.ts";
+import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { DatabaseEngine, engineDependenciesOf } from "../../../src/index.ts";
 import { INSENSITIVE, termOf } from "../../../src/indexes/text/words.ts";
 import { newStorage, withRows } from "../../fixture.ts";

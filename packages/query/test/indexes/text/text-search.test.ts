@@ -1,6 +1,6 @@
 /** The expected documents and scores are the answers of MongoDB 8.3. */
 import { expect, test, vi } from "vitest";
-import { checkIndexes } from "../../../src/engine/check-indexes.ts";
+import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { TextFields } from "../../../src/indexes/text/text-fields.ts";
 import { newStorage } from "../../fixture.ts";
 import { type Opened, type Things, withThings } from "../fixture.ts";

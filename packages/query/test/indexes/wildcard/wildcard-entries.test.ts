@@ -1,7 +1,7 @@
 import { type AnyDocument, encodeValueKey } from "@kvs/codec";
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { checkIndexes } from "../../../src/engine/check-indexes.ts";
+import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { checkDefinition, compileIndex } from "../../../src/indexes/index-definition.ts";
 import {
   type FoundFlags,

@@ -11,7 +11,7 @@ export const mutants = [
   {
     id: "schema.report-skips-a-document",
     breaks: "a report leaves out the document between two of its parts",
-    file: "packages/query/src/engine/schema-requests.ts",
+    file: "packages/query/src/engine/catalog/schema-requests.ts",
     find: "keyOfRow(key).slice()",
     replace: "Uint8Array.of(...keyOfRow(key), 0)",
     tests: { "packages/query/test/indexes/collection-schema.test.ts": "counts each document once" },

@@ -1,0 +1,261 @@
+import { encodeUtf8 } from "@kvs/codec";
+import { type Environment, type Hashes, hashesOf } from "@kvs/env";
+import { checkAccountChange } from "../../security/account-change.ts";
+import type { AccountLists } from "../../requests/account-requests.ts";
+import type {
+  AccountChange,
+  ApiKeyDescription,
+  Grant,
+  RoleDescription,
+  UserDescription,
+} from "../../security/accounts.ts";
+import { makeApiKey, parseApiKey } from "../../security/api-key.ts";
+import { badArgument } from "../../base/arguments.ts";
+import type { CallerLimits } from "../../security/caller-limits.ts";
+import { CallerStackExecutor } from "../caller-stack.ts";
+import { type Executor, PLAIN } from "../../executors/executor.ts";
+import { KnownOptions } from "../../base/known-options.ts";
+import { allItems } from "./all-items.ts";
+import { protocolError } from "../../base/protocol-error.ts";
+import {
+  type ScramVerifier,
+  saltPassword,
+  scramKeys,
+  scramVerifier,
+} from "../../security/scram.ts";
+
+/**
+ * The users, roles and API keys of a server or a cluster, for all of its databases. Every call but `changePassword` needs
+ * the role `admin`, held everywhere.
+ *
+ * 1. A change is durable when its promise fulfils. It holds for every request after that, also on open connections.
+ * 2. Passwords and the secrets of keys never leave the client: it sends what is derived from them.
+ *
+ * Every call throws {KvsError} `FORBIDDEN`; `BAD_OPTION`; `ACCOUNT_UNKNOWN` for a user, role or key that does not exist;
+ * `ACCOUNT_NEEDED` if no administrator would be left; `CLUSTER_VERSION` while a node is too old for accounts.
+ */
+export interface Users {
+  /**
+   * Makes a user. The first one needs a password and the role `admin`, and makes the server ask for logins.
+   *
+   * @throws {KvsError} `ACCOUNT_EXISTS`, `TOO_MANY_ACCOUNTS`.
+   */
+  create(name: string, options?: NewUser): Promise<void>;
+  /** Changes what is given, all at once. A new password ends the user's connections. */
+  change(name: string, change: UserChange): Promise<void>;
+  remove(name: string): Promise<void>;
+  /** All users, by name. */
+  list(): Promise<UserDescription[]>;
+  /** Adds roles to a user: `read`, or `write@shop` for one database. */
+  grant(name: string, ...roles: string[]): Promise<void>;
+  /** @throws {KvsError} `BAD_OPTION` if the user does not hold one of them, so that a typing error is noticed. */
+  revoke(name: string, ...roles: string[]): Promise<void>;
+  /**
+   * Changes the password of the user who is logged in. That user's other connections end: connect again with the new one.
+   *
+   * @throws {KvsError} `FORBIDDEN` if the old password is wrong.
+   */
+  changePassword(oldPassword: string, newPassword: string): Promise<void>;
+  /** Defines a role, or replaces its grants for all who hold it. @throws {KvsError} `TOO_MANY_ACCOUNTS`. */
+  setRole(name: string, grants: readonly Grant[]): Promise<void>;
+  /** @throws {KvsError} `ACCOUNT_NEEDED` while a user or a key holds it. */
+  removeRole(name: string): Promise<void>;
+  /** All roles by name, with the built-in ones. */
+  roles(): Promise<RoleDescription[]>;
+  /**
+   * Makes an API key.
+   *
+   * @returns The key. It cannot be shown again: the server has only a hash.
+   * @throws {KvsError} `ACCOUNT_EXISTS`, `TOO_MANY_ACCOUNTS`.
+   */
+  createApiKey(name: string, options?: NewApiKey): Promise<string>;
+  changeApiKey(name: string, change: ApiKeyChange): Promise<void>;
+  /** Removes a key, and ends its connections. */
+  revokeApiKey(name: string): Promise<void>;
+  /** All keys by name, with the expired ones. */
+  apiKeys(): Promise<ApiKeyDescription[]>;
+}
+
+export interface NewUser {
+  /** Without one the user logs in by certificate alone. */
+  readonly password?: string | undefined;
+  /** Default: none. */
+  readonly roles?: readonly string[] | undefined;
+  /** Default: those of the server. */
+  readonly limits?: CallerLimits | undefined;
+  /** Binds the account to a tenant, for good. It holds its roles in that tenant's database alone, and shares its quotas. */
+  readonly tenant?: string | undefined;
+}
+
+export interface NewApiKey extends Omit<NewUser, "password"> {
+  /** Milliseconds since 1970. Default: never. */
+  readonly expiresAtMs?: number | undefined;
+}
+
+export interface ApiKeyChange {
+  /** Roles to add. */
+  readonly grant?: readonly string[] | undefined;
+  /** Roles to take away. */
+  readonly revoke?: readonly string[] | undefined;
+  /** Replaces all limits; `{}` returns to those of the server. */
+  readonly limits?: CallerLimits | undefined;
+}
+
+export interface UserChange extends ApiKeyChange {
+  readonly password?: string | undefined;
+  /** A disabled user keeps password and roles, and cannot log in. */
+  readonly isDisabled?: boolean | undefined;
+}
+
+const NEW_USER: KnownOptions<NewUser> = new KnownOptions("create", {
+  password: true,
+  roles: true,
+  limits: true,
+  tenant: true,
+});
+const NEW_KEY: KnownOptions<NewApiKey> = new KnownOptions("createApiKey", {
+  roles: true,
+  limits: true,
+  expiresAtMs: true,
+  tenant: true,
+});
+const CHANGED = { grant: true, revoke: true, limits: true } as const;
+const KEY_CHANGE: KnownOptions<ApiKeyChange> = new KnownOptions("changeApiKey", CHANGED);
+const USER_CHANGE: KnownOptions<UserChange> = new KnownOptions("change", {
+  ...CHANGED,
+  password: true,
+  isDisabled: true,
+});
+
+/** Implements `Users` over an executor. */
+export class ExecutorUsers implements Users {
+  readonly #environment: Pick<Environment, "random" | "hashes">;
+  readonly #executor: Executor;
+
+  constructor(environment: Pick<Environment, "random" | "hashes">, executor: Executor) {
+    this.#environment = environment;
+    this.#executor = new CallerStackExecutor(executor);
+  }
+
+  async create(name: string, options?: NewUser): Promise<void> {
+    const { password, roles: grant, limits, tenant } = NEW_USER.read(options);
+    const verifier = password === undefined ? undefined : await this.#verifier(password);
+    await this.#change({ action: "createUser", name, grant, limits, verifier, tenant });
+  }
+
+  async change(name: string, change: UserChange): Promise<void> {
+    const { password, grant, revoke, limits, isDisabled } = USER_CHANGE.read(change);
+    const verifier = password === undefined ? undefined : await this.#verifier(password);
+    await this.#change({ action: "changeUser", name, grant, revoke, limits, isDisabled, verifier });
+  }
+
+  remove(name: string): Promise<void> {
+    return this.#change({ action: "removeUser", name });
+  }
+
+  list(): Promise<UserDescription[]> {
+    return this.#list("users");
+  }
+
+  grant(name: string, ...roles: string[]): Promise<void> {
+    return this.change(name, { grant: roles });
+  }
+
+  revoke(name: string, ...roles: string[]): Promise<void> {
+    return this.change(name, { revoke: roles });
+  }
+
+  async changePassword(oldPassword: string, newPassword: string): Promise<void> {
+    checkPassword(oldPassword);
+    const verifier = await this.#verifier(newPassword);
+    const [own] = await this.#list("password");
+    if (own === undefined) {
+      throw protocolError("FORBIDDEN", "only a user with a password can change it; log in as one");
+    }
+    const hashes = hashesOf(this.#environment);
+    const { clientKey, storedKey } = scramKeys(
+      hashes,
+      await saltPassword(hashes, oldPassword, own),
+    );
+    const proof = maskClientKey(hashes, clientKey, { storedKey, verifier });
+    await this.#change({ action: "changePassword", name: own.name, verifier, proof });
+  }
+
+  setRole(name: string, grants: readonly Grant[]): Promise<void> {
+    return this.#change({ action: "setRole", name, grants });
+  }
+
+  removeRole(name: string): Promise<void> {
+    return this.#change({ action: "removeRole", name });
+  }
+
+  roles(): Promise<RoleDescription[]> {
+    return this.#list("roles");
+  }
+
+  async createApiKey(name: string, options?: NewApiKey): Promise<string> {
+    const { roles: grant, limits, expiresAtMs, tenant } = NEW_KEY.read(options);
+    const text = makeApiKey(this.#environment.random);
+    const { id, secret } = parseApiKey(text)!;
+    const key = { id, hash: hashesOf(this.#environment).sha256(secret), expiresAtMs };
+    await this.#change({ action: "createKey", name, grant, limits, key, tenant });
+    return text;
+  }
+
+  async changeApiKey(name: string, change: ApiKeyChange): Promise<void> {
+    const { grant, revoke, limits } = KEY_CHANGE.read(change);
+    await this.#change({ action: "changeKey", name, grant, revoke, limits });
+  }
+
+  revokeApiKey(name: string): Promise<void> {
+    return this.#change({ action: "removeKey", name });
+  }
+
+  apiKeys(): Promise<ApiKeyDescription[]> {
+    return this.#list("keys");
+  }
+
+  #verifier(password: string): Promise<ScramVerifier> {
+    checkPassword(password);
+    return scramVerifier(hashesOf(this.#environment), this.#environment.random, password);
+  }
+
+  async #change(given: AccountChange): Promise<void> {
+    const change = checkAccountChange(given);
+    await this.#executor.execute({ type: "changeAccounts", change }, PLAIN);
+  }
+
+  async #list<Of extends keyof AccountLists>(of: Of): Promise<AccountLists[Of][]> {
+    const batches = await this.#executor.execute({ type: "accounts", of }, PLAIN);
+    return (await allItems(batches)) as AccountLists[Of][];
+  }
+}
+
+/**
+ * Turns the client key of an old password into the proof of a change, and a proof back into that key, as SCRAM does with
+ * its proof. The mask covers the new verifier, so an overheard proof sets no other password.
+ *
+ * @param storedKey Of the old password.
+ */
+export function maskClientKey(
+  hashes: Hashes,
+  bytes: Uint8Array,
+  { storedKey, verifier }: { readonly storedKey: Uint8Array; readonly verifier: ScramVerifier },
+): Uint8Array {
+  const purpose = encodeUtf8(`change of password,${verifier.iterations},`);
+  const parts = [purpose, verifier.salt, verifier.storedKey, verifier.serverKey];
+  const mask = hashes.hmacSha256(storedKey, ...parts);
+  return bytes.map((byte, at) => byte ^ mask[at]!);
+}
+
+const PASSWORD_CHARACTERS_MAX = 1024;
+
+/** The message leaves the value out: it may be the password. */
+export function checkPassword(password: unknown): void {
+  const length = typeof password === "string" ? password.length : 0;
+  if (length > 0 && length <= PASSWORD_CHARACTERS_MAX) return;
+  throw badArgument(
+    "password",
+    `a password is a text of 1 to ${PASSWORD_CHARACTERS_MAX} characters`,
+  );
+}

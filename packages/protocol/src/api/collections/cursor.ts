@@ -1,0 +1,398 @@
+import type { DocumentObject } from "@kvs/codec";
+import { type CancelSignal, isKvsError } from "@kvs/env";
+import { refuseCallback } from "../../base/arguments.ts";
+import { withCallerStack } from "../caller-stack.ts";
+import { type FoundDocument, objectOf } from "../../data/encoded.ts";
+import {
+  type Batches,
+  type Executor,
+  OpenBatches,
+  type RequestContext,
+} from "../../executors/executor.ts";
+import type { Explanation } from "../../data/explanation.ts";
+import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "../../base/limits.ts";
+import { withEncodedQuery } from "./collection-writes.ts";
+import {
+  type GroupedSource,
+  type LiveGroup,
+  type LiveListener,
+  joinGroup,
+} from "../live/live-group.ts";
+import {
+  type LiveOptions,
+  type LiveReaders,
+  type LiveResult,
+  liveResults,
+} from "../live/live-query.ts";
+import { adviseOnMisnamedCalls } from "../misnamed-calls.ts";
+import { protocolError } from "../../base/protocol-error.ts";
+import { liveInTransaction } from "../../requests/live-requests.ts";
+import { TAIL_WAIT_MS } from "../../requests/query-requests.ts";
+import { noFilter } from "../../requests/query-document.ts";
+import {
+  type CollationOptions,
+  type ProjectionSpec,
+  type Sort,
+  type SortDirection,
+  type FindQuery,
+  type Hint,
+  FIND_QUERY,
+} from "../../data/query-spelling.ts";
+import type { Projected } from "../typed/typed-collection.ts";
+
+/**
+ * The documents that a query finds, as of the moment of the first step. Use it once: as an async
+ * iterable, or through one of the methods; a second use is `BAD_OPTION`.
+ *
+ * On a server, a cursor fails with `CURSOR_EXPIRED` after 30 idle minutes, and with `CONNECTION_LOST` if its connection
+ * breaks. Leaving the loop releases its resources.
+ */
+export interface Cursor<T> extends AsyncIterable<T> {
+  toArray(): Promise<T[]>;
+  first(): Promise<T | undefined>;
+  /**
+   * Gives the first `limit` results (default: 100) that follow `after`, and the token for the next page. Pages neither lose
+   * nor repeat an unchanged document. The database keeps nothing between them.
+   *
+   * @example
+   * ```ts
+   * const { documents, next } = await posts.find({ sort: { at: -1 }, limit: 20, after }).page();
+   * ```
+   * @throws {KvsError} `BAD_OPTION` for a token that is damaged or belongs to another collection, sort or collation, and
+   *   for `skip`, `$near` and a time series; `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
+   */
+  page(): Promise<Page<T>>;
+  /** The number of results, after skip and limit. */
+  count(): Promise<number>;
+  /**
+   * Runs the query, drops its results, and tells how they were found.
+   *
+   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
+   */
+  explain(): Promise<Explanation>;
+  /**
+   * Gives the matching documents of a capped collection in the order of their insertion, and then waits for new ones. It
+   * goes on after a failover. The loop ends when you leave it, or within a second after the signal is aborted.
+   *
+   * @example
+   * ```ts
+   * for await (const line of log.find({ filter: { level: "error" } }).tail()) console.log(line);
+   * ```
+   * @throws {KvsError} `HISTORY_LOST` if documents were evicted before the cursor reached them, or if a forced promotion or a
+   *   restore has lost documents that it has read; `COLLECTION_NOT_FOUND`;
+   *   `BAD_OPTION` for a collection that is not capped, a sort, skip or limit, and within a transaction.
+   */
+  tail(options?: {
+    readonly signal?: { readonly aborted: boolean };
+  }): AsyncGenerator<T, void, undefined>;
+  /**
+   * Gives the result of the query, and then a new one for each commit that changes it. Once the first result is there,
+   * it outlasts any loss of the connection or the leader; it then gives the missed commits as one. The loop ends when you
+   * leave it, when the signal is aborted, or when the database is closed.
+   *
+   * @example
+   * ```ts
+   * for await (const { documents } of scores.find({ sort: { points: -1 }, limit: 10 }).live()) draw(documents);
+   * ```
+   * @throws {KvsError} as `toArray`; `FORBIDDEN` once the right to read is revoked; `BAD_OPTION` within a transaction;
+   *   `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
+   */
+  live(options?: LiveOptions): AsyncGenerator<LiveResult<T>, void, undefined>;
+  /**
+   * Sets `FindQuery.filter`. Like the methods that follow, it replaces what the query had, and comes before the cursor is used.
+   *
+   * @example
+   * ```ts
+   * await people.find().filter({ born: { $gte: 1900 } }).sort({ born: -1 }).limit(10).toArray();
+   * ```
+   */
+  filter(filter: object): this;
+  /** Sets `FindQuery.sort`. */
+  sort(sort: Sort): this;
+  sort(field: string, direction: SortDirection): this;
+  /** Sets `FindQuery.skip`. */
+  skip(count: number): this;
+  /** Sets `FindQuery.limit`. */
+  limit(count: number): this;
+  /** Sets `FindQuery.projection`. The type of the results has what the projection leaves, or is the type argument. */
+  project<Found, const Given extends ProjectionSpec>(
+    this: AsyncIterable<Found>,
+    projection: Given,
+  ): Cursor<Projected<Found, Given>>;
+  project<Result extends object>(projection: ProjectionSpec): Cursor<Result>;
+  /** Sets `FindQuery.collation`. */
+  collation(collation: CollationOptions): this;
+  /** Sets `FindQuery.hint`. */
+  hint(hint: Hint): this;
+  /** Sets `FindQuery.maxTimeMS`. */
+  maxTimeMS(maxTimeMS: number): this;
+  /** Sets `FindQuery.comment`. */
+  comment(comment: unknown): this;
+}
+
+/** What `Cursor.page` gives. */
+export interface Page<T> {
+  readonly documents: T[];
+  /** The `after` of the next page, which needs no escaping in a URL. `undefined` on the last page. */
+  readonly next: string | undefined;
+}
+
+/** How often a read restarts on another node while its caller has seen no results. */
+const RESTARTS_MAX = 5;
+/** The errors of a lost cursor. Older servers answer `SHUTTING_DOWN` instead of letting cursors finish. */
+const IS_CURSOR_GONE: ReadonlySet<string> = new Set(["CONNECTION_LOST", "SHUTTING_DOWN"]);
+
+interface CursorSource {
+  readonly collection: string;
+  readonly readers: LiveReaders | undefined;
+}
+
+/** Implements `Cursor` over an executor. */
+export class ExecutorCursor<T> implements Cursor<T> {
+  readonly #executor: Executor;
+  readonly #collection: string;
+  readonly #context: RequestContext;
+  readonly #readers: LiveReaders | undefined;
+  #query: FindQuery;
+  #isUsed = false;
+
+  static {
+    adviseOnMisnamedCalls(this.prototype, "cursor");
+  }
+
+  constructor(
+    executor: Executor,
+    { collection, readers }: CursorSource,
+    query: FindQuery,
+    context: RequestContext,
+  ) {
+    this.#executor = executor;
+    this.#readers = readers;
+    this.#collection = collection;
+    this.#query = query;
+    this.#context = context;
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<T, void, undefined> {
+    this.#use();
+    for await (const documents of stepsOf(this.#find(this.#query))) {
+      yield* documents as readonly T[];
+    }
+  }
+
+  async toArray(callback?: unknown): Promise<T[]> {
+    refuseCallback("toArray", callback);
+    this.#use();
+    return (await readAll(() => this.#find(this.#query))) as T[];
+  }
+
+  async first(callback?: unknown): Promise<T | undefined> {
+    refuseCallback("first", callback);
+    this.#use();
+    const { limit = 1 } = FIND_QUERY.read(this.#query);
+    // The database refuses an invalid limit, so it is passed on unchanged.
+    const isEnough = Number.isSafeInteger(limit);
+    const query = isEnough ? { ...this.#query, limit: 1 } : this.#query;
+    return (await readFirst(this.#find(query))) as T | undefined;
+  }
+
+  async page(): Promise<Page<T>> {
+    this.#use();
+    const request = {
+      type: "page",
+      collection: this.#collection,
+      query: this.#query,
+      bytesMax: 0,
+    } as const;
+    const documents = await readAll(
+      () => new OpenBatches(this.#executor.execute(request, this.#context)),
+    );
+    const { next } = documents.pop()!;
+    return { documents, next } as Page<T>;
+  }
+
+  async count(callback?: unknown): Promise<number> {
+    refuseCallback("count", callback);
+    this.#use();
+    const request = { type: "count", collection: this.#collection, query: this.#query } as const;
+    return this.#executor.execute(request, this.#context);
+  }
+
+  async explain(): Promise<Explanation> {
+    this.#use();
+    const request = { type: "explain", collection: this.#collection, query: this.#query } as const;
+    return this.#executor.execute(request, this.#context);
+  }
+
+  async *tail({ signal }: Parameters<Cursor<T>["tail"]>[0] = {}): AsyncGenerator<
+    T,
+    void,
+    undefined
+  > {
+    this.#use();
+    const [collection, query] = [this.#collection, this.#query];
+    const request = {
+      type: "tail",
+      collection,
+      query,
+      id: 0,
+      after: 0,
+      waitMs: TAIL_WAIT_MS,
+    } as const;
+    const step = (): Batches<FoundDocument> =>
+      new OpenBatches(this.#executor.execute({ ...request }, this.#context));
+    for (;;) {
+      if (signal?.aborted === true) return;
+      const [position, ...documents] = await readAll(step);
+      // An older server answers without a proof, and the last one is not that of the new position.
+      Object.assign(request, { proof: undefined }, position);
+      yield* documents as T[];
+    }
+  }
+
+  live(options?: LiveOptions): AsyncGenerator<LiveResult<T>, void, undefined> {
+    this.#use();
+    const fields = { collection: this.#collection, query: this.#query };
+    const [executor, context, readers] = [this.#executor, this.#context, this.#readers];
+    return liveResults({ executor, fields, context, readers }, options) as never;
+  }
+
+  /** Gives the query to a group. It has a name in place of a symbol, since a program may have two copies of this package. */
+  "~source"(): GroupedSource {
+    this.#use();
+    const [executor, context, readers] = [this.#executor, this.#context, this.#readers];
+    if (readers === undefined) throw liveInTransaction();
+    const fields = withEncodedQuery({ collection: this.#collection, query: this.#query });
+    return { executor, fields, context, readers };
+  }
+
+  /** See `JoiningCursor`. */
+  async "~join"(
+    listener: LiveListener<DocumentObject>,
+    signal: CancelSignal,
+    isAlone = false,
+  ): Promise<LiveGroup> {
+    const source = this["~source"]();
+    this.#isUsed = false;
+    return joinGroup(source, listener, signal, isAlone);
+  }
+
+  filter(filter: object): this {
+    // A forgotten variable must not stand for all documents.
+    if (filter === undefined) throw noFilter("filter", filter);
+    return this.#set({ filter });
+  }
+
+  sort(sort: Sort, direction?: SortDirection): this {
+    return this.#set({ sort: direction === undefined ? sort : [[sort as string, direction]] });
+  }
+
+  skip(skip: number): this {
+    return this.#set({ skip });
+  }
+
+  limit(limit: number): this {
+    return this.#set({ limit });
+  }
+
+  project<Result>(projection: ProjectionSpec): Cursor<Result> {
+    return this.#set({ projection }) as unknown as Cursor<Result>;
+  }
+
+  collation(collation: CollationOptions): this {
+    return this.#set({ collation });
+  }
+
+  hint(hint: Hint): this {
+    return this.#set({ hint });
+  }
+
+  maxTimeMS(maxTimeMS: number): this {
+    return this.#set({ maxTimeMS });
+  }
+
+  comment(comment: unknown): this {
+    return this.#set({ comment });
+  }
+
+  #set(options: FindQuery): this {
+    this.#requireUnused();
+    this.#query = { ...FIND_QUERY.read(this.#query), ...options };
+    return this;
+  }
+
+  /** @throws {KvsError} `BAD_OPTION` the second time. */
+  #use(): void {
+    this.#requireUnused();
+    this.#isUsed = true;
+  }
+
+  #requireUnused(): void {
+    if (this.#isUsed) throw protocolError("BAD_OPTION", "a cursor is used once; call find again");
+  }
+
+  /** Returns at once: after an `await`, later calls would be sent before the first step. */
+  #find(query: FindQuery): Batches<FoundDocument> {
+    const request = { type: "find", collection: this.#collection, query } as const;
+    return new OpenBatches(this.#executor.execute(request, this.#context));
+  }
+}
+
+/** Items of a later step, where all are read: short documents take a fifth less time than in steps of 500. */
+const READ_ALL_ITEMS = 2000;
+
+/** All documents of a long answer. Restarts if the node goes away, since the caller has seen no results yet. */
+export async function readAll(open: () => Batches<FoundDocument>): Promise<DocumentObject[]> {
+  for (let restarts = 0; ; restarts++) {
+    const all: DocumentObject[] = [];
+    const found = open();
+    try {
+      for (let itemsMax = CURSOR_BATCH_DEFAULT; ; itemsMax = READ_ALL_ITEMS) {
+        const { items, isEnd } = await found.next(itemsMax, CURSOR_BATCH_BYTES);
+        if (!isEnd) await found.readAhead?.(READ_ALL_ITEMS);
+        for (const item of items) all.push(objectOf(item));
+        if (isEnd) return all;
+      }
+    } catch (error) {
+      const isGone = isKvsError(error) && IS_CURSOR_GONE.has(error.code);
+      if (!isGone || found.isRepeatable !== true || restarts === RESTARTS_MAX)
+        throw withCallerStack(error);
+    } finally {
+      await found.close();
+    }
+  }
+}
+
+/** The first result of a query. It does not use `stepsOf`, because Bun's stack of a failure ends at a generator. */
+export async function readFirst(
+  found: Batches<FoundDocument>,
+): Promise<DocumentObject | undefined> {
+  try {
+    for (;;) {
+      const { items, isEnd } = await found.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
+      if (items.length > 0) return objectOf(items[0]!);
+      if (isEnd) return undefined;
+    }
+  } catch (error) {
+    throw withCallerStack(error);
+  } finally {
+    await found.close();
+  }
+}
+
+/** The results of a query, in batches of at least one document. */
+export async function* stepsOf(
+  found: Batches<FoundDocument>,
+): AsyncGenerator<readonly DocumentObject[], void, undefined> {
+  try {
+    for (let isEnd = false; !isEnd;) {
+      const batch = await found.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
+      if (batch.items.length > 0) yield batch.items.map(objectOf);
+      isEnd = batch.isEnd;
+    }
+  } catch (error) {
+    throw withCallerStack(error);
+  } finally {
+    await found.close();
+  }
+}

@@ -1,0 +1,412 @@
+/**
+ * Runs one migration from where its record has left off.
+ *
+ * 1. A step is known by its place among the steps of its migration.
+ * 2. A transaction, and each batch of a walk, commits together with the record, under the lease. So it takes effect once.
+ * 3. A batch reads its documents in the serializable transaction that rewrites them, so it overwrites no other write.
+ * 4. A failed step fails its migration even if `run` catches the error, because a later step would take its place in the record.
+ */
+import {
+  type DocumentObject,
+  type DocumentValue,
+  compareBytes,
+  encodeValueKey,
+  isDocument,
+  memberOf,
+  toJson,
+  toPlain,
+} from "@kvs/codec";
+import { assert, isKvsError, quote } from "@kvs/env";
+import { badArgument, checkInteger, describeGiven } from "../../base/arguments.ts";
+import { KnownOptions } from "../../base/known-options.ts";
+import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT, CURSOR_BATCH_MAX } from "../../base/limits.ts";
+import { checkCollectionName } from "../../base/names.ts";
+import { givenMembers } from "../../data/query-spelling.ts";
+import { exactReads } from "../../executors/exact-reads.ts";
+import {
+  OpenBatches,
+  PLAIN,
+  type RequestContext,
+  type TransactionExecutor,
+} from "../../executors/executor.ts";
+import type { Modification, ModifyRequest } from "../../requests/modify.ts";
+import {
+  type AnswerTo,
+  type DataRequest,
+  REQUEST_FORMATS,
+  type RequestOf,
+} from "../../requests/requests.ts";
+import { readAll } from "../collections/cursor.ts";
+import { type Database, type ExecutorDatabase, handleOver } from "../database.ts";
+import { isUpdate } from "../collections/document-input.ts";
+import { type RecordWriter, type RecordedMigration, mismatch } from "./migration-record.ts";
+import type { DocumentRewrite, Migration, MigrationStep, WalkOptions } from "./migration.ts";
+import { ExecutorTransaction } from "../transactions/transaction.ts";
+import { WRITE_METHODS, checkFlag, insertion } from "../collections/write-options.ts";
+
+/** Every commit rewrites the record, which lists the steps. */
+const STEPS_MAX = 1000;
+const WALK_OPTIONS: KnownOptions<WalkOptions> = new KnownOptions("walk", {
+  batchSize: true,
+  exact: true,
+});
+/** Documents are stored by the bytes of their ids, whatever the collation of their collection. */
+const BY_BYTES = { collation: { locale: "simple" } } as const;
+
+interface Walk {
+  readonly collection: string;
+  readonly change: DocumentRewrite<never>;
+  readonly exact: boolean;
+  readonly lastKey: Uint8Array;
+}
+
+export class MigrationSteps {
+  /** The document that a walk is changing, for the message of a failure. */
+  #visited: { readonly collection: string; readonly id: DocumentValue } | undefined;
+  readonly #database: ExecutorDatabase;
+  readonly #writer: RecordWriter;
+  readonly #at: number;
+  /** Describes the steps that `run` has begun or skipped. */
+  readonly #steps: string[] = [];
+  #running: Promise<void> | undefined;
+  #failure: { readonly error: unknown } | undefined;
+
+  /** @param at The place of the migration in the record. */
+  constructor(database: ExecutorDatabase, writer: RecordWriter, at: number) {
+    this.#database = database;
+    this.#writer = writer;
+    this.#at = at;
+  }
+
+  /** Names what is running, for the message of a failure. */
+  get place(): string {
+    const visited = this.#visited;
+    const document =
+      visited && `, at the document ${toJson(visited.id)} of ${quote(visited.collection)}`;
+    return `in the migration ${quote(this.#recorded.name)}${document ?? ""}`;
+  }
+
+  get #recorded(): RecordedMigration {
+    return this.#writer.record.migrations[this.#at]!;
+  }
+
+  async run(migration: Migration): Promise<void> {
+    const writer = this.#writer;
+    const step: MigrationStep = {
+      alter: (body) =>
+        this.#take("an alteration", body, async () => {
+          await body(whileHeld(this.#database, writer));
+          await this.#commit(async () => ({}));
+        }),
+      transaction: (body) =>
+        this.#take("a transaction", body, () =>
+          this.#commit(async (tx) => {
+            await body(tx);
+            return {};
+          }),
+        ),
+      walk: (collection, change, options) =>
+        this.#take(`a walk of "${collection}"`, change, () =>
+          this.#walk(collection, change, options),
+        ),
+    };
+    if (migration.run !== undefined) {
+      await writer.commit(() => writer.withMigration(this.#at, { state: "started" }));
+      try {
+        await migration.run(step);
+        if (this.#failure !== undefined) throw this.#failure.error;
+        if (this.#running !== undefined) throw notAwaited();
+        this.#requireRecorded(undefined);
+      } finally {
+        this.#failure ??= { error: notAwaited() }; // a step that outlives its migration must not commit
+        await this.#running;
+      }
+    }
+    await writer.commit(() =>
+      writer.withMigration(this.#at, { state: "done", steps: [], walk: undefined }),
+    );
+  }
+
+  /** Rules 1 and 4. @param description It is stored and compared, so its wording never changes. */
+  #take(description: string, body: unknown, work: () => Promise<void>): Promise<void> {
+    const earlier = this.#running;
+    const taking = (async (): Promise<void> => {
+      if (earlier !== undefined) this.#failure ??= { error: notAwaited() };
+      if (this.#failure !== undefined) throw this.#failure.error;
+      if (typeof body !== "function")
+        throw badArgument("body", `${description} needs a function, not ${describeGiven(body)}`);
+      this.#requireRecorded(description);
+      const count = this.#steps.push(description);
+      if (count > STEPS_MAX)
+        throw badArgument(
+          "run",
+          `a migration has at most ${STEPS_MAX} steps; use step.walk for many documents`,
+        );
+      const { steps, walk } = this.#recorded;
+      if (count > steps.length || (count === steps.length && walk !== undefined)) await work();
+    })();
+    const end = (failure?: { readonly error: unknown }): void => {
+      this.#failure ??= failure;
+      if (earlier === undefined) this.#running = undefined;
+    };
+    const ended = taking.then(
+      () => end(),
+      (error: unknown) => end({ error }),
+    );
+    this.#running ??= ended;
+    return taking;
+  }
+
+  /** @param next Describes the step that `run` takes next; `undefined` if `run` has returned. */
+  #requireRecorded(next: string | undefined): void {
+    const recorded = this.#recorded.steps[this.#steps.length];
+    if (recorded === undefined || recorded === next) return;
+    throw mismatch(
+      `step ${this.#steps.length + 1} was committed as ${recorded}, and is ${next ?? "missing"} in this run; ` +
+        "keep the steps that have begun in their order, and put conditions inside them",
+    );
+  }
+
+  /** Rule 2. */
+  #commit(body: (tx: ExecutorTransaction) => Promise<Partial<RecordedMigration>>): Promise<void> {
+    const writer = this.#writer;
+    return writer.commit(async (tx) => {
+      const written = new Set(writer.record.written);
+      const view = new ExecutorTransaction(
+        new Unvalidated((tx as ExecutorTransaction).executor, written),
+        new Set(),
+      );
+      const changes = await body(view);
+      await view.finishWrites();
+      if (this.#failure !== undefined) throw this.#failure.error;
+      assert(
+        this.#steps.length >= this.#recorded.steps.length,
+        "a committed step never runs again",
+      );
+      return {
+        ...writer.withMigration(this.#at, { ...changes, steps: [...this.#steps] }),
+        written: [...written],
+      };
+    });
+  }
+
+  /** A batch is halved after each attempt that conflicts or is too large, and grows back slowly. */
+  async #walk(
+    collection: string,
+    change: Walk["change"],
+    options: WalkOptions | undefined,
+  ): Promise<void> {
+    const { batchSize = CURSOR_BATCH_DEFAULT, exact = false } = WALK_OPTIONS.read(options);
+    checkCollectionName(collection);
+    checkInteger("batchSize", batchSize, 1, CURSOR_BATCH_MAX);
+    checkFlag("exact", exact);
+    const lastKey = this.#recorded.walk?.lastKey ?? (await lastKeyOf(this.#database, collection));
+    let [limit, isRetry] = [batchSize, false];
+    const attempt = (tx: ExecutorTransaction): Promise<Partial<RecordedMigration>> => {
+      if (isRetry) limit = Math.ceil(limit / 2);
+      isRetry = true;
+      return this.#batch(tx, { collection, change, exact, lastKey }, limit);
+    };
+    for (; ; isRetry = false) {
+      try {
+        await this.#commit(attempt);
+        if (this.#recorded.walk === undefined) return;
+        limit = Math.min(batchSize, Math.ceil(1.25 * limit));
+      } catch (error) {
+        const isTooLarge =
+          isKvsError(error, "TXN_TOO_LARGE", "BATCH_TOO_LARGE", "MEMORY_LIMIT") &&
+          error.outcome === "none";
+        if (!isTooLarge || limit === 1) throw error;
+        limit = Math.ceil(limit / 2);
+      }
+    }
+  }
+
+  /** Rule 3. */
+  async #batch(
+    tx: ExecutorTransaction,
+    { collection, change, exact, lastKey }: Walk,
+    limit: number,
+  ): Promise<Partial<RecordedMigration>> {
+    const { walk = { after: "" } } = this.#recorded;
+    let { documentCount } = this.#recorded;
+    const query = { ...BY_BYTES, sort: { _id: 1 }, after: walk.after, limit } as const;
+    const request = { type: "page", collection, query, bytesMax: CURSOR_BATCH_BYTES } as const;
+    const documents = await readAll(
+      () => new OpenBatches(exactReads(tx.executor).execute(request, PLAIN)),
+    );
+    let after = documents.pop()!["next"] as string | undefined;
+    const operations: Modification[] = [];
+    for (const document of documents) {
+      const id = memberOf(document, "_id")!;
+      if (compareBytes(encodeValueKey(id), lastKey) > 0) {
+        after = undefined;
+        break;
+      }
+      this.#visited = { collection, id };
+      const shown = exact ? document : (toPlain(document) as DocumentObject);
+      const shownId = memberOf(shown, "_id");
+      const changed = await change(shown as never, tx);
+      if (changed !== undefined)
+        operations.push(
+          rewriting(
+            id,
+            shownId,
+            exact || isUpdate(changed) ? changed : (withTypesOf(document, changed) as object),
+          ),
+        );
+      this.#visited = undefined;
+      documentCount++;
+    }
+    await (tx.executor as Unvalidated).writeResults(collection, operations);
+    return { documentCount, walk: after === undefined ? undefined : { after, lastKey } };
+  }
+}
+
+async function lastKeyOf(database: Database, collection: string): Promise<Uint8Array> {
+  const options = {
+    ...BY_BYTES,
+    sort: { _id: -1 },
+    projection: { _id: 1 },
+    exact: true,
+    consistency: "linearizable",
+  } as const;
+  const last = await database.collection<DocumentObject>(collection).findOne({}, options);
+  return last === undefined ? new Uint8Array(0) : encodeValueKey(last._id);
+}
+
+/**
+ * A replacement must have its `_id`. Otherwise a function that returns only the new fields, or by accident the result of
+ * another call, would wipe out every document.
+ *
+ * @param shownId The id as the function has got it. It may have lost the order of its names.
+ */
+function rewriting(id: DocumentValue, shownId: unknown, changed: object): Modification {
+  if (isUpdate(changed)) return WRITE_METHODS.updateOne.operation({ _id: id }, changed, BY_BYTES);
+  const members = new Map(givenMembers(changed));
+  if (members.get("_id") === undefined) {
+    const message =
+      "the function of a walk returns operators such as {$set: …}, the whole document with its _id, or nothing";
+    throw badArgument("change", message);
+  }
+  if (members.get("_id") === shownId) members.set("_id", id);
+  return WRITE_METHODS.replaceOne.operation({ _id: id }, members, BY_BYTES);
+}
+
+/** Gives the numbers that have kept their place and value their stored types back. An `_id` stays the same object. */
+function withTypesOf(stored: DocumentValue | undefined, given: unknown): unknown {
+  if (stored === undefined) return given;
+  if (typeof given === "number") return toPlain(stored) === given ? stored : given;
+  if (Array.isArray(given))
+    return Array.isArray(stored) ? given.map((each, at) => withTypesOf(stored[at], each)) : given;
+  if (!isDocument(stored) || !given || Object.getPrototypeOf(given) !== Object.prototype)
+    return given;
+  const members = Object.entries(given).map(([name, value]) => [
+    name,
+    name === "_id" && typeof value === "object"
+      ? value
+      : withTypesOf(memberOf(stored, name), value),
+  ]);
+  return Object.fromEntries(members);
+}
+
+/** A handle that confirms the lease before each write, since no transaction can fence the change of a catalog. */
+function whileHeld(database: ExecutorDatabase, writer: RecordWriter): Database {
+  const inner = database.executor;
+  return handleOver(database, {
+    begin: (options) => writer.confirmHeld().then(() => inner.begin(options)),
+    execute: <R extends DataRequest>(request: R, context: RequestContext) =>
+      REQUEST_FORMATS[request.type].kind.isWrite
+        ? writer.confirmHeld().then<AnswerTo<R>>(() => inner.execute(request, context))
+        : inner.execute(request, context),
+  });
+}
+
+function notAwaited(): Error {
+  return badArgument(
+    "run",
+    "steps run one after the other; await each step, and begin none within another",
+  );
+}
+
+/** Gives every write `bypassValidation`. Only `modify` has that option, so inserts and replacements take its form. */
+class Unvalidated implements TransactionExecutor {
+  readonly id: string;
+  readonly #inner: TransactionExecutor;
+  readonly #written: Set<string>;
+  /** The collections in which this transaction may have changed a stored document. */
+  readonly #updated = new Set<string>();
+
+  /** @param written Gets the names of the collections whose validation is skipped. */
+  constructor(inner: TransactionExecutor, written: Set<string>) {
+    this.id = inner.id;
+    this.#inner = inner;
+    this.#written = written;
+  }
+
+  get isOpen(): boolean {
+    return this.#inner.isOpen;
+  }
+
+  get isAwaited(): boolean {
+    return this.#inner.isAwaited;
+  }
+
+  execute<R extends DataRequest>(
+    request: R,
+    context: RequestContext,
+  ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    const { type } = request;
+    if (type === "commit" || type === "prepare")
+      throw badArgument(
+        "body",
+        `a step must not call ${type}; it commits together with its progress when it returns`,
+      );
+    if (type !== "insert" && type !== "update" && type !== "modify")
+      return this.#inner.execute(request, context);
+    return this.#write(request, context) as Promise<AnswerTo<R>>;
+  }
+
+  /** Writes what the function of a walk has returned for the documents as they were at the start of the batch. */
+  async writeResults(collection: string, operations: readonly Modification[]): Promise<void> {
+    if (this.#updated.has(collection) && operations.some(({ type }) => type === "replace")) {
+      const message = `a whole document could overwrite what the walk has updated in ${quote(collection)} through tx; return operators such as {$set: …}`;
+      throw badArgument("change", message);
+    }
+    if (operations.length > 0)
+      await this.#write({ type: "modify", collection, operations, onError: "undo" }, PLAIN);
+  }
+
+  async #write(
+    request: RequestOf<"insert" | "update" | "modify">,
+    context: RequestContext,
+  ): Promise<unknown> {
+    const { collection } = request;
+    this.#written.add(collection);
+    const operations = request.type === "modify" ? request.operations : [request];
+    if (operations.some(({ type }) => type === "update" || type === "replace"))
+      this.#updated.add(collection);
+    const modify = (fields: Partial<ModifyRequest> & Pick<ModifyRequest, "operations">) =>
+      this.#inner.execute(
+        { type: "modify", collection, onError: "undo", ...fields, bypassValidation: true },
+        context,
+      );
+    if (request.type === "modify") return modify(request);
+    if (request.type === "insert") {
+      const { inserted = [] } = await modify({
+        operations: request.documents.map((each) => insertion("insert", each)),
+      });
+      return inserted.map(([, id]) => id);
+    }
+    const { id, replacement, ifVersion, upsert } = request;
+    const operation = WRITE_METHODS.replaceOne.operation(
+      { _id: { $eq: id } },
+      replacement,
+      undefined,
+    );
+    const { matched = 0, upserted = [] } = await modify({
+      operations: [{ ...operation, ifVersion, upsert }],
+    });
+    return matched + upserted.length > 0;
+  }
+}

@@ -1,0 +1,150 @@
+import type { DocumentValue } from "@kvs/codec";
+import { CancelSource, describeValue, throwIfCanceled } from "@kvs/env";
+import { badArgument } from "../../base/arguments.ts";
+import { protocolError } from "../../base/protocol-error.ts";
+import type { RetryOptions } from "../../data/transaction-options.ts";
+import type { Executor } from "../../executors/executor.ts";
+import { ERROR_CHARACTERS_MAX, type JobResult } from "../../requests/queue-requests.ts";
+import {
+  type HolderContext,
+  type PlatformSignal,
+  newController,
+  runFenced,
+} from "../leases/holding.ts";
+import type { Transaction } from "../transactions/transaction.ts";
+
+/** One attempt of a job. */
+export interface Job<Data = DocumentValue, Tx = Transaction> {
+  /** The key that it was added with, or its UUID. It is the same in each attempt. */
+  readonly key: string;
+  readonly data: Data;
+  /** 1 in the first attempt. */
+  readonly attempt: number;
+  /** Fires with `LEASE_LOST` when the worker loses the job. Whatever the handler does then, the job is not finished by it. */
+  readonly signal: PlatformSignal;
+  /**
+   * Removes the job in one transaction with the writes of `body`, which therefore happen once.
+   *
+   * @throws {KvsError} `LEASE_LOST`: nothing was written. As `Database.transaction`.
+   */
+  finish<R>(this: void, body: (tx: Tx) => Promise<R>, options?: RetryOptions): Promise<R>;
+}
+
+export type JobHandler<Data = DocumentValue, Tx = Transaction> = (job: Job<Data, Tx>) => unknown;
+
+/** The queue of a worker. */
+export interface WorkedQueue {
+  readonly context: HolderContext;
+  readonly executor: Executor;
+  readonly collection: string;
+}
+
+export interface Claim {
+  readonly claim: number;
+  readonly attempt: number;
+}
+
+export interface ClaimedDocument extends Claim {
+  readonly _id: string;
+  readonly data: unknown;
+}
+
+/** A job while its handler runs. */
+export class ClaimedJob implements Claim {
+  readonly claim: number;
+  readonly attempt: number;
+  /** What the handler gets. */
+  readonly job: Job<unknown>;
+  readonly #queue: WorkedQueue;
+  readonly #ttlMs: number;
+  readonly #lost = new CancelSource();
+  #signal: PlatformSignal | undefined;
+  #finishing: Promise<unknown> | undefined;
+  #isFinished = false;
+  #hasReturned = false;
+
+  constructor(queue: WorkedQueue, ttlMs: number, document: ClaimedDocument) {
+    const { _id: key, data, attempt, claim } = document;
+    const signalOf = (): PlatformSignal => (this.#signal ??= this.#newSignal());
+    this.claim = claim;
+    this.attempt = attempt;
+    this.#queue = queue;
+    this.#ttlMs = ttlMs;
+    this.job = {
+      key,
+      data,
+      attempt,
+      finish: (body, options) => this.#finish(body, options),
+      get signal() {
+        return signalOf();
+      },
+    };
+  }
+
+  /** @throws What the handler throws, or a `finish` that it has not awaited. */
+  async run(handler: JobHandler<unknown>): Promise<void> {
+    try {
+      await handler(this.job);
+      await this.#finishing;
+    } finally {
+      this.#hasReturned = true;
+    }
+  }
+
+  lose(why: string): void {
+    if (this.#isFinished) return;
+    const message = `the worker has lost the job ${describeValue(this.job.key)}, because ${why}; stop its work`;
+    this.#lost.cancel(protocolError("LEASE_LOST", message));
+  }
+
+  /** A signal of the platform costs more than the rest of a short job, so it is made on demand. */
+  #newSignal(): PlatformSignal {
+    const [controller, { signal }] = [newController(), this.#lost];
+    const abort = (): void => controller.abort(signal.reason);
+    if (signal.aborted) abort();
+    else signal.addEventListener("abort", abort);
+    return controller.signal;
+  }
+
+  async #finish<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R> {
+    const [{ context, collection }, { signal }] = [this.#queue, this.#lost];
+    if (this.#isFinished || this.#hasReturned || this.#finishing !== undefined)
+      throw badArgument("finish", "a job is finished once, and before its handler returns");
+    const own = { _id: this.job.key, claim: this.claim };
+    const read = (tx: Transaction): Promise<unknown> => tx.collection(collection).findOne(own);
+    // The job is removed first, so that the body can add its key again.
+    const enter = async (tx: Transaction): Promise<void> => {
+      const { deletedCount } = await tx.collection(collection).deleteOne(own);
+      if (deletedCount === 0) this.lose("it was taken over or removed");
+      throwIfCanceled(signal);
+    };
+    const finishing = runFenced(
+      context,
+      { ttlMs: this.#ttlMs, signal, read, enter },
+      body,
+      options,
+    );
+    this.#finishing = finishing;
+    try {
+      const result = await finishing;
+      this.#isFinished = true;
+      return result;
+    } finally {
+      this.#finishing = undefined;
+    }
+  }
+}
+
+/** The result of an attempt that has failed. @param attempts The most that a job gets. */
+export function failureOf({ claim, attempt }: Claim, attempts: number, cause: unknown): JobResult {
+  const error = textOf(cause).slice(0, ERROR_CHARACTERS_MAX).toWellFormed();
+  return { claim, outcome: attempt < attempts ? "retry" : "exhausted", error };
+}
+
+function textOf(cause: unknown): string {
+  if (typeof cause === "string" && cause !== "") return cause;
+  const { message, stack } = (cause ?? {}) as Partial<Error>;
+  if (typeof message !== "string") return `the handler threw ${describeValue(cause)}`;
+  // Only V8 puts the message into the stack.
+  return typeof stack === "string" && stack.includes(message) ? stack : message;
+}

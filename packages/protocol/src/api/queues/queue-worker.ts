@@ -1,0 +1,344 @@
+/**
+ * A worker makes one *round* at a time. A round is one request, and one commit: it reports the jobs that have ended, is the
+ * worker's heartbeat, and claims as many jobs as the worker has room for.
+ *
+ * 1. A worker without jobs writes nothing. It waits in `awaitJobs`, which the leader answers when a job is due.
+ * 2. A result is sent until an answer shows that its claim has ended.
+ * 3. After a round without an answer, the next one claims nothing. It shows the claims that the worker has to give back.
+ * 4. The jobs are lost when no round has succeeded for as long as holding.ts allows.
+ */
+import { CancelSource, type Timer, isKvsError, randomId, sleep, within, yieldTurn } from "@kvs/env";
+import { checkInteger, checkListener } from "../../base/arguments.ts";
+import { KnownOptions } from "../../base/known-options.ts";
+import { handleClosed } from "../../base/protocol-error.ts";
+import { objectOf } from "../../data/encoded.ts";
+import { PLAIN } from "../../executors/executor.ts";
+import { LIVE_WAIT_MS } from "../../requests/live-requests.ts";
+import { type ClaimAnswer, JOBS_MAX, type JobResult } from "../../requests/queue-requests.ts";
+import { DeadWorkers, silenceOf } from "./dead-workers.ts";
+import { checkedTtlMs, heartbeatMs, isOutage, retryMs, silenceMs } from "../leases/holding.ts";
+import {
+  type ClaimedDocument,
+  ClaimedJob,
+  type Job,
+  type JobHandler,
+  type WorkedQueue,
+  failureOf,
+} from "./queue-job.ts";
+
+/** Runs the jobs of a queue, and keeps its process alive, until it is closed. */
+export interface QueueWorker extends AsyncDisposable {
+  /**
+   * Resolves when the worker is closed. It rejects if the worker cannot go on, as with `FORBIDDEN`. Without `onError`, that
+   * ends a program that does not handle it.
+   */
+  readonly closed: Promise<void>;
+  /** Claims no more jobs, waits for the running handlers, and stores their results. A handler must not await it. */
+  close(options?: WorkerCloseOptions): Promise<void>;
+}
+
+export interface WorkerCloseOptions {
+  /** Jobs that run longer get their signal, and go back to the queue without losing an attempt. Default: no limit. */
+  readonly timeoutMs?: number | undefined;
+}
+
+export interface WorkOptions {
+  /** The most handlers that run at once, 1 to 1,000. Default: 1. */
+  readonly concurrency?: number | undefined;
+  /** How often a job is tried before it counts as failed. Default: 5. */
+  readonly attempts?: number | undefined;
+  /** The pause after the first failed attempt. It doubles up to an hour, and up to a quarter is added at random. Default: 1,000. */
+  readonly backoffMs?: number | undefined;
+  /** As of a lease: the longest outage after which the worker still has its jobs. A job may run longer. Default: 10,000. */
+  readonly ttlMs?: number | undefined;
+  /** Is told what a handler throws, with its job, and why a request of the worker has failed. */
+  readonly onError?: ((error: unknown, job?: Job<unknown, unknown>) => void) | undefined;
+}
+
+const OPTIONS: KnownOptions<WorkOptions> = new KnownOptions("work", {
+  concurrency: true,
+  attempts: true,
+  backoffMs: true,
+  ttlMs: true,
+  onError: true,
+});
+const CLOSE: KnownOptions<WorkerCloseOptions> = new KnownOptions("close", { timeoutMs: true });
+const BACKOFF_MS_MAX = 3_600_000;
+/** These end a worker that has worked. It outlasts all other errors, such as those of a full disk or of an older leader. */
+const FINAL = [
+  "FORBIDDEN",
+  "UNAUTHENTICATED",
+  "CLIENT_CLOSED",
+  "TENANT_MOVED",
+  "COLLECTION_EXISTS",
+];
+
+type Settings = ReturnType<typeof settingsOf>;
+
+/** What the loop of a worker decides by. */
+interface Progress {
+  /** Handlers that have not returned, those of lost jobs included. */
+  handlerCount: number;
+  /** When the last successful round was sent. */
+  beatMs: number | undefined;
+  /** Rule 3. */
+  isUnsure: boolean;
+  mayBeDue: boolean;
+  isWaiting: boolean;
+  /** An `abandoned` worker is closing, and does not wait for its handlers. */
+  phase: "working" | "closing" | "abandoned";
+}
+
+export class RunningWorker implements QueueWorker {
+  readonly closed: Promise<void>;
+  readonly #queue: WorkedQueue;
+  readonly #settings: Settings;
+  readonly #handler: JobHandler<unknown>;
+  readonly #id: number;
+  readonly #deadWorkers: DeadWorkers;
+  /** By their claims. A claim is in at most one of these two. */
+  readonly #running = new Map<number, ClaimedJob>();
+  readonly #results = new Map<number, JobResult>();
+  readonly #ended = new CancelSource();
+  readonly #progress: Progress = {
+    handlerCount: 0,
+    beatMs: undefined,
+    isUnsure: false,
+    mayBeDue: true,
+    isWaiting: false,
+    phase: "working",
+  };
+  #expiry: Timer | undefined;
+  #wake: (() => void) | undefined;
+
+  constructor(queue: WorkedQueue, options: WorkOptions, handler: JobHandler<unknown>) {
+    const { random, closers, isClosed } = queue.context;
+    this.#settings = settingsOf(options);
+    if (isClosed) throw handleClosed();
+    this.#queue = queue;
+    this.#handler = handler;
+    this.#id = randomId(random);
+    this.#deadWorkers = new DeadWorkers(queue, this.#settings);
+    const close = (): Promise<void> => this.close({ timeoutMs: 0 }).catch(() => undefined);
+    closers.add(close);
+    this.closed = this.#run().finally(() => closers.delete(close));
+    if (options?.onError !== undefined) this.closed.catch(this.#settings.report);
+  }
+
+  async close(options?: WorkerCloseOptions): Promise<void> {
+    const { timeoutMs } = CLOSE.read(options);
+    checkInteger("timeoutMs", timeoutMs, 0, 2 ** 31 - 1);
+    const progress = this.#progress;
+    if (progress.phase === "working") {
+      progress.phase = "closing";
+      progress.isUnsure ||= progress.isWaiting; // a round that claims nothing ends the wait at the leader
+      this.#wake?.();
+    }
+    if (timeoutMs !== undefined) {
+      await within(this.#queue.context.clock, timeoutMs, this.closed);
+      progress.phase = "abandoned";
+      this.#loseAll("it was closed", ({ claim }) => ({ claim, outcome: "unstarted" }));
+    }
+    return this.closed;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #run(): Promise<void> {
+    const [{ clock }, { ttlMs }, progress] = [this.#queue.context, this.#settings, this.#progress];
+    try {
+      this.#deadWorkers.watch();
+      for (let giveUpMs = Infinity; ;) {
+        await yieldTurn(clock); // the jobs that end in one turn share a round
+        if (!this.#needsRound()) {
+          if (this.#isDrained) return;
+          await this.#rest();
+        } else if (!(await this.#round())) {
+          // By then, other workers take over what this one could not report.
+          if (this.#isDrained)
+            giveUpMs = Math.min(giveUpMs, clock.monotonicMs() + silenceMs(ttlMs));
+          if (progress.phase === "abandoned" || clock.monotonicMs() >= giveUpMs) return;
+          await sleep(clock, retryMs(ttlMs));
+        }
+      }
+    } finally {
+      for (const job of this.#running.values()) job.lose("it has stopped");
+      this.#expiry?.cancel();
+      this.#deadWorkers.stop();
+      this.#ended.cancel();
+    }
+  }
+
+  get #isDrained(): boolean {
+    const { phase, handlerCount } = this.#progress;
+    return phase === "abandoned" || (phase === "closing" && handlerCount === 0);
+  }
+
+  /** How many jobs the worker would claim now. */
+  get #room(): number {
+    const { phase, isUnsure, handlerCount } = this.#progress;
+    return phase === "working" && !isUnsure ? this.#settings.concurrency - handlerCount : 0;
+  }
+
+  #needsRound(): boolean {
+    const { isUnsure, mayBeDue } = this.#progress;
+    if (isUnsure || this.#results.size > 0 || (mayBeDue && this.#room > 0)) return true;
+    return this.#untilHeartbeatMs() <= 0;
+  }
+
+  #untilHeartbeatMs(): number {
+    if (this.#running.size === 0) return Infinity;
+    const dueMs = this.#progress.beatMs! + heartbeatMs(this.#settings.ttlMs);
+    return dueMs - this.#queue.context.clock.monotonicMs();
+  }
+
+  /** Waits until a job is due or has ended, or until the next heartbeat. */
+  async #rest(): Promise<void> {
+    const woken = new Promise<void>((resolve) => (this.#wake = resolve));
+    if (this.#room > 0 && !this.#progress.isWaiting) void this.#awaitJobs();
+    await within(this.#queue.context.clock, Math.min(this.#untilHeartbeatMs(), 2 ** 30), woken);
+  }
+
+  async #awaitJobs(): Promise<void> {
+    const [{ context, executor, collection }, progress] = [this.#queue, this.#progress];
+    const request = {
+      type: "awaitJobs",
+      collection,
+      worker: this.#id,
+      waitMs: LIVE_WAIT_MS,
+    } as const;
+    const { signal } = this.#ended;
+    progress.isWaiting = true;
+    try {
+      const state = await executor.execute(request, { signal });
+      if (state === "due") progress.mayBeDue = true;
+      if (state !== "idle") this.#deadWorkers.watch();
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      // A round finds out whether the worker can go on.
+      await sleep(context.clock, retryMs(this.#settings.ttlMs), signal).catch(() => undefined);
+      progress.mayBeDue = true;
+    }
+    progress.isWaiting = false;
+    this.#wake?.();
+  }
+
+  /** @returns `false` if the next round should wait a moment. */
+  async #round(): Promise<boolean> {
+    const [{ context, executor, collection }, { ttlMs }] = [this.#queue, this.#settings];
+    const [progress, count, results] = [this.#progress, this.#room, [...this.#results.values()]];
+    const sentMs = context.clock.monotonicMs();
+    const request = {
+      type: "claimJobs",
+      collection,
+      worker: this.#id,
+      ttlMs,
+      results,
+      count,
+    } as const;
+    if (count > 0) progress.mayBeDue = false;
+    progress.isUnsure = false;
+    let answer: ClaimAnswer | undefined;
+    try {
+      answer = await executor.execute(request, PLAIN);
+    } catch (error) {
+      if (this.#isFinal(error)) throw error;
+      this.#settings.report(error);
+      progress.isUnsure = progress.mayBeDue = true;
+      return false;
+    }
+    const restMs = sentMs + silenceMs(ttlMs) - context.clock.monotonicMs();
+    if (answer === undefined || restMs <= 0) {
+      progress.isUnsure = progress.mayBeDue = true;
+      return true;
+    }
+    progress.beatMs = sentMs;
+    if (count > 0 && answer.jobs.length === count) progress.mayBeDue = true;
+    this.#expireIn(restMs);
+    this.#take(answer);
+    const isStuck = results.length > 0 && results.every(({ claim }) => this.#results.has(claim));
+    return !isStuck || answer.jobs.length > 0;
+  }
+
+  #isFinal(error: unknown): boolean {
+    if (!isKvsError(error) || FINAL.includes(error.code)) return true;
+    return this.#progress.beatMs === undefined && !isOutage(error);
+  }
+
+  /** Starts the new jobs, and makes the worker's claims agree with the stored ones. */
+  #take({ held, jobs }: ClaimAnswer): void {
+    const [running, results, stored] = [this.#running, this.#results, new Set(held)];
+    for (const claim of results.keys()) if (!stored.has(claim)) results.delete(claim);
+    for (const [claim, job] of running) {
+      if (!stored.has(claim) && running.delete(claim)) job.lose("it was taken over or removed");
+    }
+    for (const found of jobs) {
+      if (this.#progress.phase !== "working") break;
+      const document = objectOf(found) as unknown as ClaimedDocument;
+      void this.#handle(new ClaimedJob(this.#queue, this.#settings.ttlMs, document));
+    }
+    for (const claim of held) {
+      if (!running.has(claim) && !results.has(claim))
+        results.set(claim, { claim, outcome: "unstarted" });
+    }
+    if (held.length > 0) this.#deadWorkers.watch();
+  }
+
+  async #handle(claimed: ClaimedJob): Promise<void> {
+    const [{ claim, attempt }, { attempts, backoffMs, report }] = [claimed, this.#settings];
+    let result: JobResult = { claim, outcome: "done" };
+    this.#running.set(claim, claimed);
+    this.#progress.handlerCount++;
+    try {
+      await claimed.run(this.#handler);
+    } catch (error) {
+      const pauseMs = Math.min(backoffMs * 2 ** Math.min(attempt - 1, 32), BACKOFF_MS_MAX);
+      const delayMs = Math.round(pauseMs * (1 + this.#queue.context.random.nextFloat() / 4));
+      result = { ...failureOf(claimed, attempts, error), delayMs };
+      report(error, claimed.job);
+    }
+    this.#progress.handlerCount--;
+    if (this.#running.delete(claim)) this.#results.set(claim, result);
+    this.#wake?.();
+  }
+
+  /** Rule 4. */
+  #expireIn(delayMs: number): void {
+    const { ttlMs, attempts } = this.#settings;
+    this.#expiry?.cancel();
+    this.#expiry = this.#queue.context.clock.schedule(delayMs, () => {
+      const why = silenceOf(ttlMs);
+      this.#loseAll(why, (job) => failureOf(job, attempts, why));
+    });
+  }
+
+  #loseAll(why: string, resultOf: (job: ClaimedJob) => JobResult): void {
+    for (const [claim, job] of this.#running) {
+      this.#running.delete(claim);
+      this.#results.set(claim, resultOf(job));
+      job.lose(why);
+    }
+    this.#wake?.();
+  }
+}
+
+/** @throws {KvsError} `BAD_OPTION`. */
+function settingsOf(options: WorkOptions): {
+  readonly [Name in Exclude<keyof WorkOptions, "onError">]: number;
+} & { readonly report: NonNullable<WorkOptions["onError"]> } {
+  const { concurrency = 1, attempts = 5, backoffMs = 1000, ttlMs, onError } = OPTIONS.read(options);
+  checkInteger("concurrency", concurrency, 1, JOBS_MAX);
+  checkInteger("attempts", attempts, 1);
+  checkInteger("backoffMs", backoffMs, 0, BACKOFF_MS_MAX);
+  checkListener("onError", onError);
+  return {
+    concurrency,
+    attempts,
+    backoffMs,
+    ttlMs: checkedTtlMs(ttlMs),
+    // What the listener throws is the program's unhandled error, and leaves the worker intact.
+    report: (error, job) => void Promise.resolve().then(() => onError?.(error, job)),
+  };
+}

@@ -1,0 +1,304 @@
+/** The handles of a queue. queue-requests.ts has the states of a job, and queue-worker.ts runs the jobs. */
+import { type DocumentValue, encodeDocument, isDate, utf8Length } from "@kvs/codec";
+import { isKvsError } from "@kvs/env";
+import { badArgument, checkInteger, describeGiven } from "../../base/arguments.ts";
+import { KnownOptions } from "../../base/known-options.ts";
+import { checkCollectionName } from "../../base/names.ts";
+import { Encoded } from "../../data/encoded.ts";
+import { type Executor, PLAIN } from "../../executors/executor.ts";
+import {
+  type AddedJob,
+  JOBS_MAX,
+  QUEUE_PREFIX,
+  checkJobCount,
+  checkJobKey,
+  checkedJob,
+} from "../../requests/queue-requests.ts";
+import type { Collection } from "../collections/collection.ts";
+import { WORKERS } from "./dead-workers.ts";
+import type { HolderContext } from "../leases/holding.ts";
+import type { JobHandler } from "./queue-job.ts";
+import { type QueueWorker, RunningWorker, type WorkOptions } from "./queue-worker.ts";
+import type { Transaction } from "../transactions/transaction.ts";
+
+/** Adds jobs to a queue. Within a transaction, they exist only if it commits. */
+export interface QueueWriter<Data = DocumentValue> {
+  readonly name: string;
+  /**
+   * @returns `false` if the queue has a job with this key, whether that waits, runs or has failed. That job stays as it is.
+   * @throws {KvsError} `BAD_OPTION`, `CODEC_…`; `PROTOCOL_UNKNOWN_CODE` from a server that is older than queues.
+   */
+  add(data: Data, options?: JobOptions): Promise<boolean>;
+  /** As `add`, for up to 1,000 jobs in one commit. */
+  addMany(jobs: readonly (JobOptions & { readonly data: Data })[]): Promise<void>;
+}
+
+export interface JobOptions {
+  /** Unique among the jobs of the queue, and free again once the job is finished. Default: a new UUID. */
+  readonly key?: string | undefined;
+  /** The job is not run earlier, by the database's clock. Default: 0. */
+  readonly delayMs?: number | undefined;
+}
+
+/** Jobs that workers run at least once: docs/queues.md. */
+export interface Queue<Data = DocumentValue, Tx = Transaction> extends QueueWriter<Data> {
+  /**
+   * Starts a worker. A handler that returns has finished its job. If it throws, the job is tried again.
+   *
+   * ```ts
+   * await using worker = db.queue<Mail>("mail").work({ concurrency: 8 }, (job) => send(job.data, job.signal));
+   * ```
+   *
+   * @throws {KvsError} `BAD_OPTION`.
+   */
+  work(handler: JobHandler<Data, Tx>): QueueWorker;
+  work(options: WorkOptions, handler: JobHandler<Data, Tx>): QueueWorker;
+  /** Counts the jobs as of one moment. */
+  stats(): Promise<QueueStats>;
+  /** Jobs in one state, those that wait in the order in which they will run, and failed ones with the latest first. */
+  jobs(state: JobState, options?: JobListOptions): Promise<JobDescription<Data>[]>;
+  /** Makes failed jobs, or delayed ones, due now and with all their attempts. @returns Their number. */
+  retry(selection?: JobSelection<"failed" | "delayed">): Promise<number>;
+  /** Removes jobs that do not run. @returns Their number. */
+  purge(selection?: JobSelection<"failed" | "delayed" | "ready" | "all">): Promise<number>;
+}
+
+/** A `delayed` job waits for its delay or its backoff, and a `ready` one for a worker. A `failed` one has no attempt left. */
+export type JobState = "ready" | "delayed" | "running" | "failed";
+
+export interface QueueStats extends Readonly<Record<JobState, number>> {
+  /** How long the first ready job has been due; 0 if there is none. */
+  readonly oldestMs: number;
+}
+
+export interface JobListOptions {
+  /** 1 to 1,000. Default: 100. */
+  readonly limit?: number | undefined;
+}
+
+export interface JobSelection<State> {
+  /** Default: `failed`. With a key, all states that the call takes. */
+  readonly state?: State | undefined;
+  /** Default: all jobs. A key that is given as `undefined` is refused. */
+  readonly key?: string;
+}
+
+export interface JobDescription<Data = DocumentValue> {
+  readonly key: string;
+  readonly data: Data;
+  /** The attempts that have begun. */
+  readonly attempt: number;
+  readonly addedAt: Date;
+  readonly runAt?: Date;
+  readonly startedAt?: Date;
+  readonly failedAt?: Date;
+  /** Why the last attempt has failed. */
+  readonly error?: string;
+}
+
+const NAME_BYTES_MAX = 200;
+const ADD: KnownOptions<JobOptions> = new KnownOptions("add", { key: true, delayMs: true });
+const LIST: KnownOptions<JobListOptions> = new KnownOptions("jobs", { limit: true });
+const SELECTION = { state: true, key: true } as const;
+const ANY_DATE = { $type: "date" };
+/** Gives a document for each claim of each worker. */
+const CLAIMS = [{ $match: WORKERS.filter }, { $unwind: "$claims" }];
+const IN_PARTS = { atomic: false };
+
+type Jobs = Collection<object, DocumentValue>;
+
+/** Implements `QueueWriter` over an executor. */
+export class ExecutorQueueWriter<Data> implements QueueWriter<Data> {
+  readonly name: string;
+  protected readonly executor: Executor;
+  protected readonly collection: string;
+
+  /** @throws {KvsError} `BAD_OPTION`. */
+  constructor(executor: Executor, name: string) {
+    if (!isQueueName(name)) {
+      const message = `the name of a queue has 1 to ${NAME_BYTES_MAX} bytes without "$" and control characters, unlike ${describeGiven(name)}`;
+      throw badArgument("name", message);
+    }
+    this.name = name;
+    this.executor = executor;
+    this.collection = QUEUE_PREFIX + name;
+  }
+
+  async add(data: Data, options?: JobOptions): Promise<boolean> {
+    return this.#send([encodedJob(data, options)]);
+  }
+
+  async addMany(jobs: readonly (JobOptions & { readonly data: Data })[]): Promise<void> {
+    if (!Array.isArray(jobs) || jobs.some((job) => job?.data === undefined))
+      throw badArgument("jobs", "addMany takes a list such as [{ data, key, delayMs }]");
+    checkJobCount(jobs.length);
+    if (jobs.length > 0) await this.#send(jobs.map(({ data, ...rest }) => encodedJob(data, rest)));
+  }
+
+  #send(jobs: readonly AddedJob[]): boolean | Promise<boolean> {
+    return this.executor.execute({ type: "addJobs", collection: this.collection, jobs }, PLAIN);
+  }
+}
+
+/** Implements `Queue` over a database. */
+export class ExecutorQueue<Data> extends ExecutorQueueWriter<Data> implements Queue<Data> {
+  readonly #context: HolderContext;
+
+  constructor(context: HolderContext, executor: Executor, name: string) {
+    super(executor, name);
+    this.#context = context;
+  }
+
+  get #jobs(): Jobs {
+    return this.#context.database.collection<object, DocumentValue>(this.collection);
+  }
+
+  work(first: WorkOptions | JobHandler<Data>, second?: JobHandler<Data>): QueueWorker {
+    const [options, handler] = second === undefined ? [{}, first] : [first as WorkOptions, second];
+    if (typeof handler !== "function") {
+      const message = `work takes a function last: work({ concurrency: 8 }, async (job) => { … }), not ${describeGiven(handler)}`;
+      throw badArgument("handler", message);
+    }
+    const queue = { context: this.#context, executor: this.executor, collection: this.collection };
+    return new RunningWorker(queue, options, handler as JobHandler<unknown>);
+  }
+
+  /** One pipeline sees one moment. Unlike a transaction, it needs no leader, so a standby can count too. */
+  async stats(): Promise<QueueStats> {
+    const [{ runAt, now }, coll] = [await firstWaiting(this.#jobs), this.collection];
+    const counted = (state: JobState, ...stages: object[]): object => ({
+      $unionWith: { coll, pipeline: [...stages, { $count: state }] },
+    });
+    const jobOfClaim = { from: coll, localField: "claims.job", foreignField: "_id", as: "job" };
+    const counts = await this.#jobs
+      .aggregate([
+        { $match: { runAt: { $lte: now } } },
+        { $count: "ready" },
+        counted("delayed", { $match: { runAt: { $gt: now } } }),
+        counted("failed", { $match: { failedAt: ANY_DATE } }),
+        counted(
+          "running",
+          ...CLAIMS,
+          { $lookup: jobOfClaim },
+          { $match: { $expr: { $in: ["$claims.claim", "$job.claim"] } } },
+        ),
+      ])
+      .toArray();
+    const oldestMs = Math.max(0, now.getTime() - runAt.getTime());
+    return Object.assign({ ready: 0, delayed: 0, running: 0, failed: 0, oldestMs }, ...counts);
+  }
+
+  async jobs(state: JobState, options?: JobListOptions): Promise<JobDescription<Data>[]> {
+    const { limit = 100 } = LIST.read(options);
+    checkState(state, ["ready", "delayed", "running", "failed"]);
+    checkInteger("limit", limit, 1, JOBS_MAX);
+    const filter = { ...(await filterOf(this.#jobs, state)), _kvs: "job" };
+    const projection = { _kvs: 0, claim: 0, dueAt: 0 } as const;
+    const found = await this.#jobs
+      .find({ filter, sort: ORDERS[state], projection, limit })
+      .toArray();
+    return found.map(
+      ({ _id: key, ...rest }) => Object.assign({ key }, rest) as JobDescription<Data>,
+    );
+  }
+
+  async retry(selection?: JobSelection<string>): Promise<number> {
+    const filter = await this.#select("retry", selection, ["failed", "delayed"]);
+    const again = [{ $set: { runAt: "$$NOW", attempt: 0 } }, { $unset: "failedAt" }];
+    return (await this.#jobs.updateMany(filter, again, IN_PARTS)).matchedCount;
+  }
+
+  async purge(selection?: JobSelection<string>): Promise<number> {
+    const filter = await this.#select("purge", selection, ["failed", "delayed", "ready", "all"]);
+    return (await this.#jobs.deleteMany(filter, IN_PARTS)).deletedCount;
+  }
+
+  async #select(
+    call: string,
+    selection: JobSelection<string> | undefined,
+    states: readonly (JobState | "all")[],
+  ): Promise<object> {
+    const given = new KnownOptions<JobSelection<string>>(call, SELECTION).read(selection);
+    const { key, state = key === undefined ? "failed" : undefined } = given;
+    if ("key" in given && key === undefined)
+      throw badArgument("key", `the key is undefined; leave it out to ${call} all jobs`);
+    checkJobKey(key);
+    if (state !== undefined) checkState(state, states);
+    const chosen = states.filter((each) => each === (state ?? each));
+    const $or = await Promise.all(chosen.map((each) => filterOf(this.#jobs, each)));
+    return { _kvs: "job", ...(key === undefined ? $or[0] : { _id: key, $or }) };
+  }
+}
+
+const ORDERS = {
+  ready: { runAt: 1 },
+  delayed: { runAt: 1 },
+  running: { startedAt: 1 },
+  failed: { failedAt: -1 },
+} as const;
+
+/** The queues among some collections. */
+export function queueNames(collections: readonly { readonly name: string }[]): string[] {
+  return collections
+    .filter(({ name }) => name.startsWith(QUEUE_PREFIX))
+    .map(({ name }) => name.slice(QUEUE_PREFIX.length))
+    .filter(isQueueName);
+}
+
+/** Finds the jobs of a state by an index. `all` are those that do not run. */
+async function filterOf(jobs: Jobs, state: JobState | "all"): Promise<object> {
+  if (state === "all") return { claim: { $exists: false } };
+  if (state === "failed") return { failedAt: ANY_DATE };
+  if (state === "running") {
+    // Servers run this too. One document bounds their memory, whatever a user has stored in the collection.
+    const [held] = await jobs
+      .aggregate<{ keys: unknown[] }>([
+        ...CLAIMS,
+        { $group: { _id: null, keys: { $push: "$claims.job" } } },
+      ])
+      .toArray();
+    const $in = held?.keys.filter((key) => typeof key === "string") ?? [];
+    return { _id: { $in }, claim: { $exists: true } };
+  }
+  const { now } = await firstWaiting(jobs);
+  return { runAt: state === "ready" ? { $lte: now } : { $gt: now } };
+}
+
+/** When the first waiting job is due, and the time by the database's clock. Without such a job, both are the same moment. */
+async function firstWaiting(jobs: Jobs): Promise<{ readonly runAt: Date; readonly now: Date }> {
+  const [first] = await jobs
+    .aggregate<{ runAt?: unknown; now: Date }>([
+      { $match: { runAt: ANY_DATE } },
+      { $sort: ORDERS.ready },
+      { $limit: 1 },
+      { $project: { runAt: 1 } },
+      { $facet: { found: [{ $limit: 1 }] } }, // gives one document, even for none
+      { $project: { runAt: { $first: "$found.runAt" }, now: "$$NOW" } },
+    ])
+    .toArray();
+  const { runAt, now } = first!;
+  return { runAt: isDate(runAt) ? runAt : now, now }; // a job that was edited by hand may have a list of dates
+}
+
+function encodedJob(data: unknown, options: JobOptions | undefined): AddedJob {
+  const { key, delayMs = 0 } = ADD.read(options);
+  return checkedJob({ key, delayMs, data: new Encoded(encodeDocument(data as DocumentValue)) });
+}
+
+function checkState(state: string, states: readonly string[]): void {
+  if (states.includes(state)) return;
+  throw badArgument(
+    "state",
+    `the state is one of ${states.join(", ")}, not ${describeGiven(state)}`,
+  );
+}
+
+function isQueueName(name: string): boolean {
+  try {
+    checkCollectionName(name);
+    return utf8Length(name) <= NAME_BYTES_MAX;
+  } catch (error) {
+    if (!isKvsError(error)) throw error;
+    return false;
+  }
+}

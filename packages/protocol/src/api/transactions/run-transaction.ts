@@ -1,0 +1,112 @@
+import { type Clock, KvsError, type Random, isKvsError, sleep } from "@kvs/env";
+import type { Transaction } from "./transaction.ts";
+import { badArgument, describeGiven } from "../../base/arguments.ts";
+import {
+  checkRetryOptions,
+  type Isolation,
+  type RetryOptions,
+  type TransactionOptions,
+} from "../../data/transaction-options.ts";
+
+export const DEADLINE_MS_DEFAULT = 30_000;
+/** The longest pause before the second try; it doubles with each. */
+const PAUSE_MS_FIRST = 2;
+const PAUSE_MS_MAX = 500;
+
+/** What `runTransaction` needs of a transaction. */
+interface Attempt extends Pick<Transaction, "id" | "rollback"> {
+  commit(): Promise<unknown>;
+  /** As that of `ExecutorTransaction`. */
+  sendSingly?(): void;
+}
+
+/** The dependencies of `runTransaction`. */
+export interface TransactionRunner<T extends Attempt = Transaction> {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** @param retryOf As `BeginOptions.retryOf`. */
+  readonly begin: (options: Isolation | TransactionOptions, retryOf?: string) => Promise<T>;
+}
+
+/**
+ * Runs a body in transactions until one commits. See `Database.transaction`.
+ *
+ * Pauses are drawn evenly from a range that doubles, so that conflicting transactions do not collide again. Source:
+ * Brooker, "Exponential Backoff And Jitter" (AWS, 2015), full jitter.
+ */
+export async function runTransaction<R, T extends Attempt = Transaction>(
+  runner: TransactionRunner<T>,
+  body: (tx: T) => Promise<R>,
+  options: RetryOptions = {},
+): Promise<R> {
+  if (typeof body !== "function") {
+    const expected = "transaction takes a function first: transaction(async (tx) => { … })";
+    throw badArgument("body", `${expected}, not ${describeGiven(body)}`);
+  }
+  const { deadlineMs = DEADLINE_MS_DEFAULT, attempts, begin } = checkRetryOptions(options);
+  const endMs = runner.clock.monotonicMs() + deadlineMs;
+  let pauseMs = PAUSE_MS_FIRST;
+  let tx: T | undefined;
+  let sendsSingly = false;
+  for (let tries = 1; ; tries++) {
+    try {
+      tx = await runner.begin(begin, tx?.id);
+      return await runOnce(tx, body, sendsSingly);
+    } catch (error) {
+      const restMs = endMs - runner.clock.monotonicMs();
+      if (!mayRepeat(error) || restMs <= 0 || tries === attempts) throw error;
+      // A server whose limits cannot take the writes of `atCommit` together would refuse every attempt.
+      sendsSingly ||= error.code === "OVERLOADED" || error.code === "RATE_LIMITED";
+      await sleep(runner.clock, Math.min(restMs, pauseMs * runner.random.nextFloat()));
+      pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX);
+    }
+  }
+}
+
+function mayRepeat(error: unknown): error is KvsError {
+  return isKvsError(error) && error.retryable && error.outcome === "none";
+}
+
+async function runOnce<R, T extends Attempt>(
+  tx: T,
+  body: (tx: T) => Promise<R>,
+  sendsSingly: boolean,
+): Promise<R> {
+  if (sendsSingly) tx.sendSingly?.();
+  let result: R;
+  try {
+    result = await body(tx);
+  } catch (error) {
+    await tx.rollback().catch(() => undefined); // the body's error is more useful
+    throw waitedForItself(error, tx) ?? error;
+  }
+  try {
+    await tx.commit();
+  } catch (error) {
+    if (!isPrepared(error)) throw error;
+  }
+  return result;
+}
+
+/**
+ * The error for a body that has waited for a call outside of its transaction, while that call waited for a lock of the
+ * transaction. Another attempt would do the same. The wait cannot be refused when it begins: a call that the body does not
+ * await gets its lock after the commit.
+ */
+function waitedForItself(error: unknown, { id }: Attempt): KvsError | undefined {
+  if (!isKvsError(error)) return undefined;
+  // A client repeats the call until its deadline, and then names the last refusal.
+  const wait = error.code === "DEADLINE_EXCEEDED" ? error.cause : error;
+  if (!isKvsError(wait, "TXN_LOCK_TIMEOUT") || wait.details["holder"] !== id) return undefined;
+  const { code, outcome, details } = error;
+  const message =
+    `the body of transaction ${id} waited for a write of ${wait.details["key"]} outside of that transaction, which has it locked; ` +
+    "within the body, use tx in place of the database: tx.put(…), tx.collection(…)" +
+    (outcome === "none" ? "" : ". That write may still take effect");
+  return new KvsError(code, message, { outcome, retryable: false, details, cause: error });
+}
+
+/** Whether the body prepared the transaction. Its coordinator then decides, so there is nothing to commit. */
+function isPrepared(error: unknown): boolean {
+  return isKvsError(error, "TXN_ENDED") && error.details["preparedAs"] !== undefined;
+}

@@ -1,0 +1,191 @@
+/** The definition of a database: plain data, from which `db.with` takes its types and `migrate` what it stores. */
+import { isKvsError, KvsError, quote, withoutCode } from "@kvs/env";
+import { badArgument, describeGiven } from "../../base/arguments.ts";
+import { KnownOptions } from "../../base/known-options.ts";
+import { checkCollectionName } from "../../base/names.ts";
+import type { DocumentRules } from "../../data/document-rules.ts";
+import type { Encoded } from "../../data/encoded.ts";
+import { type StandardSchema, isStandardSchema } from "../../data/standard-schema.ts";
+import {
+  CREATE_OPTION_NAMES,
+  type CreateCollectionOptions,
+} from "../../requests/catalog-requests.ts";
+import type { IndexDefinition } from "../../requests/index-options.ts";
+import { encodeDocumentRules } from "../../requests/rules-requests.ts";
+import type { ValidationOptions } from "../../requests/schema-rules.ts";
+import { indexesOf, rulesOf } from "../collections/collection-setup.ts";
+import type { CollectionOptions } from "../collections/collection.ts";
+import type { Migration } from "../migrations/migration.ts";
+import type { Found, InferredIndex, Inferring } from "./typed-collection.ts";
+
+/**
+ * Describes the collections, queues and migrations of an application: docs/typescript.md. It returns its argument, which
+ * `db.with` and `migrate` check. So `kvsdb` can export it without loading the database.
+ */
+export function defineDatabase<
+  const Collections extends AnyCollections,
+  Queues extends AnyQueues = AnyQueues,
+>(
+  definition: Omit<DatabaseDefinition<AnyCollections, Queues>, "collections"> & {
+    readonly collections: Inferring<
+      Collections,
+      {
+        readonly [Name in keyof Collections]: CheckedCollection<
+          SchemaOutput<Collections[Name]>,
+          KeysOf<Collections[Name]>
+        >;
+      }
+    >;
+  },
+): NoInfer<DatabaseDefinition<Collections, Queues>> {
+  return definition as DatabaseDefinition<Collections, Queues>;
+}
+
+type AnyCollections = Readonly<Record<string, CollectionDefinition>>;
+type AnyQueues = Readonly<Record<string, QueueDefinition>>;
+
+interface CheckedCollection<T, Key> extends Omit<CollectionDefinition, "indexes"> {
+  readonly indexes?: readonly InferredIndex<Found<T>, Key>[];
+}
+
+type KeysOf<Given> = Given extends { readonly indexes: readonly { readonly key: infer Key }[] }
+  ? Key
+  : string;
+
+/** The stored documents of a `CollectionDefinition`. Without a Standard Schema they may have any fields. */
+export type SchemaOutput<Given> = Given extends {
+  readonly schema: StandardSchema<infer T extends object>;
+}
+  ? T
+  : Record<string, unknown>;
+
+/** What `defineDatabase` returns. */
+export interface DatabaseDefinition<Collections = AnyCollections, Queues = AnyQueues> {
+  readonly collections: Collections;
+  /** Default: a queue may have any name and any data. */
+  readonly queues?: Queues;
+  /** In the order in which they run. */
+  readonly migrations?: readonly Migration[];
+}
+
+/** The level and the action apply to both the schema and the validator. */
+export interface CollectionDefinition
+  extends
+    Omit<CreateCollectionOptions, keyof ValidationOptions>,
+    ValidationOptions,
+    Pick<CollectionOptions<object>, "indexes"> {
+  /** A Standard Schema, such as one of zod. A JSON Schema gives no types and no defaults. */
+  readonly schema?: object;
+  /** Which documents each user may read and write: docs/rules.md. Without it, the rules of an earlier definition are removed. */
+  readonly rules?: DocumentRules;
+}
+
+export interface QueueDefinition {
+  /** Parses the data of a job when it is added. */
+  readonly schema: StandardSchema;
+}
+
+/** What a definition demands of one collection, in the forms that requests take. */
+export interface CollectionDeclaration {
+  readonly name: string;
+  /** The schema with its level and action, as `encodeRules` gives them. */
+  readonly rules: Encoded | undefined;
+  readonly documentRules: Encoded | undefined;
+  readonly indexes: readonly IndexDefinition[];
+  /** For `createCollection`. */
+  readonly options: CreateCollectionOptions;
+}
+
+/** The collections of a definition, sorted by name. @throws {KvsError} `BAD_OPTION`, `QUERY_BAD_NAME`, `CODEC_…`. */
+export function declarationsOf(definition: DatabaseDefinition): CollectionDeclaration[] {
+  checkDefinition(definition);
+  return Object.keys(definition.collections)
+    .toSorted()
+    .map((name) =>
+      within(`collection ${quote(name)}`, () => {
+        const given = definition.collections[name]!;
+        const { schema, rules, indexes: _indexes, ...options } = given;
+        const { validationLevel: _level, validationAction: _action, ...layout } = options;
+        const hasValidator = options.validator !== undefined;
+        // A time series cannot store a schema. Its Standard Schema still types and parses the inserts.
+        const isOnlyParsed = options.timeseries !== undefined && isStandardSchema(schema);
+        const lacksRules = isOnlyParsed || (schema === undefined && hasValidator);
+        return {
+          name,
+          rules: lacksRules ? undefined : rulesOf(given),
+          documentRules: rules === undefined ? undefined : encodeDocumentRules(rules),
+          indexes: indexesOf(given),
+          options: hasValidator ? options : layout,
+        };
+      }),
+    );
+}
+
+const DEFINITION: KnownOptions<DatabaseDefinition> = new KnownOptions("a definition", {
+  collections: true,
+  queues: true,
+  migrations: true,
+});
+const COLLECTION: KnownOptions<CollectionDefinition> = new KnownOptions("it", {
+  schema: true,
+  rules: true,
+  indexes: true,
+  ...CREATE_OPTION_NAMES,
+});
+const QUEUE: KnownOptions<QueueDefinition> = new KnownOptions("it", { schema: true });
+
+/**
+ * Checks the shape of the collections and queues. It derives no JSON Schema, which would slow the start of every page, and it
+ * leaves the migrations to `migrate`.
+ *
+ * @throws {KvsError} `BAD_OPTION`, `QUERY_BAD_NAME`.
+ */
+export function checkDefinition(definition: DatabaseDefinition): void {
+  const { collections, queues = {} } = DEFINITION.read(definition);
+  checkEach("collection", collections, (given, name) => {
+    checkCollectionName(name);
+    indexesOf(COLLECTION.read(given));
+    if (!isStandardSchema(given.schema) && Object.values(given.schema ?? {}).some(isStandardSchema))
+      throw badArgument(
+        "schema",
+        "its schema is an object of schemas; write z.object({ … }) around them",
+      );
+  });
+  checkEach("queue", queues, (given) => {
+    if (!isStandardSchema(QUEUE.read(given).schema))
+      throw badArgument("schema", "its schema must be a Standard Schema, such as one of zod");
+  });
+}
+
+function checkEach<T>(
+  kind: string,
+  byName: Readonly<Record<string, T>>,
+  check: (given: T, name: string) => void,
+): void {
+  if (!isRecord(byName)) {
+    const message = `${kind}s is an object such as {orders: {schema: Order}}, not ${describeGiven(byName)}`;
+    throw badArgument(`${kind}s`, message);
+  }
+  for (const [name, given] of Object.entries(byName)) {
+    within(`${kind} ${quote(name)}`, () => {
+      if (!isRecord(given) || isStandardSchema(given))
+        throw badArgument(`${kind}s`, "write its options as {schema: …}");
+      check(given, name);
+    });
+  }
+}
+
+function isRecord(value: unknown): boolean {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** Adds to an error which part of the definition it is about. */
+function within<R>(part: string, work: () => R): R {
+  try {
+    return work();
+  } catch (error) {
+    if (!isKvsError(error)) throw error;
+    const message = `${part} of the definition: ${withoutCode(error)}`;
+    throw new KvsError(error.code, message, { outcome: "none", details: error.details });
+  }
+}

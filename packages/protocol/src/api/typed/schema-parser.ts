@@ -1,0 +1,91 @@
+import { KvsError } from "@kvs/env";
+import { badArgument } from "../../base/arguments.ts";
+import { type StandardSchema, deriveSchema } from "../../data/standard-schema.ts";
+import { checkDocumentInput } from "../collections/document-input.ts";
+
+/** Runs a Standard Schema in the client, which turns what a program gives into what is stored. */
+export class SchemaParser {
+  readonly #schema: StandardSchema;
+  readonly #owner: string;
+  #namesId: boolean | undefined;
+
+  /** @param owner Names the collection or the queue in messages. */
+  constructor(schema: StandardSchema, owner: string) {
+    this.#schema = schema;
+    this.#owner = owner;
+  }
+
+  /** @throws {KvsError} `SCHEMA_VIOLATION`; `BAD_OPTION` for an asynchronous schema. */
+  parse(given: unknown, { index, isLenient = false }: ParseOptions = {}): unknown {
+    const result = (this.#schema["~standard"] as Validator).validate(given);
+    if ("then" in result) {
+      result.catch(() => undefined); // the error below is the one to report
+      // A write that waited for its schema would be overtaken by later ones, and even by the commit of its transaction.
+      const message = `the schema of ${this.#owner} is asynchronous, or a function in it has thrown; run such checks before the write`;
+      throw badArgument("schema", message);
+    }
+    if (result.issues === undefined) return result.value;
+    if (isLenient) return given;
+    const [{ message, path: steps = [] } = { message: "it is invalid" }] = result.issues;
+    const path = Array.from(steps, (step) =>
+      String(typeof step === "object" ? step.key : step),
+    ).join(".");
+    const what = index === undefined ? "the value" : `the item at index ${index}`;
+    const text = `the schema of ${this.#owner} refuses ${what}: ${path && `${path}: `}${message}`;
+    const details = { path, ...(index !== undefined && { index }) };
+    throw new KvsError("SCHEMA_VIOLATION", text, {
+      outcome: "none",
+      details,
+      cause: result.issues,
+    });
+  }
+
+  /** As `parse`. A schema that does not name `_id` would drop or refuse it, so the `_id` passes by such a schema. */
+  parseDocument(given: unknown, options: ParseOptions): object {
+    checkDocumentInput("insert", given);
+    this.#namesId ??= namesId(deriveSchema(this.#schema));
+    const whole = (given instanceof Map ? Object.fromEntries(given) : given) as { _id?: unknown };
+    if (!Object.hasOwn(whole, "_id")) return this.parse(whole, options) as object;
+    const { _id, ...rest } = whole;
+    const parsed = this.parse(this.#namesId ? whole : rest, options);
+    checkDocumentInput("insert", parsed);
+    return _id === undefined ? parsed : { _id, ...parsed };
+  }
+}
+
+interface ParseOptions {
+  /** The position of the value in its list. */
+  readonly index?: number | undefined;
+  /** Whether a value that the schema refuses is returned as it is. Default: false. */
+  readonly isLenient?: boolean;
+}
+
+/** What is read of the interface Standard Schema, version 1. */
+interface Validator {
+  readonly vendor: string;
+  validate(
+    value: unknown,
+  ): Promise<unknown> | { readonly value?: unknown; readonly issues?: readonly Issue[] };
+}
+
+interface Issue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[];
+}
+
+interface SchemaNode extends Partial<Record<"allOf" | "anyOf" | "oneOf", readonly SchemaNode[]>> {
+  readonly properties?: object;
+  readonly $ref?: string;
+  readonly $defs?: Readonly<Record<string, SchemaNode>>;
+}
+
+/** Whether a JSON Schema, or one of its alternatives, has the property `_id`. */
+function namesId(root: SchemaNode): boolean {
+  const nodes = new Set([root]);
+  for (const { properties = {}, allOf = [], anyOf = [], oneOf = [], $ref = "" } of nodes) {
+    if ("_id" in properties) return true;
+    const referred = root.$defs?.[$ref.replace("#/$defs/", "")] ?? root;
+    for (const node of [...allOf, ...anyOf, ...oneOf, referred]) nodes.add(node);
+  }
+  return false;
+}

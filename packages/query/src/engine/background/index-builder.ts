@@ -1,0 +1,477 @@
+import { ByteWriter, DATE_MAX_MS, readValueKey, toDate } from "@kvs/codec";
+import { type KvsError, type TestHooks, isKvsError, withoutCode } from "@kvs/env";
+import {
+  type Entry,
+  type Evaluation,
+  type KeyInterval,
+  type Mutation,
+  RowBytes,
+  type ScanRange,
+  UNORDERED,
+  type WriteWatch,
+} from "@kvs/txn";
+import { mutationsFor } from "../../execution/mutations-for.ts";
+import { type RowStore } from "../../rows/row-store.ts";
+import { SPACE_BYTES, keyOfRow, rowKey, rowRange } from "../../rows/rows.ts";
+import { behindKey } from "../../plans/range-reader.ts";
+import {
+  type BuildFailure,
+  type Catalog,
+  type Catalogs,
+  withState,
+} from "../../indexes/catalog.ts";
+import { EntryRun } from "../../indexes/entry-run.ts";
+import { IndexChanges } from "../../indexes/index-changes.ts";
+import { namesOf } from "../../indexes/indexed-members.ts";
+import type { Index } from "../../indexes/index-kind.ts";
+import { progressKey, rowKeyOfEntry, writeFieldKey } from "../../indexes/index-rows.ts";
+import { type DocumentChange } from "../../rows/write-parts.ts";
+import { EXPIRY_MS, type ExpirySchedule } from "./expiry-schedule.ts";
+
+/** The rows of one step. Their documents are locked for one commit: some 10 ms. */
+const SLICE_ROWS = 1000;
+const SLICE_BYTES: number = 1 << 20;
+/** A batch of a sorted run has so many times the rows of a slice. Other writes wait while it is applied. */
+const BATCH_TIMES = 4;
+/** The documents of one run. Drops, expiry and closing the database wait for the run. */
+const RUN_BYTES: number = 64 << 20;
+/** Writes that a run learns of between two looks at the clock: more than others make in a turn. */
+const CATCH_UP_KEYS = 2048;
+/** Slices that are locked after a run has failed. Each try may be wasted work. */
+const LOCKED_SLICES = 32;
+/** In simulations, so that a small collection takes many steps. */
+const SHORT_SLICE_ROWS = 5;
+const SHORT_RUN_ROWS = 50;
+/** The pause after a catalog was found that is not durable. */
+const DOUBT_MS = 10;
+/** Failed builds that a catalog remembers. */
+const FAILURES_MAX = 8;
+/** The errors of a commit with too many entries, or too many bytes. */
+const TOO_LARGE = ["TXN_TOO_LARGE", "TXN_BATCH_TOO_LARGE", "TXN_VALUE_TOO_LARGE"] as const;
+const NOTHING = new Uint8Array(0);
+
+/** What the background work of one collection needs. */
+export interface UpkeepDependencies {
+  readonly rows: RowStore;
+  readonly catalogs: Catalogs;
+  readonly hooks: TestHooks;
+  readonly expiry: ExpirySchedule;
+  /** That of the collection. */
+  readonly space: number;
+  /** Asks the quota of storage before a commit of a build; `undefined` if there is none. @throws {KvsError} `QUOTA_EXCEEDED`. */
+  readonly requireRoom: () => Promise<void> | undefined;
+}
+
+/** What a slice or a run has come to. */
+type Outcome = "advanced" | "at-end" | "failed";
+
+/**
+ * The work that the indexes of one collection need in the background, a slice at a time: building, freeing the space of
+ * dropped ones and of a dropped collection, removing expired documents. `IndexPacker` builds the packed indexes.
+ * All that it knows is in the store, so any leader goes on where the last stopped.
+ *
+ *   building ──all documents done──▶ ready ──dropIndex──▶ dropping ──all rows removed──▶ gone
+ *       └───────────dropIndex, or a document does not fit─────▲
+ *
+ * 1. From `building` on, every write keeps the entries of the documents that it changes.
+ * 2. The build began after that, so it finds every document that no such write has made. Each batch of the build has
+ *    entries of documents only as these are when the batch is applied.
+ * 3. The plain way is to lock a slice of documents and read them again. A unique index is built like this, and any other
+ *    after a run has failed. So a build advances under any load.
+ * 4. A run reads many documents without locks, and commits their entries in sorted order, which is several times as fast.
+ *    In the turn that proposes a batch, it leaves out the documents that were written since it began. A write that keeps
+ *    the indexed values writes no entry, so the run ends by doing those documents the plain way.
+ * 5. Progress is noted at the end of a slice or run. After a crash the run is repeated: by rule 1, the entries that it has
+ *    left are still right.
+ */
+export class IndexBuilder {
+  readonly #rows: RowStore;
+  readonly #catalogs: Catalogs;
+  readonly #space: number;
+  readonly #sliceRows: number;
+  readonly #requireRoom: UpkeepDependencies["requireRoom"];
+  readonly #expiry: ExpirySchedule;
+  readonly #wake: () => void;
+  readonly #expiryPauseMs: TestHooks["expiryPauseMs"];
+  /** When the last search for expired documents came to its end. */
+  #expiredMs: number;
+  /** Slices of builds that are to be locked before the next try without locks. */
+  #lockedSlices = 0;
+  /** Up to where a dropped space is empty. Starting at its head each time would pass all that was removed. */
+  #removed: { readonly space: number; readonly key: Uint8Array } | undefined;
+  /** Whether the collection was dropped, and nothing is left of it. */
+  isGone = false;
+
+  /** @param wake Has `step` called soon. */
+  constructor(
+    { rows, catalogs, space, hooks, expiry, requireRoom }: UpkeepDependencies,
+    wake: () => void,
+  ) {
+    this.#expiry = expiry;
+    this.#wake = wake;
+    this.#requireRoom = requireRoom;
+    this.#sliceRows = hooks.buggify("query.short-slices") ? SHORT_SLICE_ROWS : SLICE_ROWS;
+    this.#expiryPauseMs = hooks.expiryPauseMs;
+    this.#expiredMs = rows.clock.monotonicMs();
+    this.#rows = rows;
+    this.#catalogs = catalogs;
+    this.#space = space;
+  }
+
+  /** As `BackgroundTask` takes it. */
+  async step(): Promise<number | undefined> {
+    if (this.isGone) return undefined;
+    await this.#rows.budget.wait();
+    const { indexes, version, entry } = await this.#catalogs.current(this.#space);
+    if (version > this.#rows.publishedTs) {
+      // A full disk has left the catalog in doubt, and walks do not see the rows that were written just before it.
+      await this.#rows.write([], () => [], undefined, UNORDERED); // ends when they are durable, or says why not
+      return DOUBT_MS;
+    }
+    const building = indexes.find(({ state, packed }) => state === "building" && !packed);
+    const dropping = indexes.find(({ state }) => state === "dropping");
+    // A build may be waiting for a lock, or for the room that a dropped index takes.
+    if (dropping !== undefined) await this.#remove(dropping);
+    else if (building !== undefined) await this.#buildOrFail(building);
+    if ((building ?? dropping) !== undefined) return 0;
+    return entry.isDropped ? this.#removeDocuments() : this.#expireAll(indexes);
+  }
+
+  async #expireAll(indexes: readonly Index[]): Promise<number | undefined> {
+    const expiring = indexes.filter(
+      ({ definition }) => definition.expireAfterSeconds !== undefined,
+    );
+    if (expiring.length === 0) return undefined;
+    const { clock } = this.#rows;
+    if (clock.monotonicMs() - this.#expiredMs < (this.#expiryPauseMs?.() ?? 0)) return EXPIRY_MS;
+    let isBehind = false;
+    for (const index of expiring) {
+      if (await fitting(this.#sliceRows, (count) => this.#expire(index, count))) isBehind = true;
+    }
+    if (isBehind) return 0;
+    this.#expiredMs = clock.monotonicMs();
+    await this.#expiry.sleep(this.#space, this.#wake, () => this.#earliestExpiryMs(expiring));
+    return undefined;
+  }
+
+  async #earliestExpiryMs(expiring: readonly Index[]): Promise<number> {
+    let earliestMs = Infinity;
+    for (const index of expiring) {
+      const reverse = index.fields[0]!.order === -1;
+      const [first] = await this.#slice({ ...datesUpTo(index, DATE_MAX_MS), reverse }, 1);
+      if (first === undefined) continue;
+      const date = readValueKey(first.key, SPACE_BYTES, reverse).value as Date;
+      earliestMs = Math.min(
+        earliestMs,
+        date.getTime() + 1000 * index.definition.expireAfterSeconds!,
+      );
+    }
+    return earliestMs;
+  }
+
+  async #buildOrFail(index: Index): Promise<void> {
+    try {
+      await fitting(this.#sliceRows, (count) => this.#build(index, count));
+    } catch (error) {
+      await failBuild(this.#catalogs, this.#space, index, error);
+    }
+  }
+
+  async #build(index: Index, count: number): Promise<void> {
+    const done = await this.#rows.readForWrite(progressKey(index));
+    const { gte, lt } = rowRange(this.#space, undefined, undefined);
+    const rest = { gte: done === undefined ? gte : behindKey(rowKey(this.#space, done.value)), lt };
+    const mayRun = !index.isUnique && this.#rows.shortcuts["entry-run"].isOn;
+    const isLocked = !mayRun || this.#lockedSlices-- > 0;
+    if (!isLocked) this.#lockedSlices = LOCKED_SLICES; // in whatever way the try fails
+    const outcome = await (isLocked
+      ? this.#buildSlice(index, rest, count)
+      : this.#tryRun(index, rest));
+    if (!isLocked && outcome !== "failed") this.#lockedSlices = 0;
+    // By rule 1, later documents have their entries. To wait for an empty slice would follow a stream of inserts for ever.
+    if (outcome !== "at-end") return;
+    await this.#catalogs.change(this.#space, (entry) =>
+      withState(entry, index.space, "building", "ready"),
+    );
+  }
+
+  async #buildSlice(index: Index, rest: KeyInterval, limit: number): Promise<Outcome> {
+    const slice = await this.#slice(rest, limit);
+    if (slice.length === 0) return "at-end";
+    const asking = this.#requireRoom();
+    if (asking !== undefined) await asking;
+    const keys = slice.map(({ key }) => key);
+    const count = await this.#writeLocked(index, keys, true);
+    const bytes = slice.reduce((sum, { value }) => sum + value.length, 0);
+    return count < keys.length || count === limit || bytes > SLICE_BYTES ? "advanced" : "at-end";
+  }
+
+  /**
+   * Locks documents, reads them again, and writes their entries. It stops early if they are long.
+   *
+   * @param notesProgress Whether the build has done all documents before these.
+   * @returns How many of the keys are done.
+   */
+  async #writeLocked(index: Index, keys: Uint8Array[], notesProgress: boolean): Promise<number> {
+    const rows = this.#rows;
+    let count = 0;
+    await rows.write(keys, async (): Promise<Evaluation> => {
+      const current = await this.#catalogs.current(this.#space);
+      count = keys.length;
+      if (!maintains(current, index)) return [];
+      const documents: DocumentChange[] = [];
+      let bytes = 0;
+      for (count = 0; count < keys.length && bytes <= SLICE_BYTES; count++) {
+        const key = keys[count]!;
+        const reading = rows.readForWrite(key);
+        const row = reading instanceof Promise ? await reading : reading;
+        if (row === undefined) continue;
+        documents.push({ type: "put", key, value: row.value, before: undefined });
+        bytes += row.value.length;
+      }
+      const secondary = new IndexChanges(rows, [index], namesOf([index]));
+      await secondary.find(documents);
+      const mutations = notesProgress ? [progressAt(index, keys[count - 1]!)] : [];
+      return { catalog: current, mutations, secondary };
+    });
+    return count;
+  }
+
+  /** Rule 4. Entries need no locks either: each belongs to one document, and no query reads the index yet. */
+  async #tryRun(index: Index, rest: KeyInterval): Promise<Outcome> {
+    this.#rows.shortcuts["entry-run"].noteTaken();
+    const run = new EntryRun(this.#rows, index);
+    try {
+      const outcome = await this.#rows.transactions.watching(async (_, watch) => {
+        const read = await this.#readRun(run, rest);
+        await run.sortEntries(this.#rows.budget);
+        return (await this.#writeRun(index, run, watch)) ? read : "failed";
+      });
+      if (outcome === "failed" || run.documentCount === 0) return outcome;
+      for (let done = 0; done < run.leftOut.length;) {
+        const documents = run.leftOut.slice(done, done + this.#sliceRows);
+        const keys = documents.map((document) => run.rowKeyOf(document));
+        done += await this.#writeLocked(index, keys, false);
+      }
+      await this.#writeRows(index, [progressAt(index, run.rowKeyOf(run.documentCount - 1))]);
+      return outcome;
+    } finally {
+      run.release();
+    }
+  }
+
+  async #readRun(run: EntryRun, rest: KeyInterval): Promise<Outcome> {
+    const countMax = this.#sliceRows === SLICE_ROWS ? Infinity : SHORT_RUN_ROWS;
+    const row = new RowBytes();
+    let bytes = 0;
+    for await (const batch of this.#rows.scan({ ...rest, isLent: true })) {
+      for (let at = 0; at < batch.count; at++) {
+        if (!run.hasRoom() || bytes > RUN_BYTES || run.documentCount === countMax)
+          return "advanced";
+        const adding = run.add(batch.point(at, row));
+        bytes += row.valueTo - row.valueFrom;
+        if (adding === undefined) continue;
+        await adding;
+        if (at % 32 === 31) await this.#rows.budget.wait();
+      }
+      await this.#rows.budget.wait();
+    }
+    return "at-end";
+  }
+
+  /** Commits the flags and the sorted entries of a run. False if the index is dropped, or the watch has lost track. */
+  async #writeRun(index: Index, run: EntryRun, watch: WriteWatch): Promise<boolean> {
+    const rows = this.#rows;
+    const { flags, feature } = run.needs();
+    if (feature !== undefined) await rows.enable(feature);
+    for (let at = 0; at < flags.length; at += SLICE_ROWS) {
+      const keys = flags.slice(at, at + SLICE_ROWS);
+      await this.#writeRows(
+        index,
+        keys.map((key) => ({ type: "put", key, value: NOTHING })),
+      );
+    }
+    const documents = rowRange(this.#space, undefined, undefined);
+    while (!watch.isLost && !run.isWritten) {
+      const asking = this.#requireRoom();
+      if (asking !== undefined) await asking;
+      await rows.budget.wait();
+      const catalog = await this.#catalogs.current(this.#space);
+      if (!maintains(catalog, index)) return false;
+      if (catalog.isCurrent && this.#hasCaughtUp(run, watch, documents)) {
+        const count = BATCH_TIMES * this.#sliceRows;
+        await rows.transactions.writeUnlocked((writer) => run.writeBatch(writer, count));
+      }
+    }
+    return run.isWritten;
+  }
+
+  /** Tells the run which documents were written meanwhile. False if that takes more than this turn, or cannot be known. */
+  #hasCaughtUp(run: EntryRun, watch: WriteWatch, documents: KeyInterval): boolean {
+    if (watch.isLost) return false;
+    for (let count = 0; count < CATCH_UP_KEYS;) {
+      const keys = watch.next(documents);
+      if (keys === undefined) return true;
+      for (const key of keys) run.noteChanged(key);
+      count += Math.max(1, keys.length);
+    }
+    return false;
+  }
+
+  /** Writes rows of the index that are no entries, unless it is dropped. */
+  async #writeRows(index: Index, mutations: readonly Mutation[]): Promise<void> {
+    const evaluate = async (): Promise<Evaluation> => {
+      const catalog = await this.#catalogs.current(this.#space);
+      return maintains(catalog, index) ? { catalog, mutations } : [];
+    };
+    await this.#rows.write([], evaluate, undefined, UNORDERED);
+  }
+
+  async #remove({ space }: Index): Promise<void> {
+    if (await this.#removeSlice(space)) return;
+    await this.#catalogs.change(this.#space, (entry) => ({
+      ...entry,
+      indexes: entry.indexes.filter((each) => each.space !== space),
+    }));
+  }
+
+  async #removeDocuments(): Promise<number | undefined> {
+    const space = this.#space;
+    if (await this.#removeSlice(space)) return 0;
+    const entries = new Map([[space, undefined]]);
+    await this.#catalogs.changeAll({ spaces: [space], keys: [] }, async () => ({ entries }));
+    this.isGone = true;
+    return undefined;
+  }
+
+  /** Nobody else writes the rows of a dropped space, so they need no locks. Returns whether there were any. */
+  async #removeSlice(space: number): Promise<boolean> {
+    const { gte, lt } = rowRange(space, undefined, undefined);
+    const slice = await this.#slice({
+      gte: this.#removed?.space === space ? this.#removed.key : gte,
+      lt,
+    });
+    if (slice.length === 0) return false;
+    const mutations = slice.map(({ key }): Mutation => ({ type: "delete", key }));
+    await this.#rows.write([], () => mutations, undefined, UNORDERED);
+    this.#removed = { space, key: slice.at(-1)!.key };
+    return true;
+  }
+
+  /** Removes a slice of the documents that have expired. Returns whether there were any. */
+  async #expire(index: Index, count: number): Promise<boolean> {
+    const rows = this.#rows;
+    const nowMs = this.#expiry.nowMs();
+    const latestMs = Math.floor(nowMs - 1000 * index.definition.expireAfterSeconds!);
+    const entries = await this.#slice(datesUpTo(index, latestMs), count);
+    if (entries.length === 0) return false;
+    const keys = entries.map((entry) => rowKeyOfEntry(this.#space, entry));
+    await rows.write(keys, async (): Promise<Evaluation> => {
+      const { maintained } = await this.#catalogs.current(this.#space);
+      const now = maintained.find(({ space }) => space === index.space);
+      if (now?.definition.expireAfterSeconds !== index.definition.expireAfterSeconds) return [];
+      const changes = new Map<string, DocumentChange>();
+      let bytes = 0;
+      for (const [at, key] of keys.entries()) {
+        // The document is locked now. It has expired if its entry is still there.
+        const entry = await rows.readForWrite(entries[at]!.key);
+        const row =
+          entry?.version === entries[at]!.version ? await rows.readForWrite(key) : undefined;
+        if (row !== undefined) changes.set(key.join(), { type: "delete", key, before: row.value });
+        if ((bytes += row?.value.length ?? 0) > SLICE_BYTES) break;
+      }
+      return mutationsFor({ space: this.#space, rows, catalogs: this.#catalogs }, [
+        ...changes.values(),
+      ]);
+    });
+    return true;
+  }
+
+  async #slice(range: ScanRange, limit = SLICE_ROWS): Promise<Entry[]> {
+    const slice: Entry[] = [];
+    let bytes = 0;
+    for await (const batch of this.#rows.scan({ ...range, limit })) {
+      for (let at = 0; at < batch.count; at++) {
+        const value = batch.value(at);
+        slice.push({ key: batch.key(at), value, version: batch.version(at) });
+        if ((bytes += value.length) > SLICE_BYTES) return slice;
+      }
+      await this.#rows.budget.wait();
+    }
+    return slice;
+  }
+}
+
+/** Few bytes of documents can have more entries than a commit holds: then it takes fewer than `countMax` of them. */
+export async function fitting<T>(
+  countMax: number,
+  writeSlice: (count: number) => Promise<T>,
+): Promise<T> {
+  for (let count = countMax; ; count = Math.ceil(count / 4)) {
+    try {
+      return await writeSlice(count);
+    } catch (error) {
+      if (count === 1 || !isKvsError(error, ...TOO_LARGE)) throw error;
+    }
+  }
+}
+
+/** Drops an index that is being built, if the error says that a document or the index does not fit. Throws any other error. */
+export async function failBuild(
+  catalogs: Catalogs,
+  space: number,
+  index: Index,
+  error: unknown,
+): Promise<void> {
+  if (!doesNotFit(error)) throw error;
+  const { code, details } = error;
+  const failure: BuildFailure = {
+    space: index.space,
+    name: index.name,
+    code,
+    message: withoutCode(error),
+    details,
+  };
+  await catalogs.change(space, (entry) => {
+    const failed = withState(entry, index.space, "building", "dropping");
+    return (
+      failed && { ...failed, failures: [...(entry.failures ?? []), failure].slice(-FAILURES_MAX) }
+    );
+  });
+}
+
+function maintains({ maintained }: Catalog, index: Index): boolean {
+  return maintained.some(({ space }) => space === index.space);
+}
+
+/** Notes that a build has done the documents up to this row. */
+function progressAt(index: Index, row: Uint8Array): Mutation {
+  return { type: "put", key: progressKey(index), value: keyOfRow(row) };
+}
+
+/** Whether an error says that documents cannot have their entries: at all, in one commit, or within a quota. */
+function doesNotFit(error: unknown): error is KvsError {
+  return isKvsError(
+    error,
+    "DUPLICATE_KEY",
+    "INDEX_BAD_DOCUMENT",
+    "MEMORY_LIMIT",
+    "QUOTA_EXCEEDED",
+    "CLUSTER_VERSION",
+    ...TOO_LARGE,
+  );
+}
+
+/** The entries of an index of one field that hold a date up to this time. */
+function datesUpTo(index: Index, latestMs: number): ScanRange {
+  const keyOf = (ms: number): Uint8Array => {
+    const writer = new ByteWriter({ initialBytes: 32 });
+    writer.u32be(index.space);
+    writeFieldKey(writer, index, 0, toDate(ms));
+    return writer.view();
+  };
+  const ends = [keyOf(-DATE_MAX_MS), keyOf(latestMs)];
+  const [first, last] = index.fields[0]!.order === -1 ? ends.toReversed() : ends;
+  // No id key begins with ff.
+  return { gte: first!, lt: Uint8Array.of(...last!, 0xff) };
+}

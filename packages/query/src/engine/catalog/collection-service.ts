@@ -1,0 +1,676 @@
+import {
+  COLLECTIONS,
+  COLLECTION_UUIDS,
+  DECLARATIONS,
+  DOCUMENT_RULES,
+  GEO_INDEXES,
+  type DocumentObject,
+  type DocumentValue,
+  type Feature,
+  INSERTION_ORDER,
+  SERIES_DIRECTORIES,
+  TIME_SERIES,
+  compareValues,
+  encodeDocument,
+  entriesOf,
+  isDocument,
+} from "@kvs/codec";
+import { KvsError, isKvsError, quote, sleep, withoutCode } from "@kvs/env";
+import {
+  type Answers,
+  CATALOG_OPTIONS,
+  type CollectionChanges,
+  type CollectionDescription,
+  type CreateCollectionOptions,
+  type Declaration,
+  type GatewayCollectionOptions,
+  type RequestContext,
+  type RequestOf,
+  type ViewOptions,
+  checkCollectionName,
+  decodeOptions,
+  protocolError,
+} from "@kvs/protocol";
+import { type Mutation, UNORDERED } from "@kvs/txn";
+import { droppedMark } from "../../rows/change-log-rows.ts";
+import { parseCollation } from "../../language/collation/collation.ts";
+import { type CatalogEntry, type StoredIndex, droppedEntry } from "../../indexes/catalog.ts";
+import { ID_INDEX } from "../../indexes/index-definition.ts";
+import { ORDER_DEFINITION } from "../../indexes/natural/order-index.ts";
+import {
+  checkCapChange,
+  hasOrder,
+  storedOrderOptions,
+} from "../../indexes/natural/order-options.ts";
+import { changedSeriesOptions, storedSeriesOptions } from "../../indexes/series/series-options.ts";
+import {
+  mayStoreListedOptions,
+  storedListedOptions,
+  withoutListedOptions,
+} from "./listed-options.ts";
+import { withChangedIndex } from "./index-service.ts";
+import { CompiledRules } from "../../language/rules/compiled-rules.ts";
+import { declaredRules } from "../rules/declared-rules.ts";
+import { collectionDeclared, withoutSchemas } from "./schema-requests.ts";
+import {
+  CollectionSchema,
+  checkValidator,
+  validatesPlaces,
+} from "../../indexes/collection-schema.ts";
+import { mutationsFor } from "../../execution/mutations-for.ts";
+import { type RowStore } from "../../rows/row-store.ts";
+import { rowRange } from "../../rows/rows.ts";
+import { collectionMoved, whileMoved } from "../../indexes/named-writes.ts";
+import {
+  type Listed,
+  MOVED_NOW,
+  type SpaceList,
+  isView,
+  listKey,
+  readListed,
+} from "../../indexes/space-list.ts";
+import { requireOpen, type DocumentChange } from "../../rows/write-parts.ts";
+import { tryEnable } from "../../rows/try-enable.ts";
+
+/** Collections with more rows are not dropped in place: that would take longer than a tenth of a second. */
+const IN_PLACE_ROWS_MAX = 10_000;
+
+/** How often `replace` looks whether the indexes are built. */
+const BUILD_LOOK_MS = 50;
+
+type Options = CreateCollectionOptions & GatewayCollectionOptions;
+
+/** What the last commit of a request takes of its context. */
+type Origin = Pick<RequestContext, "write" | "onCommit">;
+
+/** A name as a change finds it. */
+interface Found {
+  readonly listed: Listed;
+  readonly exists: boolean;
+  readonly entry: CatalogEntry;
+}
+
+/** What becomes of a name, and of the catalog of the space that it had. What is absent stays. */
+interface Outcome {
+  readonly listed?: Listed | undefined;
+  readonly entry?: CatalogEntry | undefined;
+  /** The catalog of `MoreChanges.incoming`. */
+  readonly incoming?: CatalogEntry;
+}
+
+/** What a change of names writes besides. */
+interface MoreChanges {
+  /** For the change log. */
+  readonly marks?: readonly Mutation[];
+  /** A space that gets its first name. */
+  readonly incoming?: number;
+}
+
+/** A drop, which may take several commits. */
+interface Removal {
+  readonly origin: Origin;
+  /** Whether an earlier commit has removed rows. */
+  hasRemoved: boolean;
+}
+
+/**
+ * Creates, changes, declares, renames, replaces and drops the collections of one database.
+ *
+ * 1. Documents and indexes belong to a space, and only the list of spaces has names. So a rename writes two rows.
+ * 2. A drop takes the name from its space and marks the catalog. `IndexBuilder` frees the rows afterwards.
+ * 3. Commit 30e44e9 never looks a name up twice, so both need the feature `COLLECTIONS`. A drop that would be the only
+ *    reason to turn it on, or that cannot, removes the documents in place.
+ * 4. Only the last commit of such a drop has the number of its request. The others ask whether another copy came first,
+ *    or a late one would remove what was written after the answer.
+ * 5. A request is checked before it turns the feature on: that closes the way back to an older program.
+ */
+export class CollectionService {
+  readonly #database: string;
+  readonly #rows: RowStore;
+  readonly #spaces: SpaceList;
+
+  constructor(database: string, rows: RowStore, spaces: SpaceList) {
+    this.#database = database;
+    this.#rows = rows;
+    this.#spaces = spaces;
+  }
+
+  async create(
+    { collection, options: given }: RequestOf<"createCollection">,
+    context: RequestContext,
+  ): Promise<Answers["createCollection"]> {
+    checkCollectionName(collection);
+    const asked = given === undefined ? {} : decodeOptions(given, CATALOG_OPTIONS.create);
+    let options = checkedOptions(asked, context.insertionOrder);
+    const { collation, timeseries } = options;
+    const view = options.viewOn !== undefined && { isView: true };
+    const compare = (own: Options | undefined): "same" | "different" => {
+      // An application that creates its collections at each start does not know their UUIDs.
+      const wanted = { ...(own?.uuid !== undefined && { uuid: own.uuid }), ...options };
+      // Nor does it know whether a gateway has given them insertion order.
+      if (asked.insertionOrder === undefined)
+        Object.assign(wanted, { insertionOrder: own?.insertionOrder });
+      return compareValues(comparable(own), comparable(wanted)) === 0 ? "same" : "different";
+    };
+    if (validatesPlaces(options)) await this.#rows.enable(GEO_INDEXES);
+    if (Object.keys(options).length > 0) {
+      const there = await this.#describe(collection);
+      if (there !== undefined) return compare(there.options as CreateCollectionOptions);
+      if (!(await mayStoreListedOptions(this.#rows, options)))
+        options = withoutListedOptions(options);
+    }
+    const hasOptions = Object.keys(options).length > 0;
+    if (hasOptions) await this.#rows.enable(featureOfOptions(options));
+    const layout = timeseries && (await this.#layoutOfSeries(timeseries));
+    const indexes = await hiddenIndexes(options, this.#spaces);
+    let answer: Answers["createCollection"] = "created";
+    const decide = ([found]: readonly Found[]): Outcome[] => {
+      const { listed, exists, entry } = found!;
+      if (listed.space === undefined) throw collectionMoved(collection);
+      answer = exists ? compare(entry.options) : "created";
+      if (exists) return [];
+      const made = { ...entry, indexes: [...entry.indexes, ...indexes], options, ...layout };
+      const { space, movedAt } = listed;
+      const shown = { space, movedAt, collation, ...view, isSeries: layout && true };
+      return [{ listed: shown, entry: hasOptions ? made : undefined }];
+    };
+    await whileMoved(async () => {
+      await this.#spaces.reserve(this.#database, collection);
+      await this.#rewrite([collection], decide, context);
+    });
+    return answer;
+  }
+
+  /** A cluster that still has a node of an earlier release makes a time series as that release does. */
+  async #layoutOfSeries({
+    metaField,
+    bucketMaxSpanSeconds,
+  }: NonNullable<Options["timeseries"]>): Promise<Pick<CatalogEntry, "windowMs" | "hasDirectory">> {
+    const windowMs = 1000 * bucketMaxSpanSeconds!;
+    const hasDirectory =
+      metaField !== undefined && (await tryEnable(this.#rows, SERIES_DIRECTORIES));
+    return { windowMs, ...(hasDirectory && { hasDirectory }) };
+  }
+
+  /** Creates a collection for the write that is about to, if the context asks for insertion order. */
+  createImplied(
+    collection: string,
+    { insertionOrder }: RequestContext,
+  ): Promise<unknown> | undefined {
+    if (insertionOrder !== true || this.#spaces.knows(this.#database, collection)) return undefined;
+    return this.create(
+      { type: "createCollection", collection, options: undefined },
+      { insertionOrder },
+    );
+  }
+
+  async change(
+    { collection, changes: given }: RequestOf<"changeCollection">,
+    origin: Origin,
+  ): Promise<boolean> {
+    const { id } = await this.#require(collection);
+    const asked = decodeOptions(given, CATALOG_OPTIONS.change);
+    checkValidator(asked);
+    const { options } = changed(await this.#spaces.catalogs.entryIn(this.#rows, id), asked); // rule 5
+    const changes = (await mayStoreListedOptions(this.#rows, options))
+      ? asked
+      : withoutListedOptions(asked);
+    await this.#rows.enable(validatesPlaces(changes) ? GEO_INDEXES : COLLECTIONS);
+    const decide = ([found]: readonly Found[]): Outcome[] => {
+      if (!found!.exists) throw this.#notFound(collection);
+      const entry = changed(found!.entry, changes);
+      if (entry.declared && compareValues(validatorOf(entry), validatorOf(found!.entry)) !== 0)
+        throw collectionDeclared(collection, entry.declared);
+      return compareValues(entry as never, changed(found!.entry, {}) as never) === 0
+        ? []
+        : [{ entry }];
+    };
+    return whileMoved(() => this.#rewrite([collection], decide, origin));
+  }
+
+  /** No lease fences a catalog. The revision does: a process that wakes from a pause cannot undo its successor's declaration. */
+  async declare(
+    { collection, declared, rules, validator, documentRules }: RequestOf<"declare">,
+    origin: Origin,
+  ): Promise<boolean> {
+    checkCollectionName(collection);
+    if (declared === undefined)
+      return whileMoved(() => this.#rewrite([collection], undeclared, origin));
+    const asked = validator === undefined ? {} : decodeOptions(validator, CATALOG_OPTIONS.declare);
+    checkValidator(asked);
+    if (rules !== undefined) CollectionSchema.of(rules.bytes);
+    if (documentRules !== undefined) void new CompiledRules(documentRules.bytes);
+    await this.#rows.enable(declared.hasRules ? DOCUMENT_RULES : DECLARATIONS);
+    const decide = ([found]: readonly Found[]): Outcome[] => {
+      if (!found!.exists) throw collectionMoved(collection);
+      if (found!.listed.isView === true) throw isView(collection);
+      const { schema: _schema, rules: _rules, declared: before, ...rest } = found!.entry;
+      if (rules !== undefined && rest.windowMs !== undefined) throw withoutSchemas();
+      if (before !== undefined && isLate(collection, before, declared)) return [];
+      const {
+        validator: _filter,
+        validationLevel: _level,
+        validationAction: _action,
+        ...layout
+      } = rest.options ?? {};
+      const options = storedOptions({ ...layout, ...asked });
+      const kept = declaredRules(collection, found!.entry, declared, documentRules?.bytes);
+      const entry = {
+        ...rest,
+        options,
+        ...(rules && { schema: rules.bytes }),
+        declared,
+        ...(kept && { rules: kept }),
+      };
+      return compareValues(entry as never, found!.entry as never) === 0 ? [] : [{ entry }];
+    };
+    return whileMoved(async () => {
+      await this.#spaces.ensure(this.#database, "collection", collection);
+      return this.#rewrite([collection], decide, origin);
+    });
+  }
+
+  async rename(
+    { collection, to, dropTarget }: RequestOf<"renameCollection">,
+    origin: Origin,
+  ): Promise<boolean> {
+    checkCollectionName(to);
+    await this.#require(collection);
+    if (to === collection) {
+      const message = `${quote(to)} is the name that the collection has; give another`;
+      throw protocolError("BAD_OPTION", message, { details: { mongoCode: 20 } });
+    }
+    if (!dropTarget && (await this.#describe(to)) !== undefined) throw taken(to);
+    await this.#rows.enable(COLLECTIONS);
+    const decide = ([source, target]: readonly Found[]): Outcome[] => {
+      if (!source!.exists) throw this.#notFound(collection);
+      if (source!.listed.isView === true) throw isView(collection);
+      if (target!.exists && (!dropTarget || target!.listed.isView === true)) throw taken(to);
+      const { space, collation, isSeries } = source!.listed;
+      return [
+        { listed: { movedAt: MOVED_NOW } },
+        { ...detached(target!), listed: { space, collation, isSeries, movedAt: MOVED_NOW } },
+      ];
+    };
+    return whileMoved(() => this.#rewrite([collection, to], decide, origin));
+  }
+
+  /**
+   * Replaces all documents of a collection at one moment, however many there are. `fill` inserts the new ones into a space
+   * without a name, which has the indexes and rules of the collection. One commit then moves the name there.
+   *
+   * Until that commit the space is stored as dropped, and only `Catalogs.hold` keeps it. So it is freed after any failure,
+   * also by the next leader, and by a program that does not know this method. The feature `COLLECTIONS` must be on.
+   *
+   * @throws {KvsError} `COLLECTION_MOVED` if the indexes or rules have changed meanwhile; `COLLECTION_IS_VIEW`.
+   */
+  async replace(
+    collection: string,
+    fill: (space: number) => Promise<void>,
+    context: RequestContext,
+  ): Promise<void> {
+    const { catalogs } = this.#spaces;
+    const before = await this.#entryWithoutBuilds(collection, context.signal);
+    const indexes: StoredIndex[] = [];
+    for (const index of livingIndexes(before))
+      indexes.push({ ...index, space: await this.#spaces.takeNumber() });
+    const space = await this.#spaces.takeNumber();
+    const decide = ([found]: readonly Found[]): Outcome[] => {
+      const { listed, entry } = found!;
+      if (listed.isView === true) throw isView(collection);
+      if (compareValues(rulesOf(entry), rulesOf(before)) !== 0) return [];
+      const { collation, isSeries } = listed;
+      const named = { space, collation, isSeries, movedAt: MOVED_NOW };
+      return [{ ...detached(found!), listed: named, incoming: { ...entry, indexes } }];
+    };
+    catalogs.hold(this.#database, space, { ...before, indexes });
+    try {
+      await catalogs.change(space, () => droppedEntry({ indexes }));
+      await fill(space);
+      let isReplaced: boolean | undefined;
+      // Each further try means that somebody else has moved the name, so racing callers all come to their turn.
+      while (isReplaced === undefined) {
+        const more = { incoming: space };
+        isReplaced = await this.#rewrite([collection], decide, context, more).catch(unlessMoved);
+      }
+      if (!isReplaced) throw collectionMoved(collection);
+    } finally {
+      catalogs.release(space);
+    }
+  }
+
+  /** Waits for the indexes that are being built: whoever waits for one of them knows it by its space. */
+  async #entryWithoutBuilds(name: string, signal: RequestContext["signal"]): Promise<CatalogEntry> {
+    for (;;) {
+      const space = await this.#spaces.find(this.#database, "collection", name);
+      if (space === undefined) return { indexes: [] };
+      const { entry } = await this.#spaces.catalogs.current(space);
+      if (entry.options?.viewOn !== undefined) throw isView(name);
+      if (!entry.indexes.some(({ state }) => state === "building")) return entry;
+      if (signal?.aborted === true) return entry; // `fill` fails at once
+      requireOpen(this.#rows);
+      await sleep(this.#rows.clock, BUILD_LOOK_MS);
+    }
+  }
+
+  /** Drops all of them in one commit, unless it is in place. @returns Whether any was there. */
+  async drop(names: readonly string[], origin: Origin): Promise<boolean> {
+    for (const name of names) checkCollectionName(name);
+    return removing(origin, (removal) => whileMoved(() => this.#dropOnce(names, removal)));
+  }
+
+  async #dropOnce(names: readonly string[], removal: Removal, isAll = false): Promise<boolean> {
+    const spaces = await this.#spacesOf(names);
+    const emptied = new Set<number>();
+    const isDetached = await this.#mayDetach(spaces.filter((space) => space !== undefined));
+    for (const [at, space] of isDetached ? [] : spaces.entries()) {
+      if (space !== undefined && (await this.#empty(space, names[at], removal))) emptied.add(space);
+    }
+    const outcomeOf = (found: Found): Outcome => {
+      const { listed, exists } = found;
+      if (!exists && !emptied.has(listed.space!)) return {};
+      // A catalog shows that the feature is on, though it was made after the look above.
+      const hasCatalog = Object.keys(found.entry).length > 1 || found.entry.indexes.length > 0;
+      return isDetached || hasCatalog
+        ? detached(found)
+        : { listed: { ...listed, isDropped: true } };
+    };
+    const marks = isAll ? this.#droppedMarks() : [];
+    return this.#rewrite(names, (all) => all.map(outcomeOf), removal.origin, { marks });
+  }
+
+  #droppedMarks(): Mutation[] {
+    return this.#rows.isLogging ? [droppedMark(this.#database)] : [];
+  }
+
+  /** The keys go first: the last commit has the number, which tells a repetition that all is done. */
+  dropDatabase(origin: Origin): Promise<boolean> {
+    return removing(origin, async (removal) => {
+      const space = await this.#spaces.find(this.#database, "kv", "");
+      const hadKeys = space !== undefined && (await this.#empty(space, undefined, removal));
+      const names = await this.#spaces.collections(this.#database);
+      if (await whileMoved(() => this.#dropOnce(names, removal, true))) return true;
+      if (!hadKeys) return false;
+      // No commit has the number yet. This one leaves its row as it is.
+      const [key, value] = [listKey(this.#database, "kv", ""), encodeDocument({ space })];
+      const mutations: Mutation[] = [{ type: "put", key, value }, ...this.#droppedMarks()];
+      const version = await this.#rows.write([key], () => mutations, origin.write, UNORDERED);
+      origin.onCommit?.(version!);
+      return true;
+    });
+  }
+
+  /** Rule 3. */
+  async #mayDetach(spaces: readonly number[]): Promise<boolean> {
+    if (this.#rows.isEnabled(COLLECTIONS) || this.#rows.isLogging) return true;
+    let rows = 0;
+    for (const space of spaces) {
+      const { version } = await this.#spaces.catalogs.current(space);
+      rows += await this.#rows.estimate(rowRange(space, undefined, undefined));
+      if (version > 0) rows = Infinity;
+    }
+    // A restore to the commit before a drop must find the documents, which a drop in place has removed by then.
+    if (rows <= IN_PLACE_ROWS_MAX && !this.#rows.mayBeBackedUp) return false;
+    return tryEnable(this.#rows, COLLECTIONS);
+  }
+
+  /** Removes the rows that a space has now, in several commits. @returns Whether there were any. */
+  async #empty(space: number, collection: string | undefined, removal: Removal): Promise<boolean> {
+    const rows = this.#rows;
+    const { catalogs } = this.#spaces;
+    // A rename meanwhile must not lose the documents under their new name.
+    const requireNamed = (): void => {
+      this.#spaces.requireNamed(space, collection!);
+      // Another drop has emptied the space, and a time series has taken it. The next try detaches that.
+      if (this.#spaces.isSeries(space)) throw collectionMoved(collection!);
+    };
+    let hadRows = false;
+    for await (const found of rows.walk(rowRange(space, undefined, undefined))) {
+      const keys = found.map(({ key }) => key);
+      await rows.write(keys, async () => {
+        rows.requireNew(removal.origin.write);
+        const changes: DocumentChange[] = [];
+        for (const key of keys) {
+          const reading = rows.readForWrite(key);
+          const row = reading instanceof Promise ? await reading : reading;
+          if (row !== undefined) changes.push({ type: "delete", key, before: row.value });
+        }
+        if (collection === undefined) return changes;
+        return mutationsFor({ space, rows, catalogs, requireNamed }, changes);
+      });
+      hadRows = true;
+      removal.hasRemoved = true;
+    }
+    return hadRows;
+  }
+
+  /**
+   * Changes names and the catalogs of their spaces in one commit.
+   *
+   * @param decide Gives the outcome of each name, in their order, while nobody else can change them.
+   * @returns Whether something was written.
+   * @throws {KvsError} `COLLECTION_MOVED` if a name got another space before it was locked; as `Catalogs.changeAll`.
+   */
+  async #rewrite(
+    names: readonly string[],
+    decide: (found: readonly Found[]) => readonly Outcome[],
+    { write, onCommit }: Origin,
+    { marks = [], incoming }: MoreChanges = {},
+  ): Promise<boolean> {
+    const [database, list] = [this.#database, this.#spaces];
+    const keys = names.map((name) => listKey(database, "collection", name));
+    const spaces = await this.#spacesOf(names);
+    const evaluate = async () => {
+      const found: Found[] = [];
+      for (const [at, name] of names.entries()) {
+        await this.#rows.budget.wait();
+        const listed = readListed(await this.#rows.readForWrite(keys[at]!));
+        if (listed.space !== spaces[at]) throw collectionMoved(name);
+        const { space } = listed;
+        const entry = space === undefined ? { indexes: [] } : await list.catalogs.newest(space);
+        found.push({ listed, exists: await list.exists(listed), entry });
+      }
+      const entries = new Map<number, CatalogEntry>();
+      const rows: Mutation[] = [];
+      const renamed: string[] = [];
+      for (const [at, outcome] of decide(found).entries()) {
+        const { listed, entry } = outcome;
+        if (outcome.incoming !== undefined) entries.set(incoming!, outcome.incoming);
+        if (entry !== undefined) entries.set(spaces[at]!, entry);
+        if (listed === undefined) continue;
+        rows.push({ type: "put", key: keys[at]!, value: encodeDocument(listed as DocumentObject) });
+        renamed.push(names[at]!);
+      }
+      if (rows.length > 0) rows.push(...marks);
+      const proposing = (decided: Promise<void>): void => {
+        list.forget(database, renamed, decided);
+        if (incoming !== undefined) list.catalogs.release(incoming);
+      };
+      return { entries, rows, proposing };
+    };
+    const locked = { spaces: [...spaces, incoming].filter((space) => space !== undefined), keys };
+    return list.catalogs.changeAll(locked, evaluate, write, onCommit);
+  }
+
+  async #spacesOf(names: readonly string[]): Promise<(number | undefined)[]> {
+    const spaces: (number | undefined)[] = [];
+    for (const name of names) {
+      await this.#rows.budget.wait();
+      spaces.push(await this.#spaces.find(this.#database, "collection", name));
+    }
+    return spaces;
+  }
+
+  async #require(collection: string): Promise<CollectionDescription> {
+    checkCollectionName(collection);
+    const found = await this.#describe(collection);
+    if (found === undefined) throw this.#notFound(collection);
+    return found;
+  }
+
+  async #describe(collection: string): Promise<CollectionDescription | undefined> {
+    return (await this.#spaces.describeCollections(this.#database, collection))[0];
+  }
+
+  #notFound(collection: string): Error {
+    const message = `database ${quote(this.#database)} has no collection ${quote(collection)}`;
+    return protocolError("COLLECTION_NOT_FOUND", message, { details: { mongoCode: 26 } });
+  }
+}
+
+/**
+ * Runs a drop, and tells if a lock or a full disk has stopped it half way. An error of the cluster keeps the outcome
+ * `none`, so that the client has the next leader finish the drop.
+ */
+async function removing(
+  origin: Origin,
+  drop: (removal: Removal) => Promise<boolean>,
+): Promise<boolean> {
+  const removal = { origin, hasRemoved: false };
+  try {
+    return await drop(removal);
+  } catch (error) {
+    const isStopped = isKvsError(
+      error,
+      "TXN_LOCK_TIMEOUT",
+      "TXN_DEADLOCK",
+      "DISK_FULL",
+      "WAL_DISK_FULL",
+    );
+    if (!removal.hasRemoved || !isStopped || error.outcome !== "none") throw error;
+    const { code, details } = error;
+    const text = `${withoutCode(error)}. The drop has removed a part; repeat it for the rest`;
+    throw new KvsError(code, text, { outcome: "applied", details, cause: error });
+  }
+}
+
+function taken(name: string): Error {
+  const message = `there is a collection ${quote(name)}; choose another name, or replace it with dropTarget`;
+  return protocolError("COLLECTION_EXISTS", message, { details: { mongoCode: 48 } });
+}
+
+function unlessMoved(error: unknown): undefined {
+  if (!isKvsError(error, "COLLECTION_MOVED")) throw error;
+}
+
+function livingIndexes({ indexes }: CatalogEntry): StoredIndex[] {
+  return indexes.filter(({ state }) => state !== "dropping");
+}
+
+/** All that the documents of a collection have to fit, whatever its spaces are. */
+function rulesOf(entry: CatalogEntry): DocumentValue {
+  const { schema = null, options = {}, windowMs = null, hasDirectory = false } = entry;
+  const indexes = livingIndexes(entry).map(({ definition, state }) => [definition, state]);
+  return [schema, options, windowMs, hasDirectory, indexes] as DocumentValue;
+}
+
+function validatorOf({ options = {} }: CatalogEntry): DocumentValue {
+  const { validator = null, validationLevel = "strict", validationAction = "error" } = options;
+  return [validator, validationLevel, validationAction] as DocumentValue;
+}
+
+/** Whether a request would begin a revision again that is complete. @throws {KvsError} `COLLECTION_DECLARED` for a lower one. */
+function isLate(collection: string, stored: Declaration, asked: Declaration): boolean {
+  if (asked.revision < stored.revision) throw collectionDeclared(collection, stored);
+  return asked.revision === stored.revision && asked.isMigrating === true && !stored.isMigrating;
+}
+
+function undeclared([found]: readonly Found[]): Outcome[] {
+  const { declared, ...entry } = found!.entry;
+  return declared === undefined ? [] : [{ entry }];
+}
+
+function detached({ listed, entry }: Found): Outcome {
+  return {
+    listed: { movedAt: MOVED_NOW },
+    entry: listed.space === undefined ? undefined : droppedEntry(entry),
+  };
+}
+
+/**
+ * Options in the one form in which they are stored.
+ *
+ * @param isOrderDefault As `RequestContext.insertionOrder`. A clustered collection and a time series have their own.
+ * @throws {KvsError} `BAD_OPTION`, `QUERY_…`.
+ */
+export function checkedOptions(given: Options, isOrderDefault = false): Options {
+  checkValidator(given);
+  const ownOrder = given.viewOn ?? given.clusteredName ?? given.timeseries;
+  const takesDefault = isOrderDefault && ownOrder === undefined;
+  return storedOptions({
+    ...(takesDefault && { insertionOrder: true }),
+    ...given,
+    collation: parseCollation(given.collation)?.options as never,
+  });
+}
+
+/** What must be on before a collection with these options is stored. */
+export function featureOfOptions(options: Options): Feature {
+  if (options.timeseries !== undefined) return TIME_SERIES;
+  if (hasOrder(options)) return INSERTION_ORDER;
+  return options.uuid === undefined ? COLLECTIONS : COLLECTION_UUIDS;
+}
+
+/** The indexes that these options need. Ids are stored by their bytes, so it takes one to keep them apart under a collation. */
+export async function hiddenIndexes(options: Options, spaces: SpaceList): Promise<StoredIndex[]> {
+  const { collation, viewOn, timeseries } = options;
+  const definitions: StoredIndex["definition"][] = hasOrder(options) ? [ORDER_DEFINITION] : [];
+  if (collation !== undefined && (viewOn ?? timeseries) === undefined)
+    definitions.push({ ...ID_INDEX, unique: true, collation });
+  const indexes: StoredIndex[] = [];
+  for (const definition of definitions)
+    indexes.push({ space: await spaces.takeNumber(), state: "ready", definition });
+  return indexes;
+}
+
+function storedOptions(options: Options): Options {
+  const { collation, validator, validationLevel, validationAction, viewOn, pipeline } = options;
+  const series = storedSeriesOptions(options);
+  if (viewOn !== undefined) return storedView(viewOn, options);
+  if (pipeline !== undefined) throw badView("only a view has a pipeline");
+  const demands = isDocument(validator) && entriesOf(validator).length > 0;
+  return {
+    ...(demands && { validator }),
+    ...(validationLevel !== undefined && { validationLevel }),
+    ...(validationAction !== undefined && { validationAction }),
+    ...(collation !== undefined && { collation }),
+    ...(typeof options.clusteredName === "string" && { clusteredName: options.clusteredName }),
+    ...storedOrderOptions(options),
+    ...series,
+    ...storedListedOptions(options),
+    ...(options.uuid !== undefined && { uuid: checkedUuid(options.uuid) }),
+  };
+}
+
+function checkedUuid(uuid: unknown): string {
+  if (typeof uuid === "string" && /^[\da-f]{32}$/u.test(uuid)) return uuid;
+  throw protocolError("BAD_OPTION", "uuid is a text of 32 hexadecimal digits in lower case");
+}
+
+function storedView(viewOn: string, { pipeline = [], collation, validator }: Options): Options {
+  checkCollectionName(viewOn);
+  if (!Array.isArray(pipeline)) throw badView("a pipeline is a list of stages");
+  if (validator !== undefined) throw badView("a view has no validator");
+  return { viewOn, pipeline, ...(collation !== undefined && { collation }) };
+}
+
+function badView(message: string): Error {
+  return protocolError("BAD_OPTION", message, { details: { mongoCode: 72 } });
+}
+
+function comparable(options: Options | undefined): DocumentValue {
+  const all = { validationLevel: "strict", validationAction: "error", ...options } as const;
+  return storedOptions(withoutListedOptions(all)) as DocumentValue;
+}
+
+function changed(
+  entry: CatalogEntry,
+  { index, ...changes }: CollectionChanges & ViewOptions,
+): CatalogEntry {
+  if (changes.viewOn !== undefined && entry.options?.viewOn === undefined)
+    throw badView("a collection does not become a view");
+  checkCapChange(entry.options, changes);
+  const series = changedSeriesOptions(entry.options, changes);
+  const options = storedOptions({ ...entry.options, ...changes, ...series } as Options);
+  return { ...(index === undefined ? entry : withChangedIndex(entry, index)), options };
+}

@@ -1,0 +1,526 @@
+import {
+  type DocumentObject,
+  compareValues,
+  decodeExact,
+  entriesOf,
+  isDocument,
+  isEncodedObject,
+  toPlain,
+} from "@kvs/codec";
+import { KvsError, type TestHooks, isKvsError, sleep } from "@kvs/env";
+import {
+  type Answers,
+  type CollectionChanges,
+  type RequestContext,
+  type RequestOf,
+  type StorageQuota,
+  checkCollectionName,
+  protocolError,
+} from "@kvs/protocol";
+import { BackgroundTask } from "../../rows/background-task.ts";
+import { type RowStore } from "../../rows/row-store.ts";
+import { collectionMoved, whileMoved } from "../../indexes/named-writes.ts";
+import { type SpaceList } from "../../indexes/space-list.ts";
+import { showValue } from "../../language/show-value.ts";
+import {
+  type Catalog,
+  type CatalogEntry,
+  type Catalogs,
+  type StoredIndex,
+  living,
+  withDropped,
+  withOwnCollation,
+  withState,
+} from "../../indexes/catalog.ts";
+import { ExpirySchedule } from "../background/expiry-schedule.ts";
+import { IndexBuilder, type UpkeepDependencies } from "../background/index-builder.ts";
+import { IndexPacker } from "../background/index-packer.ts";
+import { SeriesPacker } from "../background/series-packer.ts";
+import { checkSeriesIndex } from "../../indexes/series/series-options.ts";
+import { ruleOfNewIndex } from "../../indexes/geo/pairs-first.ts";
+import { ID_INDEX, checkDefinition, haveSameRows } from "../../indexes/index-definition.ts";
+import type { NamedDefinition } from "../../indexes/index-kind.ts";
+import { featureOf, kindOf } from "../../indexes/index-kinds.ts";
+import { indexError } from "../../indexes/index-error.ts";
+import { pollEndMs } from "../../rows/long-poll.ts";
+import { tryEnable } from "../../rows/try-enable.ts";
+
+/** Of one collection, with that of `_id`, as in MongoDB. Each costs every write a row. */
+const INDEXES_MAX = 64;
+/** How long `awaitIndex` waits. */
+const AWAIT_MS = { least: 10, most: 1000 } as const;
+/** Builds whose creator is remembered. A kill lets an older one go on, as it does one from before a restart. */
+const CREATORS_MAX = 1000;
+/** The pause between two looks of `untilDropsEnd`. */
+const DROP_LOOK_MS = 20;
+
+/** Creates and drops the indexes of all collections of a store, and has them kept up. */
+export class IndexService {
+  readonly #rows: RowStore;
+  readonly #spaces: SpaceList;
+  readonly #catalogs: Catalogs;
+  readonly #hooks: TestHooks;
+  readonly #isStoreReadOnly: boolean;
+  readonly #expiry: ExpirySchedule;
+  /** By the space of the collection. */
+  readonly #tasks = new Map<number, BackgroundTask>();
+  /** By the space of the index or the time series, with that of its collection. */
+  readonly #packers = new Map<
+    number,
+    { readonly space: number; readonly packer: IndexPacker | SeriesPacker }
+  >();
+  /** Calls of `awaitIndex`. */
+  readonly #waiting = new Set<() => void>();
+  /** The accounts that have begun the latest builds, by the space of the index. */
+  readonly #creators = new Map<number, string>();
+  /** The quotas that hold for builds, by the space of the collection. A new leader learns them from `awaitIndex`. */
+  readonly #quotas = new Map<number, StorageQuota>();
+  #isPacking = true;
+  #isStopped = false;
+
+  /** @param isStoreReadOnly Whether no engine can write the store, so that no build goes on. */
+  constructor(rows: RowStore, spaces: SpaceList, hooks: TestHooks, isStoreReadOnly: boolean) {
+    this.#hooks = hooks;
+    this.#isStoreReadOnly = isStoreReadOnly;
+    this.#expiry = new ExpirySchedule(rows);
+    this.#rows = rows;
+    this.#spaces = spaces;
+    this.#catalogs = spaces.catalogs;
+  }
+
+  /** Goes on with what was left undone. */
+  async start(): Promise<void> {
+    this.#catalogs.onChanged = (space) => {
+      this.#keepUp(space);
+      for (const wake of this.#waiting) wake();
+    };
+    for (const space of await this.#catalogs.spaces()) this.#keepUp(space);
+  }
+
+  /** Call it before waiting for the writes in flight, which may be waiting for a packer. */
+  stopPacking(): void {
+    this.#isPacking = false;
+    for (const { packer } of this.#packers.values()) void packer.stop();
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.stopPacking();
+    for (const wake of this.#waiting) wake();
+    const packing = Array.from(this.#packers.values(), ({ packer }) => packer.task);
+    await Promise.all([...this.#tasks.values(), ...packing].map((task) => task.stop()));
+    await this.#expiry.stop();
+  }
+
+  /** Waits until the rows of the collections and indexes that were dropped so far are deleted, or that has failed. */
+  async untilDropsEnd(): Promise<void> {
+    for (const [space, task] of Array.from(this.#tasks)) {
+      while (!this.#isStopped && this.#tasks.has(space) && task.failure === undefined) {
+        const { entry } = await this.#catalogs.current(space);
+        if (entry.isDropped !== true && entry.indexes.every(({ state }) => state !== "dropping"))
+          break;
+        await sleep(this.#rows.clock, DROP_LOOK_MS);
+      }
+    }
+  }
+
+  /** @throws {KvsError} `INDEX_BAD_DEFINITION`, `INDEX_CONFLICT`, `CLUSTER_VERSION`; as `Catalogs.change`. */
+  create(
+    database: string,
+    request: RequestOf<"createIndex" | "replaceIndex">,
+    context: RequestContext,
+  ): Promise<Answers["createIndex"]> {
+    return whileMoved(() => this.#create(database, request, context));
+  }
+
+  async #create(
+    database: string,
+    request: RequestOf<"createIndex" | "replaceIndex">,
+    { write, executedAt, principal, storageQuota, onCommit }: RequestContext,
+  ): Promise<Answers["createIndex"]> {
+    const { collection } = request;
+    const asked = askedIndex(request);
+    const space = await this.#spaces.ensure(database, "collection", collection);
+    if (asked === undefined) return { name: ID_INDEX.name, id: undefined };
+    const { entry } = await this.#catalogs.current(space);
+    const forms = asked(entry);
+    let [definition] = forms;
+    const { name } = definition;
+    const isReplacing = request.type === "replaceIndex";
+    const compared = (found: CatalogEntry): CatalogEntry =>
+      isReplacing ? withoutReplaced(found, definition) : found;
+    if (executedAt !== undefined) return { name, id: earlierId(compared(entry), definition) };
+    let index = sameAs(compared(entry), definition);
+    if (index === undefined) {
+      definition = await enableForm(this.#rows, forms);
+      const ruleIn = await ruleOfNewIndex(this.#rows, definition);
+      const fresh: StoredIndex = {
+        space: await this.#spaces.takeNumber(),
+        state: entry.windowMs === undefined ? "building" : "ready", // it has no rows in a time series
+        definition,
+      };
+      const add = (found: CatalogEntry): CatalogEntry | undefined => {
+        this.#spaces.requireNamed(space, collection);
+        if (found.windowMs !== entry.windowMs) throw collectionMoved(collection);
+        index = sameAs(compared(found), definition);
+        const others = fresh.state === "ready" ? compared(found) : withoutBuildOf(found, name);
+        return index === undefined ? withIndex(others, { ...fresh, ...ruleIn(others) }) : undefined;
+      };
+      if (await this.#catalogs.change(space, add, write, onCommit)) {
+        this.#noteCreator(fresh.space, principal);
+        if (storageQuota === undefined) this.#quotas.delete(space);
+        else this.#quotas.set(space, storageQuota);
+      }
+      index ??= fresh;
+    }
+    return { name, id: index.state === "ready" ? undefined : index.space };
+  }
+
+  #noteCreator(id: number, principal: RequestContext["principal"]): void {
+    const creators = this.#creators.set(id, accountOf(principal));
+    if (creators.size > CREATORS_MAX) creators.delete(creators.keys().next().value!);
+  }
+
+  /**
+   * A kill drops the index, unless it is ready or the caller's account has not begun it.
+   *
+   * @throws {KvsError} why the build has failed, or cannot go on for now; `INDEX_DROPPED`; `OPERATION_KILLED`.
+   */
+  async await(
+    database: string,
+    { collection, id }: RequestOf<"awaitIndex">,
+    { kill, principal, deadlineMs, storageQuota, onCommit }: RequestContext,
+  ): Promise<boolean> {
+    checkCollectionName(collection);
+    const space = await this.#spaces.find(database, "collection", collection);
+    if (this.#isStopped) {
+      const message = "the database is closed; the index is built when it is opened again";
+      throw new KvsError("TXN_CLOSED", message, { outcome: "none" });
+    }
+    if (space === undefined) throw dropped();
+    const { promise: changed, resolve } = Promise.withResolvers<void>();
+    this.#waiting.add(resolve);
+    const { clock } = this.#rows;
+    const nowMs = clock.monotonicMs();
+    const waitMs = pollEndMs(nowMs, AWAIT_MS.most, { deadlineMs }) - nowMs;
+    const timer = clock.schedule(Math.max(waitMs, AWAIT_MS.least), resolve);
+    kill?.addEventListener("abort", resolve);
+    try {
+      if (await this.#isReady(space, id, onCommit)) return true;
+      this.#offerQuota(space, storageQuota);
+      if (kill?.aborted !== true) await changed;
+      if (kill?.aborted === true && (await this.#dropUnbuilt(space, id, principal)))
+        throw kill.reason;
+      return !this.#isStopped && (await this.#isReady(space, id, onCommit));
+    } finally {
+      timer.cancel();
+      this.#waiting.delete(resolve);
+      kill?.removeEventListener("abort", resolve);
+    }
+  }
+
+  #offerQuota(space: number, quota: StorageQuota | undefined): void {
+    if (quota !== undefined && !this.#quotas.has(space)) this.#quotas.set(space, quota);
+  }
+
+  /** Whoever asks for an index that is being built waits for it, and may lack the right to drop it. */
+  #dropUnbuilt(space: number, id: number, asker: RequestContext["principal"]): Promise<boolean> {
+    if (this.#creators.get(id) !== accountOf(asker)) {
+      const message =
+        "the wait for the index was killed; its build goes on, and dropIndex stops it";
+      throw protocolError("OPERATION_KILLED", message, { outcome: "applied" });
+    }
+    return this.#catalogs.change(space, (entry) => withState(entry, id, "building", "dropping"));
+  }
+
+  async drop(
+    database: string,
+    { collection, name }: RequestOf<"dropIndex">,
+    { write, onCommit }: RequestContext,
+  ): Promise<boolean> {
+    checkCollectionName(collection);
+    if (name === ID_INDEX.name) {
+      throw protocolError(
+        "BAD_OPTION",
+        "the index of _id is the collection itself, and cannot be dropped",
+        { details: { mongoCode: 72 } },
+      );
+    }
+    return whileMoved(async () => {
+      const space = await this.#spaces.find(database, "collection", collection);
+      if (space === undefined) return false;
+      const without = (entry: CatalogEntry): CatalogEntry | undefined => {
+        this.#spaces.requireNamed(space, collection);
+        const named = living(entry).filter(({ definition }) => definition.name === name);
+        return named.length === 0 ? undefined : withDropped(entry, named);
+      };
+      return this.#catalogs.change(space, without, write, onCommit);
+    });
+  }
+
+  /** @param onCommit Is told the version of the catalog in which it is ready: the builder has made that commit for the caller. */
+  async #isReady(
+    space: number,
+    id: number,
+    onCommit: RequestContext["onCommit"],
+  ): Promise<boolean> {
+    const { entry, version } = await this.#catalogs.current(space);
+    const index = entry.indexes.find((each) => each.space === id);
+    if (index?.state === "ready") {
+      onCommit?.(version);
+      return true;
+    }
+    if (index?.state !== "building") {
+      const failure = entry.failures?.find((each) => each.space === id);
+      if (failure === undefined) throw dropped();
+      throw new KvsError(failure.code, failure.message, {
+        outcome: "none",
+        details: failure.details,
+      });
+    }
+    if (this.#isStoreReadOnly) throw unfinished(index.definition);
+    this.#requireProgress(space, id);
+    return false;
+  }
+
+  /** A build goes on once there is room, or the disk works again; its caller is not left waiting for that. */
+  #requireProgress(space: number, id: number): void {
+    const stuck = this.#builderOf(space, id)?.failure;
+    if (
+      isKvsError(stuck) &&
+      (stuck.code === "DISK_FULL" || (!stuck.retryable && stuck.outcome === "none"))
+    )
+      throw stuck;
+  }
+
+  #builderOf(space: number, id: number): BackgroundTask | undefined {
+    return this.#packers.get(id)?.packer.task ?? this.#tasks.get(space);
+  }
+
+  #keepUp(space: number): void {
+    if (this.#isStopped) return;
+    let task = this.#tasks.get(space);
+    if (task === undefined) {
+      const builder = new IndexBuilder(this.#upkeepOf(space), () => task!.wake());
+      task = new BackgroundTask(this.#rows.clock, async () => {
+        if (!builder.isGone) {
+          const catalog = await this.#catalogs.current(space);
+          if (catalog.indexes.every(({ state }) => state !== "building"))
+            this.#quotas.delete(space);
+          this.#keepPacked(catalog);
+        }
+        const delayMs = await builder.step();
+        if (builder.isGone && this.#tasks.delete(space)) {
+          this.#catalogs.forget(space);
+          this.#expiry.forget(space);
+        }
+        return delayMs;
+      });
+      this.#tasks.set(space, task);
+    }
+    task.wake();
+  }
+
+  #upkeepOf(space: number): UpkeepDependencies {
+    const requireRoom = (): Promise<void> | undefined => this.#quotas.get(space)?.requireRoom();
+    return {
+      rows: this.#rows,
+      catalogs: this.#catalogs,
+      hooks: this.#hooks,
+      expiry: this.#expiry,
+      space,
+      requireRoom,
+    };
+  }
+
+  /** Gives a time series and each packed index of a collection its packer. One whose work is gone ends by itself when it is woken. */
+  #keepPacked({ space, packed, series }: Catalog): void {
+    for (const [id, { space: of, packer }] of this.#packers)
+      if (of === space && !packed.some((index) => index.space === id)) packer.task.wake();
+    if (!this.#isPacking) return;
+    for (const index of series === undefined ? packed : [series]) {
+      if (this.#packers.has(index.space)) continue;
+      const onGone = (): void => void this.#packers.delete(index.space);
+      const deps = {
+        ...this.#upkeepOf(space),
+        memory: this.#spaces.catalogs.pending.steps,
+        onGone,
+      };
+      const packer = "packed" in index ? new IndexPacker(deps, index) : new SeriesPacker(deps);
+      this.#packers.set(index.space, { space, packer });
+    }
+  }
+}
+
+/** The definition that a request means, and the one that it may get instead: `IndexKind.otherForm`. */
+type Forms = readonly [wanted: NamedDefinition, other?: NamedDefinition];
+
+/** The definition of an index is decoded within one turn. */
+const DEFINITION_BYTES_MAX: number = 32 << 10;
+
+/**
+ * Checks a request for an index.
+ *
+ * @returns What gives its forms for a collection, whose collation it may inherit; `undefined` for the index of `_id`.
+ * @throws {KvsError} `INDEX_BAD_DEFINITION`.
+ */
+export function askedIndex(
+  request: RequestOf<"createIndex" | "replaceIndex">,
+): ((entry: CatalogEntry) => Forms) | undefined {
+  const {
+    collection,
+    definition: { bytes },
+  } = request;
+  checkCollectionName(collection);
+  const given = decodeExact(bytes, { maxBytes: DEFINITION_BYTES_MAX });
+  if (!isEncodedObject(bytes))
+    throw protocolError("PROTOCOL_BAD_REQUEST", "an index is not an object");
+  const asked = checkDefinition(given as DocumentObject);
+  if (isOfId(asked) && asked.hidden === true)
+    throw indexError("INDEX_BAD_DEFINITION", "the index of _id cannot be hidden", {
+      mongoCode: 197,
+    });
+  if (isOfId(asked)) return undefined;
+  const hasCollation = (given as DocumentObject)["collation"] !== undefined;
+  const otherGiven = kindOf(asked.key).otherForm?.(asked, given as DocumentObject);
+  const other = otherGiven && checkDefinition(otherGiven);
+  return (entry) => {
+    if (entry.windowMs !== undefined) checkSeriesIndex(asked, kindOf(asked.key));
+    const formOf = (definition: NamedDefinition): NamedDefinition =>
+      hasCollation ? definition : withOwnCollation(entry, definition);
+    if (other === undefined) return [formOf(asked)];
+    const named = living(entry).find(({ definition }) => definition.name === asked.name);
+    const isOther = named !== undefined && haveSameRows(named.definition, formOf(other));
+    return isOther ? [formOf(other)] : [formOf(asked), formOf(other)];
+  };
+}
+
+/** Turns on what a new index needs. @returns The first form that all nodes know. @throws {KvsError} `CLUSTER_VERSION`. */
+export async function enableForm(
+  rows: Pick<RowStore, "enable">,
+  [wanted, other]: Forms,
+): Promise<NamedDefinition> {
+  const feature = featureOf(wanted);
+  if (other !== undefined && featureOf(other).format < feature.format)
+    return (await tryEnable(rows, feature)) ? wanted : enableForm(rows, [other]);
+  await rows.enable(feature);
+  return wanted;
+}
+
+function accountOf(principal: RequestContext["principal"]): string {
+  return JSON.stringify([principal?.type, principal?.name, principal?.keyId]);
+}
+
+/** The entry without the indexes that `wanted` replaces: those of its name, except the latest if that is the same index. */
+function withoutReplaced(entry: CatalogEntry, wanted: NamedDefinition): CatalogEntry {
+  const named = living(entry).filter(({ definition }) => definition.name === wanted.name);
+  const latest = named.at(-1);
+  const isSame = latest !== undefined && haveSameRows(latest.definition, wanted);
+  return withDropped(entry, isSame ? named.slice(0, -1) : named);
+}
+
+/** A replacement ends an earlier build under its name, so a name has at most one ready index and one build. */
+function withoutBuildOf(entry: CatalogEntry, name: string): CatalogEntry {
+  const named = living(entry).filter(({ definition }) => definition.name === name);
+  return withDropped(
+    entry,
+    named.filter(({ state }) => state === "building"),
+  );
+}
+
+/** Of the index that an earlier copy of a request has made; 0 if it is gone. */
+function earlierId(entry: CatalogEntry, definition: NamedDefinition): number {
+  const failure = entry.failures?.findLast(({ name }) => name === definition.name);
+  return (sameAs(entry, definition) ?? failure)?.space ?? 0;
+}
+
+/** The entry with another `expireAfterSeconds` or `hidden` for one index. @throws {KvsError} `INDEX_BAD_DEFINITION`, `BAD_OPTION`. */
+export function withChangedIndex(
+  entry: CatalogEntry,
+  given: CollectionChanges["index"],
+): CatalogEntry {
+  const { name, keyPattern, expireAfterSeconds, hidden, ...others } = given ?? {};
+  const isWhole =
+    (name === undefined ? isDocument(keyPattern) : keyPattern === undefined) &&
+    (expireAfterSeconds ?? hidden) !== undefined;
+  if (!isWhole || Object.keys(others).length > 0) {
+    const message = "index has name or keyPattern, and expireAfterSeconds or hidden";
+    throw protocolError("BAD_OPTION", message, { details: { mongoCode: 72 } });
+  }
+  const key = isDocument(keyPattern) ? entriesOf(keyPattern) : undefined;
+  const [index, other] = living(entry).filter(({ definition }) =>
+    key === undefined
+      ? definition.name === name
+      : compareValues(definition.key as never, key) === 0,
+  );
+  if (index === undefined || other !== undefined) {
+    const [problem, mongoCode] = other ? ["several indexes fit", 181] : ["no index fits", 27];
+    const message = `${problem}; give a name that indexes() lists`;
+    throw protocolError("BAD_OPTION", message, { details: { mongoCode } });
+  }
+  const changes = entriesOf(toPlain({ expireAfterSeconds, hidden }) as DocumentObject);
+  const definition = checkDefinition({
+    ...index.definition,
+    ...Object.fromEntries(changes),
+  } as never);
+  if (entry.windowMs !== undefined) checkSeriesIndex(definition, kindOf(definition.key));
+  return {
+    ...entry,
+    indexes: entry.indexes.map((each) => (each === index ? { ...each, definition } : each)),
+  };
+}
+
+/** Documents are stored in the order of their ids, and no two have the same. */
+function isOfId(definition: NamedDefinition): boolean {
+  return haveSameRows({ ...definition, unique: false }, { ...ID_INDEX, unique: false });
+}
+
+/** The index that is there already. @throws {KvsError} `INDEX_CONFLICT`. */
+export function sameAs(entry: CatalogEntry, wanted: NamedDefinition): StoredIndex | undefined {
+  if (wanted.name === ID_INDEX.name) throw conflict(ID_INDEX, "other fields", 86);
+  const named = living(entry).find(({ definition }) => definition.name === wanted.name);
+  const kind = kindOf(wanted.key);
+  const others = kind.isPacked === true ? [] : living(entry);
+  const index = named ?? others.find(({ definition }) => haveSameRows(definition, wanted));
+  const only = kind.isOnePerCollection
+    ? living(entry).find(({ definition }) => kindOf(definition.key) === kind)
+    : undefined;
+  if (only !== undefined && !haveSameRows(only.definition, wanted))
+    throw conflict(only.definition, `${kind.name} fields, and can have only one such index`, 85);
+  if (index === undefined) return undefined;
+  const { definition } = index;
+  if (named === undefined) throw conflict(definition, "the same fields and options", 85);
+  if (!haveSameRows(definition, wanted)) throw conflict(definition, "other fields or options", 86);
+  if (definition.expireAfterSeconds !== wanted.expireAfterSeconds)
+    throw conflict(definition, "another expireAfterSeconds", 85);
+  if (definition.hidden !== wanted.hidden) throw conflict(definition, "another hidden", 85);
+  return index;
+}
+
+export function withIndex(entry: CatalogEntry, index: StoredIndex): CatalogEntry {
+  if (living(entry).length + 1 < INDEXES_MAX)
+    return { ...entry, indexes: [...entry.indexes, index] };
+  throw indexError(
+    "INDEX_BAD_DEFINITION",
+    `the collection has ${INDEXES_MAX} indexes; drop one first`,
+    { mongoCode: 67 },
+  );
+}
+
+function conflict({ name }: NamedDefinition, what: string, mongoCode: number): Error {
+  const message = `the collection has an index ${showValue(name)} with ${what}; use it, or drop it first`;
+  return indexError("INDEX_CONFLICT", message, { index: name, mongoCode });
+}
+
+function unfinished({ name }: NamedDefinition): Error {
+  const message =
+    `the index ${showValue(name)} is unfinished, and the database was opened with readOnly; ` +
+    "open it once without that option, and wait for createIndex";
+  return new KvsError("TXN_READ_ONLY", message, { outcome: "none", details: { index: name } });
+}
+
+function dropped(): Error {
+  return indexError("INDEX_DROPPED", "the index was dropped before it was built", {
+    mongoCode: 276,
+  });
+}

@@ -1,0 +1,420 @@
+import { type Environment, KvsError, durationMsOf, parseShortcuts, quote } from "@kvs/env";
+import {
+  DEFAULT_DATABASE,
+  type HostedDatabase,
+  KnownOptions,
+  badArgument,
+  checkDatabaseName,
+  checkFlag,
+  checkInteger,
+  checkListener,
+  describeGiven,
+} from "@kvs/protocol";
+import {
+  type CompressionOptions,
+  HISTORY_MS_MAX,
+  type LocalCommitLog,
+  Store,
+  type StoreOptions,
+  storePaths,
+  simpleCommitLog,
+} from "@kvs/txn";
+import {
+  type OpenBackupOptions,
+  type RunningBackup,
+  checkBackupOptions,
+} from "./backup-options.ts";
+import { FolderVerifier } from "../inspect/folder-verifier.ts";
+import { storeCompaction } from "../background/compaction.ts";
+import { DatabaseEngine, type EngineDependencies } from "../database-engine.ts";
+import { isServerFolder, isStandalone, noteProgramFork, takeOverFolder } from "./server-folder.ts";
+import { FolderTimeline } from "../store-timeline.ts";
+
+/** The name of the tree for prepared transactions. */
+const PREPARED_TREE = "prepared-transactions";
+
+/** How to open a database in this process. */
+export interface OpenOptions
+  extends
+    Omit<StoreOptions, "path" | "commitStream" | "historyMs" | "temporaryPath">,
+    OpenBackupOptions {
+  /** Which database of the store. Default: `default`. */
+  readonly database?: string;
+  /** Whether other processes and threads may have the folder open at the same time. All of them must say so. Default: false. */
+  readonly shared?: boolean | undefined;
+  /** How long `at` can read the past: milliseconds, or a time such as `"1h"`. At most a year. Default: 0, which is off. */
+  readonly history?: number | string;
+  /** The fast paths to turn off while hunting a fault, by their names in docs/shortcuts.md, or `["all"]`. Default: none. */
+  readonly shortcutsOff?: readonly string[] | undefined;
+}
+
+const OPEN_OPTIONS: KnownOptions<OpenOptions> = new KnownOptions("open", {
+  database: true,
+  shared: true,
+  readOnly: true,
+  history: true,
+  historyBytes: true,
+  shortcutsOff: true,
+  memoryBytes: true,
+  segmentBytes: true,
+  checkpointLogBytes: true,
+  checkpointIntervalMs: true,
+  encryption: true,
+  backupTo: true,
+  backup: true,
+  archive: true,
+  compression: true,
+  isReplicated: true,
+  mayBlock: true,
+  startPosition: true,
+  startTimestamp: true,
+  onProgress: true,
+  onFailure: true,
+});
+
+const COMPRESSION: KnownOptions<CompressionOptions> = new KnownOptions("compression", {
+  values: true,
+  log: true,
+});
+
+/** What the store asserts: the length of a segment of the log, and four pages in the cache. */
+const SEGMENT_UNIT_BYTES = 512;
+const SEGMENT_BYTES_MAX: number = 1 << 30;
+const MEMORY_BYTES_MIN: number = 16 << 10;
+
+/**
+ * Checks how a database is to be opened, before a folder is made for it.
+ *
+ * @returns The options that were given: `undefined` counts as not given.
+ * @throws {KvsError} `BAD_OPTION`.
+ */
+export function readOpenOptions(options?: OpenOptions): OpenOptions {
+  const members = Object.entries(OPEN_OPTIONS.read(options));
+  const read: OpenOptions = Object.fromEntries(members.filter(([, value]) => value !== undefined));
+  const { segmentBytes = SEGMENT_UNIT_BYTES, encryption } = read;
+  checkFlag("shared", read.shared ?? false);
+  checkReadOnly(read);
+  checkInteger("memoryBytes", read.memoryBytes, MEMORY_BYTES_MIN);
+  checkInteger("segmentBytes", segmentBytes, SEGMENT_UNIT_BYTES, SEGMENT_BYTES_MAX);
+  if (segmentBytes % SEGMENT_UNIT_BYTES !== 0) {
+    const message = `segmentBytes is a multiple of ${SEGMENT_UNIT_BYTES}, not ${segmentBytes}`;
+    throw badArgument("segmentBytes", message);
+  }
+  checkAmount("checkpointLogBytes", read.checkpointLogBytes);
+  checkAmount("checkpointIntervalMs", read.checkpointIntervalMs);
+  historyMsOf(read);
+  if (read.historyBytes !== Infinity) checkInteger("historyBytes", read.historyBytes, 1);
+  shortcutsOffOf(read);
+  checkListener("onProgress", read.onProgress);
+  checkListener("onFailure", read.onFailure);
+  COMPRESSION.read(read.compression);
+  checkBackupOptions(read);
+  if (read.backupTo !== undefined && read.isReplicated === true) {
+    throw badArgument("backupTo", "backupTo cannot be combined with isReplicated");
+  }
+  if (encryption !== undefined && typeof encryption?.provider?.wrap !== "function") {
+    // What was given may be a password, and has no place in a message.
+    const example = '{provider: fileKeyProvider("master.keys")}';
+    throw badArgument("encryption", `encryption takes a provider of master keys: ${example}`);
+  }
+  return read;
+}
+
+function checkReadOnly(options: OpenOptions): void {
+  checkFlag("readOnly", options.readOnly ?? false);
+  if (options.readOnly !== true) return;
+  if (options.shared === true)
+    throw badArgument(
+      "shared",
+      "shared is for processes that write; any number of them can open a folder with readOnly alone",
+    );
+  for (const name of ["backupTo", "archive", "isReplicated"] as const) {
+    if (options[name] !== undefined && options[name] !== false)
+      throw badArgument(name, `${name} cannot be combined with readOnly`);
+  }
+}
+
+/**
+ * The page cache of a database in somebody's program, where the machine or container has so much memory: an eighth up to
+ * 128 MiB, and a 32nd up to 1 GiB. A server takes far more. Here the memory is the program's, which may open several
+ * databases and run once for each core; and a page that the cache lacks mostly comes from that of the system.
+ */
+export function chooseCacheBytes(limitBytes: number): number {
+  const ofSmall = Math.min(limitBytes / 8, 128 << 20);
+  return Math.floor(Math.max(ofSmall, Math.min(limitBytes / 32, 1 << 30)));
+}
+
+/** The window that these options ask for; 0 if there is none. @throws {KvsError} `BAD_OPTION`. */
+export function historyMsOf({ history = 0 }: OpenOptions): number {
+  if (history === "0") return 0;
+  const ms = typeof history === "string" ? durationMsOf(history) : history;
+  if (Number.isInteger(ms) && ms! >= 0 && ms! <= HISTORY_MS_MAX) return ms!;
+  const expected =
+    'history is a time of at most a year, such as "30m" or "7d", or whole milliseconds';
+  throw badArgument("history", `${expected}, not ${describeGiven(history)}`);
+}
+
+/** The window for the store. A reader that asks for none gets the past that the writer has kept. */
+export function storeHistoryOf(options: OpenOptions): Pick<StoreOptions, "historyMs"> {
+  const isInherited = options.readOnly === true && options.history === undefined;
+  return isInherited ? {} : { historyMs: historyMsOf(options) };
+}
+
+/** The shortcuts that these options turn off; `undefined` if they do not say. @throws {KvsError} `BAD_OPTION`. */
+export function shortcutsOffOf({ shortcutsOff: names }: OpenOptions): Environment["shortcutsOff"] {
+  if (names === undefined) return undefined;
+  if (Array.isArray(names) && names.every((name) => typeof name === "string"))
+    return parseShortcuts(names);
+  const expected = 'shortcutsOff is a list of names, such as ["all"]';
+  throw badArgument("shortcutsOff", `${expected}, not ${describeGiven(names)}`);
+}
+
+/** Some number that may be infinite: no end, or never. */
+function checkAmount(name: string, value: number | undefined): void {
+  if (value === undefined || (typeof value === "number" && value >= 0)) return;
+  throw badArgument(name, `${name} is a number of at least 0, not ${describeGiven(value)}`);
+}
+
+/**
+ * Checks that it may be a folder. Whoever passes the address of a server would otherwise get an empty database in
+ * a folder of that name; and a variable that is not set is the most frequent reason for no name at all.
+ *
+ * @throws {KvsError} `BAD_OPTION`.
+ */
+export function checkFolder(path: unknown): asserts path is string {
+  if (typeof path !== "string" || path === "") {
+    const isUnset = path === undefined || path === null || path === "";
+    const advice = isUnset ? "is the variable set that it comes from?" : undefined;
+    const expected = 'open takes a folder, "./data", or ":memory:"';
+    throw badArgument("path", `${expected}, not ${describeGiven(path, advice)}`);
+  }
+  const scheme = /^([a-z][a-z0-9+.-]+):\/\//i.exec(path)?.[1]?.toLowerCase();
+  if (scheme === undefined) return;
+  if (scheme === "kvs") {
+    const message =
+      "open takes a folder, and a URL that begins with kvs:// is a server: use connect";
+    throw badArgument("path", message);
+  }
+  const advice = scheme === "file" ? "; write open(fileURLToPath(url))" : "";
+  throw badArgument("path", `open takes a folder, and no URL with ${scheme}://${advice}`);
+}
+
+/** A store and the databases in it, opened together. */
+export interface OpenedStore {
+  readonly store: Store;
+  readonly engine: DatabaseEngine;
+  readonly backup?: RunningBackup | undefined;
+  /**
+   * @param backupMs The time for the backup's last uploads, as for `RunningBackup.close`.
+   * @throws {KvsError} `ARCHIVE_INCOMPLETE`, after the store has closed, if the backup lacks commits.
+   */
+  close(backupMs?: number): Promise<void>;
+}
+
+type LogWrapper = (log: LocalCommitLog) => LocalCommitLog;
+
+/** A continuous backup whose settings are checked. */
+export interface BackupPlan {
+  readonly holdBytes: number;
+  start(store: Store): Promise<RunningBackup>;
+}
+
+/**
+ * Opens a store and serves its databases.
+ *
+ * It takes over the folder of a server that was always alone and has stopped cleanly: see server-folder.ts. The data of any
+ * other server are open for reading alone. With `readOnly`, it reads the first kind of folder as it is, and refuses the other.
+ *
+ * @param wrapLog Makes the engine's commit log of the store's.
+ * @throws {KvsError} as `Store.open`; `BAD_OPTION` for the folder of a server whose store is elsewhere.
+ */
+export async function openEngine(
+  environment: Environment,
+  options: StoreOptions,
+  plan?: BackupPlan,
+  wrapLog?: LogWrapper,
+): Promise<OpenedStore> {
+  const { path } = options;
+  const { disk } = environment;
+  const isOfServer = await isServerFolder(environment, path);
+  if (isOfServer && (await disk.stat(storePaths(path).pages)) === undefined) {
+    const advice = "start the server, and write connect in place of open";
+    throw badArgument("path", `${quote(path)} belongs to a server; ${advice}`);
+  }
+  const streaming = plan && { commitStream: { holdBytes: plan.holdBytes } };
+  const store = await Store.open(environment, { ...options, ...streaming });
+  let backup: RunningBackup | undefined;
+  const startBackup = plan && (async (): Promise<void> => void (backup = await plan.start(store)));
+  const verifier = new FolderVerifier(environment, { store, path, backup: () => backup });
+  const opening = openOn(environment, store, options, { startBackup, wrapLog, verifier });
+  const engine = await opening.catch(async (error: unknown) => {
+    await backup?.close().catch(() => undefined);
+    await store.close().catch(() => undefined); // why it cannot be opened says more
+    throw error;
+  });
+  return {
+    store,
+    engine,
+    backup,
+    async close(backupMs) {
+      await Promise.all([verifier.close(), engine.close()]);
+      try {
+        await backup?.close(backupMs);
+      } finally {
+        await store.close();
+      }
+    },
+  };
+}
+
+/**
+ * Opens one database of a store of its own; closing it closes the store.
+ *
+ * @throws {KvsError} as `Store.open`; `BAD_DATABASE_NAME`; `BAD_OPTION`, also for what is no folder.
+ */
+export async function openDatabase(
+  environment: Environment,
+  path: string,
+  options?: OpenOptions,
+): Promise<HostedDatabase> {
+  checkFolder(path);
+  const { database = DEFAULT_DATABASE, shared, ...storeOptions } = readOpenOptions(options);
+  if (shared === true) throw badArgument("shared", 'shared needs a folder, and not ":memory:"');
+  checkDatabaseName(database);
+  if (storeOptions.backupTo !== undefined) {
+    throw badArgument(
+      "backupTo",
+      'backupTo needs a database that open has in a folder, and not ":memory:"',
+    );
+  }
+  const shortcutsOff = shortcutsOffOf(storeOptions);
+  const world = shortcutsOff === undefined ? environment : { ...environment, shortcutsOff };
+  const opened = await openEngine(world, {
+    ...storeOptions,
+    ...storeHistoryOf(storeOptions),
+    path,
+  });
+  return opened.engine.database(database, () => opened.close());
+}
+
+async function openOn(
+  environment: Environment,
+  store: Store,
+  { path, isReplicated }: StoreOptions,
+  {
+    startBackup,
+    wrapLog,
+    verifier,
+  }: {
+    readonly startBackup: (() => Promise<void>) | undefined;
+    readonly wrapLog: LogWrapper | undefined;
+    readonly verifier: FolderVerifier;
+  },
+): Promise<DatabaseEngine> {
+  if (store.isReadOnly) return openToRead(environment, store, path, verifier);
+  // A node's store may lie below its folder. Only the cluster's log writes there, not even the expiry of keys.
+  if (isReplicated !== true && (await takeOverFolder(environment, path))) {
+    await noteProgramFork(environment, store, path);
+    const deps = { ...(await engineDependenciesOf(environment, store, path)), verifier };
+    await startBackup?.(); // after the new tree, which would be a gap, and before the engine's first write
+    return DatabaseEngine.open(
+      environment,
+      wrapLog ? { ...deps, log: wrapLog(store.commitLog) } : deps,
+    );
+  }
+  if (startBackup !== undefined) {
+    throw badArgument(
+      "backupTo",
+      `${quote(path)} belongs to a server; start that with --backup-to`,
+    );
+  }
+  const refuse = (): Promise<never> => {
+    const message =
+      `the data in ${quote(path)} belong to a server that was killed, or has had other nodes. If it was always alone, ` +
+      "start kvs-server in this folder, stop it with Ctrl-C or SIGTERM, and open the folder again. " +
+      "Otherwise write over a connection, or turn a kvsctl backup into a new folder with kvsctl restore";
+    return Promise.reject(new KvsError("TXN_READ_ONLY", message, { outcome: "none" }));
+  };
+  const parts = storePartsOf(environment, store, path);
+  return DatabaseEngine.open(environment, {
+    ...parts,
+    verifier,
+    log: simpleCommitLog(environment.clock, store, refuse),
+    isReadOnly: true,
+  });
+}
+
+/** The store refuses the writes. A server's files stay, so its store must have all that the server has acknowledged. */
+async function openToRead(
+  environment: Environment,
+  store: Store,
+  path: string,
+  verifier: FolderVerifier,
+): Promise<DatabaseEngine> {
+  if ((await isServerFolder(environment, path)) && !(await isStandalone(environment, path))) {
+    const message =
+      `the data in ${quote(path)} belong to a server that was killed, or has had other nodes, and may lack its newest writes. ` +
+      "If it was always alone, start kvs-server in this folder, and stop it with Ctrl-C or SIGTERM. " +
+      "Otherwise turn a kvsctl backup into a new folder with kvsctl restore";
+    throw badArgument("path", message);
+  }
+  const preparedTree = store.trees().get(PREPARED_TREE);
+  return DatabaseEngine.open(environment, {
+    ...storePartsOf(environment, store, path),
+    ...(preparedTree !== undefined && { preparedTree }),
+    verifier,
+    log: store.commitLog,
+    enable: ({ format }) => store.raiseFormat(format),
+    isReadOnly: true,
+  });
+}
+
+/**
+ * What an engine needs of a store, which is its own commit log. Makes the tree for prepared
+ * transactions if there is none.
+ *
+ * @param path The store's directory.
+ */
+export async function engineDependenciesOf(
+  environment: Environment,
+  store: Store,
+  path: string,
+): Promise<EngineDependencies> {
+  return {
+    ...storePartsOf(environment, store, path),
+    log: store.commitLog,
+    preparedTree: await store.openTree(PREPARED_TREE),
+    enable: ({ format }) => store.raiseFormat(format),
+    timeline: new FolderTimeline(environment, path),
+  };
+}
+
+/** The part of it that changes nothing. */
+function storePartsOf(
+  environment: Environment,
+  store: Store,
+  path: string,
+): Omit<EngineDependencies, "log"> {
+  return {
+    rows: store,
+    temporaryFile: () => store.temporaryFile(),
+    checkpoint: () => store.checkpoint(),
+    compact: storeCompaction(store),
+    copy: () => store.hotCopy(),
+    stats: () => store.stats(),
+    diskBytes: () => diskBytes(environment, path),
+  };
+}
+
+/** Bytes of all files below a directory. */
+async function diskBytes(environment: Environment, path: string): Promise<number> {
+  const { disk } = environment;
+  let bytes = 0;
+  for (const name of await disk.list(path)) {
+    const below = `${path}/${name}`;
+    const stat = await disk.stat(below);
+    if (stat?.type === "directory") bytes += await diskBytes(environment, below);
+    else bytes += stat?.sizeBytes ?? 0;
+  }
+  return bytes;
+}

@@ -1,0 +1,166 @@
+import { type NumberedWrite, protocolError } from "@kvs/protocol";
+import { type Timestamp } from "@kvs/txn";
+import { serverError } from "../../base/server-error.ts";
+import { type SessionState, type SessionTable } from "./session-table.ts";
+
+/** The most writes that a session may have above its floor. The table remembers each of them, in 16 bytes. */
+const RECORDS_MAX: number = 1 << 17;
+const PRUNE_CLAIMS = 64;
+/** Beyond this many sessions, twice the table's limit, the claims of expired ones are dropped. */
+const SESSIONS_KEPT = 20_000;
+
+/** What the leader of a term has proposed for one session. */
+interface Claims {
+  readonly session: SessionState;
+  /** Sequences below the session's floor are dropped from time to time. */
+  sequences: number[];
+  highest: number;
+  pruneAt: number;
+}
+
+/**
+ * Keeps the leader of one term from proposing a numbered write twice. Writes of earlier terms are in the session table
+ * when the term begins; proposals of this term stay here at least until they are decided.
+ */
+export class WriteClaims {
+  readonly #table: SessionTable;
+  readonly #claims = new Map<number, Claims>();
+
+  constructor(table: SessionTable) {
+    this.#table = table;
+  }
+
+  /**
+   * Notes a write in the turn in which it is proposed.
+   *
+   * @param version The version that it writes: greater than all that were proposed before.
+   * @throws {KvsError} `SERVER_WRITE_KNOWN`: another copy was proposed, or executed, before.
+   *   `SESSION_EXPIRED`, `OVERLOADED`.
+   */
+  claim(write: NumberedWrite, version: Timestamp): void {
+    const claims = this.#claimsOf(write, version);
+    const { session } = claims;
+    const { sequence } = write;
+    // Writes nearly always arrive in order. A sequence above all earlier ones cannot be known, so the search is
+    // skipped.
+    if (sequence <= claims.highest || sequence <= session.highest) {
+      if (this.#isKnown(claims, sequence)) throw writeKnown(write);
+    }
+    // The floor in the table moves only when a write is executed. If the count of records alone could refuse a write, a
+    // full session would be refused forever. So the write's own floor is checked too.
+    const isFarAhead = sequence - write.floor >= RECORDS_MAX;
+    if (isFarAhead && session.recordCount >= RECORDS_MAX) throw tooManyRecords();
+    this.#note(claims, sequence);
+  }
+
+  /**
+   * Checks that no copy of the write is known, without claiming it.
+   *
+   * @throws {KvsError} `SERVER_WRITE_KNOWN`, `SESSION_EXPIRED`, as `claim`.
+   */
+  requireNew(write: NumberedWrite): void {
+    const claims = this.#claimsOf(write, this.#table.lastTs);
+    if (this.#isKnown(claims, write.sequence)) throw writeKnown(write);
+  }
+
+  /** Notes that a write is aborted: no copy of it is proposed after this. @throws {KvsError} `SESSION_EXPIRED`. */
+  close(write: NumberedWrite, version: Timestamp): void {
+    this.#note(this.#claimsOf(write, version), write.sequence);
+  }
+
+  /**
+   * The outcome of a write that was sent more than once.
+   *
+   * @returns Its version, `NO_EFFECT`; `undefined` if it was not executed so far.
+   * @throws {KvsError} `SESSION_EXPIRED`.
+   */
+  find(write: NumberedWrite): Timestamp | undefined {
+    const { session } = this.#claimsOf(write, this.#table.lastTs);
+    return session.find(write.sequence);
+  }
+
+  /** Whether `claim` would take the write: its session is alive and its caller's, and no copy is known. */
+  isUndecided(write: NumberedWrite): boolean {
+    const { sequence } = write;
+    const session = this.#table.get(write.session);
+    if (session === undefined || session.owner !== write.owner) return false;
+    if (session.isIdleAt(this.#table.lastTs) || sequence < session.floor) return false;
+    const claims = this.#claims.get(write.session) ?? this.#begin(write);
+    return sequence > Math.max(claims.highest, session.highest) || !this.#isKnown(claims, sequence);
+  }
+
+  /** Whether this leader has proposed a later write of the session. */
+  hasLater({ session, sequence }: NumberedWrite): boolean {
+    return (this.#claims.get(session)?.highest ?? 0) > sequence;
+  }
+
+  /** Whether a copy was proposed and may still be undecided. */
+  isClaimed({ session, sequence }: NumberedWrite): boolean {
+    return this.#claims.get(session)?.sequences.includes(sequence) === true;
+  }
+
+  /** Removes a write's claim. Call it only when the proposed copy is certain to have had no effect. */
+  release({ session, sequence }: NumberedWrite): void {
+    const claims = this.#claims.get(session);
+    const at = claims?.sequences.indexOf(sequence) ?? -1;
+    if (at >= 0) claims!.sequences.splice(at, 1);
+  }
+
+  #claimsOf(write: NumberedWrite, version: Timestamp): Claims {
+    const claims = this.#claims.get(write.session) ?? this.#begin(write);
+    const { session } = claims;
+    // To all but its owner a session looks like one that does not exist.
+    if (session.owner !== write.owner) throw sessionExpired(write);
+    if (session.isForgotten || session.isIdleAt(version)) throw sessionExpired(write);
+    if (write.sequence < session.floor) throw answeredBefore(write);
+    return claims;
+  }
+
+  #isKnown({ session, sequences }: Claims, sequence: number): boolean {
+    return sequences.includes(sequence) || session.find(sequence) !== undefined;
+  }
+
+  #note(claims: Claims, sequence: number): void {
+    claims.sequences.push(sequence);
+    if (sequence > claims.highest) claims.highest = sequence;
+    if (claims.sequences.length < claims.pruneAt) return;
+    const { floor } = claims.session;
+    claims.sequences = claims.sequences.filter((each) => each >= floor);
+    claims.pruneAt = 2 * Math.max(PRUNE_CLAIMS, claims.sequences.length);
+  }
+
+  #begin(write: NumberedWrite): Claims {
+    const session = this.#table.get(write.session);
+    if (session === undefined) throw sessionExpired(write);
+    if (this.#claims.size >= SESSIONS_KEPT) {
+      for (const [id, each] of this.#claims) if (each.session.isForgotten) this.#claims.delete(id);
+    }
+    const claims = { session, sequences: [], highest: 0, pruneAt: PRUNE_CLAIMS };
+    this.#claims.set(write.session, claims);
+    return claims;
+  }
+}
+
+/** The session is unknown. A write that was sent only once certainly had no effect. */
+function sessionExpired({ session, isRepeated }: NumberedWrite): Error {
+  const message = isRepeated
+    ? "the cluster has forgotten the session of this write, so it is unknown whether it happened; read before you repeat it"
+    : "the cluster does not know the session of this write; nothing happened, begin another session";
+  const outcome = isRepeated ? "unknown" : "none";
+  return protocolError("SESSION_EXPIRED", message, { outcome, details: { session } });
+}
+
+export function answeredBefore({ session, sequence }: NumberedWrite): Error {
+  const message = `write ${sequence} of the session was answered before; it is not executed again`;
+  return protocolError("SESSION_EXPIRED", message, { outcome: "unknown", details: { session } });
+}
+
+export function writeKnown({ session, sequence }: NumberedWrite): Error {
+  const message = `another copy of write ${sequence} of the session came first; its answer counts`;
+  return serverError("SERVER_WRITE_KNOWN", message, { details: { session, sequence } });
+}
+
+function tooManyRecords(): Error {
+  const message = `${RECORDS_MAX} writes of the session wait for one that is not answered; try again later`;
+  return protocolError("OVERLOADED", message);
+}

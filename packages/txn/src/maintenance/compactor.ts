@@ -1,0 +1,333 @@
+import {
+  PAGE_MOVE_FRAMES,
+  PageMove,
+  Descent,
+  NEWEST_VERSION,
+  Probe,
+  type ReplacedRowListener,
+  ReplacedRows,
+  TreeFill,
+  ValueMove,
+} from "@kvs/btree";
+import { type Environment, Mutex, isKvsError, scheduleUpkeep, yieldTurn } from "@kvs/env";
+import { NO_PAGE, PAGE_BYTES, type PageId, type Pager } from "@kvs/pager";
+import { type Wal } from "@kvs/wal";
+import { type MiniTransaction, attemptMini, repeatUntilDone } from "../commit/mini-transaction.ts";
+import { type BatchQueue } from "../commit/batch-queue.ts";
+import { ensureUrgentLog, preferredSegmentBytes } from "../commit/space-reservation.ts";
+import { type Checkpointer } from "../recovery/checkpoint.ts";
+import { RECORD_PADDING } from "../recovery/engine-record.ts";
+import { type Forest, type TreeHandle, rootLevelOf } from "../forest.ts";
+import { type MutationGuard } from "../commit/mutation-guard.ts";
+import { type Timestamp } from "../timestamp.ts";
+
+/** Leaves looked at in one turn among the batches: a few milliseconds at most. */
+const LEAVES_PER_TURN = 8;
+/** Log that one turn may write: of each leaf two images, of its parent and a bitmap page one each. */
+const LOG_BYTES_PER_TURN: number = LEAVES_PER_TURN * (24 << 10);
+/** Fewer frames than this are left to the batches. */
+const FRAMES_MIN: number = 8 * PAGE_MOVE_FRAMES;
+/** Long values move below the pages in use and this share more, so that few of them have to be cut into pieces. */
+const VALUE_SLACK_SHARE = 1 / 16;
+/** A slow job moves no pages in a file of which this share is in use. */
+const DENSE_SHARE = 3 / 4;
+/** Slow work pauses after so long, for as long as it has worked. */
+const SLOW_WORK_MS = 5;
+
+export interface CompactorDependencies {
+  readonly environment: Environment;
+  readonly forest: Forest;
+  readonly pager: Pager;
+  readonly wal: Wal;
+  readonly mini: MiniTransaction;
+  readonly guard: MutationGuard;
+  readonly queue: BatchQueue;
+  readonly checkpointer: Checkpointer;
+  readonly horizon: () => Timestamp;
+}
+
+/** What a compaction did. */
+export interface CompactionReport {
+  /** Pages in use before and after. */
+  readonly pagesBefore: number;
+  readonly pagesAfter: number;
+  /** Pages moved towards the file's start. */
+  readonly pagesMoved: number;
+  /** Bytes by which the page file is shorter. */
+  readonly bytesReturned: number;
+}
+
+/**
+ * Makes a store small: removes what no reader can need, fills leaves that are half empty, moves pages
+ * from the end of the file into holes, and gives the end back to the file system. All of it in small
+ * steps among the batches: nobody waits for more than one turn.
+ *
+ * One job runs at a time. The slow ones are `SpaceReclaimer`'s: they take half of the time at most, keep no process alive,
+ * and end early when `run` is called.
+ */
+export class Compactor {
+  readonly #deps: CompactorDependencies;
+  readonly #jobs = new Mutex();
+  #isStopped = false;
+  /** Whether the job under way is a slow one, and when it last paused. */
+  #isSlow = false;
+  #pausedMs = 0;
+  #endPause: (() => void) | undefined;
+  #running: Promise<CompactionReport> | undefined;
+
+  constructor(deps: CompactorDependencies) {
+    this.#deps = deps;
+  }
+
+  /** Pages of the file that are in use. */
+  get usedPages(): number {
+    const { pager } = this.#deps;
+    return pager.pageCount - pager.space.freePages;
+  }
+
+  /** Compacts the whole store. A second call while one is under way is the same. */
+  run(): Promise<CompactionReport> {
+    this.#running ??= this.#jobs
+      .run(() => this.#run())
+      .finally(() => {
+        this.#running = undefined;
+      });
+    this.#endPause?.();
+    return this.#running;
+  }
+
+  /**
+   * Removes what no reader can need from all leaves. Returns false if it ended early.
+   *
+   * @param onReplaced Hears of the old versions of each leaf before that, also of those that then go.
+   */
+  async vacuumSlowly(onReplaced?: ReplacedRowListener): Promise<boolean> {
+    let isWhole = false;
+    await this.#runSlowly(async () => {
+      for (const tree of this.#deps.forest.all())
+        await this.#prune(tree, onReplaced && new ReplacedRows(onReplaced));
+      isWhole = !this.#mustEnd;
+    });
+    return isWhole;
+  }
+
+  /** Gives the free pages back to the file system. */
+  shortenPagesSlowly(): Promise<void> {
+    const { pager, checkpointer } = this.#deps;
+    return this.#runSlowly(async () => {
+      // Otherwise most free pages lie at the end, and the checkpoint alone gives them back.
+      if (this.usedPages < pager.space.usedEnd * DENSE_SHARE) await this.#rearrange();
+      if (!this.#mustEnd) await checkpointer.run();
+    });
+  }
+
+  /** Makes the log as short as suits the data. */
+  shortenLogSlowly(): Promise<void> {
+    return this.#runSlowly(() => this.#shortenLog());
+  }
+
+  /** Begins no more steps, and waits for the one under way. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#endPause?.();
+    await this.#jobs.run(() => Promise.resolve());
+  }
+
+  /** The first checkpoint drops the log of the compaction; what it leaves to be reused goes, too. */
+  async shortenFiles(): Promise<void> {
+    const { checkpointer, queue, wal } = this.#deps;
+    await checkpointer.run();
+    await queue.exclusive(() => wal.dropSpares()); // no batch counts on room that it has asked for
+  }
+
+  get #mustEnd(): boolean {
+    return this.#isStopped || (this.#isSlow && this.#running !== undefined);
+  }
+
+  #runSlowly(job: () => Promise<void>): Promise<void> {
+    return this.#jobs.run(async () => {
+      this.#isSlow = true;
+      this.#pausedMs = this.#deps.environment.clock.monotonicMs();
+      try {
+        if (!this.#mustEnd) await job();
+      } finally {
+        this.#isSlow = false;
+      }
+    });
+  }
+
+  async #run(): Promise<CompactionReport> {
+    const { pager } = this.#deps;
+    const pageCount = pager.pageCount;
+    const pagesBefore = this.usedPages;
+    const pagesMoved = await this.#rearrange();
+    if (!this.#mustEnd) await this.#shortenLog();
+    const bytesReturned = Math.max(0, pageCount - pager.pageCount) * PAGE_BYTES;
+    return { pagesBefore, pagesAfter: this.usedPages, pagesMoved, bytesReturned };
+  }
+
+  /** Brings all that is in use to the start of the file. Returns how many pages moved. */
+  async #rearrange(): Promise<number> {
+    const { forest, pager } = this.#deps;
+    for (const tree of forest.all()) {
+      await this.#prune(tree);
+      await this.#fill(tree);
+    }
+    if (pager.frameCount < FRAMES_MIN) return 0;
+    let moved = 0;
+    // Values go first: they need the long gaps, while the page of a tree fits into any.
+    for (const tree of forest.all()) moved += await this.#moveValues(tree);
+    for (const tree of forest.all()) moved += await this.#moveDown(tree);
+    return moved;
+  }
+
+  /**
+   * Shortens both files. A log whose segments are longer than suits the data is padded to the end of its segment, and a
+   * second checkpoint drops that one. The first has freed the space that the short segments need on a full disk.
+   */
+  async #shortenLog(): Promise<void> {
+    const { environment, wal } = this.#deps;
+    await this.shortenFiles();
+    wal.preferSegments(preferredSegmentBytes(this.usedPages * PAGE_BYTES));
+    if (!wal.canShortenSegments || this.#mustEnd) return;
+    let padding: Uint8Array = NO_KEY;
+    await wal.shortenSegments((bytes) => {
+      if (this.#mustEnd) return false;
+      // Zeros would not fill a log that is compressed.
+      if (padding.length < bytes) padding = environment.random.fill(new Uint8Array(bytes));
+      wal.append(RECORD_PADDING, padding, bytes);
+      return true;
+    });
+    if (!this.#mustEnd) await this.shortenFiles();
+  }
+
+  /** Removes from every leaf what nobody can need: else full leaves would be full of that. */
+  #prune(tree: TreeHandle, replaced?: ReplacedRows): Promise<void> {
+    const prune = async (probe: Probe): Promise<void> => {
+      tree.writer.begin(probe);
+      await this.#repeat(() => tree.writer.vacuum(this.#deps.horizon()));
+    };
+    return this.#eachPage(tree, 0, prune, replaced);
+  }
+
+  /** Fills every leaf from the next. */
+  async #fill(tree: TreeHandle): Promise<void> {
+    const fill = new TreeFill(tree.state, this.#deps.pager, this.#deps.mini);
+    fill.begin(new Probe().set(NO_KEY, 0, NEWEST_VERSION));
+    await this.#inTurns(async () => {
+      let isLast = false;
+      await this.#repeat(() => {
+        isLast = fill.step();
+        return true;
+      });
+      return isLast;
+    });
+  }
+
+  /** Moves long values away from the end of the file. Returns how many pages moved. */
+  async #moveValues(tree: TreeHandle): Promise<number> {
+    const { pager, mini } = this.#deps;
+    const move = new ValueMove(tree.state, pager, mini);
+    await this.#inTurns(async () => {
+      const end = Math.ceil(this.usedPages * (1 + VALUE_SLACK_SHARE));
+      return end >= pager.pageCount || attemptMini(this.#deps, () => move.step(end));
+    });
+    return move.pageCount;
+  }
+
+  /** Moves pages that lie behind as many places as pages are in use. The upper levels go first. */
+  async #moveDown(tree: TreeHandle): Promise<number> {
+    const { pager, mini } = this.#deps;
+    const move = new PageMove(tree.state, pager, mini);
+    let moved = 0;
+    for (let level = (await rootLevelOf(tree.state, pager)) - 1; level >= 0; level--) {
+      await this.#eachPage(tree, level, async (probe, page) => {
+        if (page >= this.usedPages && (await this.#move(move, probe, level))) moved++;
+      });
+    }
+    return moved;
+  }
+
+  /** Visits the pages of a level from left to right, each with a position that belongs there. */
+  async #eachPage(
+    tree: TreeHandle,
+    level: number,
+    visit: (probe: Probe, page: PageId) => Promise<void>,
+    replaced?: ReplacedRows,
+  ): Promise<void> {
+    const { pager } = this.#deps;
+    const descent = new Descent(tree.state, pager);
+    const probe = new Probe().set(NO_KEY, 0, NEWEST_VERSION);
+    await this.#inTurns(async () => {
+      if (level > 0 && (await rootLevelOf(tree.state, pager)) <= level) return true; // it has become lower
+      descent.probe.copyFrom(probe);
+      descent.restart();
+      const page = await pager.attempt(() => {
+        descent.reachWithFences(level);
+        replaced?.visit(descent.view, descent.probe);
+        return descent.pageAt(level);
+      });
+      await visit(probe, page);
+      const { high } = descent;
+      if (high.isFinite) probe.set(high.bytes, high.length, high.version);
+      return !high.isFinite;
+    });
+  }
+
+  async #move(move: PageMove, probe: Probe, level: number): Promise<boolean> {
+    let hasMoved = false;
+    move.begin(probe, level);
+    await this.#repeat(() => {
+      hasMoved = move.run() !== NO_PAGE;
+      return true;
+    });
+    this.#deps.mini.startAttempt(); // a place that was too high is given back
+    return hasMoved;
+  }
+
+  /** Repeats `step` until it returns true, a few at a time among the batches. */
+  async #inTurns(step: () => Promise<boolean>): Promise<void> {
+    const { queue, wal } = this.#deps;
+    for (let isDone = false; !isDone && !this.#mustEnd;) {
+      await this.#makeLog();
+      isDone = await queue.exclusive(async () => {
+        await wal.room();
+        await ensureUrgentLog(wal, LOG_BYTES_PER_TURN);
+        for (let leaves = 0; leaves < LEAVES_PER_TURN; leaves++) if (await step()) return true;
+        return false;
+      });
+      await this.#pause();
+    }
+  }
+
+  async #pause(): Promise<void> {
+    const { clock } = this.#deps.environment;
+    const workedMs = clock.monotonicMs() - this.#pausedMs;
+    if (!this.#isSlow || this.#mustEnd || workedMs < SLOW_WORK_MS) return yieldTurn(clock);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = scheduleUpkeep(clock, workedMs, resolve);
+    this.#endPause = resolve;
+    await promise;
+    timer.cancel();
+    this.#pausedMs = clock.monotonicMs();
+  }
+
+  /** A checkpoint keeps the log of a long compaction short. On a full disk it sets log free for the next turns. */
+  async #makeLog(): Promise<void> {
+    const { wal, checkpointer } = this.#deps;
+    if (checkpointer.logBytes > LOG_BYTES_PER_TURN && checkpointer.isLogLong)
+      await checkpointer.run();
+    try {
+      await ensureUrgentLog(wal, LOG_BYTES_PER_TURN);
+    } catch (error) {
+      if (!isKvsError(error, "WAL_DISK_FULL") || !checkpointer.hasLogToDrop) throw error;
+      await checkpointer.run();
+    }
+  }
+
+  #repeat(step: () => boolean): Promise<void> {
+    return repeatUntilDone(this.#deps, step);
+  }
+}
+
+const NO_KEY = new Uint8Array(0);

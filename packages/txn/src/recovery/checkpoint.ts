@@ -1,0 +1,379 @@
+import { ByteWriter, FIRST_FORMAT } from "@kvs/codec";
+import { type Environment, Mutex, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
+import { PAGE_BYTES, type PageFileHeader, type PageId, type Pager, toPageLsn } from "@kvs/pager";
+import { type Wal } from "@kvs/wal";
+import { ensureLastLog, preferredSegmentBytes } from "../commit/space-reservation.ts";
+import {
+  RECORD_BEGIN_CHECKPOINT,
+  RECORD_END_CHECKPOINT,
+  writeBeginCheckpoint,
+} from "./engine-record.ts";
+import { type Forest } from "../forest.ts";
+import { type History } from "../history.ts";
+import { type MiniTransaction } from "../commit/mini-transaction.ts";
+import { type MutationGuard } from "../commit/mutation-guard.ts";
+import { type Publisher } from "../commit/publisher.ts";
+import { type ResolvedStoreOptions } from "../store-options.ts";
+import { withoutEffect } from "../txn-error.ts";
+
+/** Log that a checkpoint writes. */
+const LOG_BYTES = 1024;
+/** Pages from one sync to the next: 8 MiB. A write of the log may wait for as long as the disk takes for them. */
+const SYNC_PAGES = 2048;
+/** Spare segments of the log: each is an open file, and is searched after a crash. */
+const SPARES_MAX = 8;
+/** They are kept only where so many times their size is free: else pages may need the space. */
+const SPARES_FREE_FACTOR = 4;
+
+export interface CheckpointerDependencies {
+  readonly environment: Environment;
+  readonly pager: Pager;
+  readonly wal: Wal;
+  readonly guard: MutationGuard;
+  readonly mini: MiniTransaction;
+  readonly publisher: Publisher;
+  readonly forest: Forest;
+  /** Who still reads the log. */
+  readonly holds: LogHolds;
+  readonly history?: History;
+  readonly options: Pick<ResolvedStoreOptions, "path" | "checkpointLogBytes" | "segmentBytes">;
+  /** What the page file's header says now; replaced by each checkpoint. */
+  header: PageFileHeader;
+}
+
+/**
+ * Bounds what recovery has to read. Writers go on meanwhile.
+ *
+ * 1. BEGIN goes to the log, with the batches that are not decided. From here on, the first change of
+ *    each page is logged as an image.
+ * 2. Every page that was changed before is written and synced, in slices. One that is freed meanwhile
+ *    is not written, so the record that frees it is made durable in its place.
+ * 3. Both copies of the header say where redo begins: at BEGIN. One may be damaged later.
+ * 4. END goes to the log, and the log before BEGIN, or before the first record of the oldest batch
+ *    named in it, is dropped.
+ * 5. Pages at the file's end that were free at BEGIN, and still are, go back to the file system.
+ *
+ * A crash in between leaves the previous checkpoint in force: its header, its log, and, for pages
+ * torn in step 2, the images since it.
+ *
+ * Source: Mohan et al., "ARIES" (1992), §5.4, fuzzy checkpoints.
+ */
+export class Checkpointer {
+  readonly #deps: CheckpointerDependencies;
+  readonly #mutex = new Mutex();
+  readonly #writer = new ByteWriter();
+  #beginLsn: number;
+  #neededFrom = 0;
+  #count = 0;
+  /** The next header has it at least. */
+  #nextFormat = 0;
+  /** Called when `neededFrom` has moved, before the log is cut: whoever retains it may let go. */
+  beforeTruncation: (() => void) | undefined;
+
+  constructor(deps: CheckpointerDependencies) {
+    this.#deps = deps;
+    this.#beginLsn = Math.max(deps.header.checkpointLsn, deps.wal.stats().headPosition);
+  }
+
+  /** Checkpoints completed since the store was opened. */
+  get count(): number {
+    return this.#count;
+  }
+
+  /** Bytes of log since the latest complete checkpoint began: what recovery would read. */
+  get logBytes(): number {
+    return this.#deps.wal.endLsn - this.#beginLsn;
+  }
+
+  /** Whether that is so much that a checkpoint is due. */
+  get isLogLong(): boolean {
+    return this.logBytes > this.#deps.options.checkpointLogBytes;
+  }
+
+  /** Whether a checkpoint now would set segments of the log free: none that a copy or an archive needs. */
+  get hasLogToDrop(): boolean {
+    const { wal, holds } = this.#deps;
+    const to = Math.min(wal.endLsn - 1, holds.lowest, wal.heldFrom);
+    return to >= wal.segmentEndOf(wal.headPosition);
+  }
+
+  /** Recovery reads no log before this position. Known from the first checkpoint after the open on. */
+  get neededFrom(): number {
+    return this.#neededFrom;
+  }
+
+  /** Names the catalog in the headers from the next checkpoint on: the store is complete then. */
+  setCatalogRoot(catalogRoot: PageId): void {
+    this.#deps.header = { ...this.#deps.header, catalogRoot };
+  }
+
+  /** The format of the data, as the headers durably say. */
+  get format(): number {
+    return this.#deps.header.format ?? FIRST_FORMAT;
+  }
+
+  /** Notes a newer format of the data, durably, in both copies of the header. @throws {KvsError} as `run`. */
+  async raiseFormat(format: number): Promise<void> {
+    this.#nextFormat = Math.max(format, this.#nextFormat);
+    if (format > this.format) await this.run();
+  }
+
+  /**
+   * Makes one checkpoint; a second call waits for the first, then makes its own.
+   *
+   * @throws {KvsError} `TXN_POISONED`; `DISK_FULL`, `WAL_DISK_FULL` (retryable): the one before
+   *   stays in force.
+   */
+  run(isClean = false): Promise<void> {
+    return this.#mutex.run(() => this.#run(isClean));
+  }
+
+  /**
+   * Runs `body` while no checkpoint is under way: the files' header is that of the latest one. If there
+   * was none in this life of the store, or `isDue` says so, one is made before.
+   */
+  runBetween<T>(isDue: () => boolean, body: () => Promise<T>): Promise<T> {
+    return this.#mutex.run(async () => {
+      if (this.#count === 0 || isDue()) await this.#run(false);
+      return body();
+    });
+  }
+
+  async #run(isClean: boolean): Promise<void> {
+    try {
+      await this.#make(isClean);
+    } catch (error) {
+      if (isKvsError(error) && error.retryable) throw withoutEffect(error);
+      const isFinal = isKvsError(error, "PAGER_WRITE_FAILED", "WAL_SYNC_FAILED");
+      if (isFinal) this.#deps.guard.poison(error); // so that writers are told why
+      throw error;
+    }
+  }
+
+  async #make(isClean: boolean): Promise<void> {
+    const { environment, pager, wal, guard, mini, publisher, forest } = this.#deps;
+    guard.requireSound();
+    const { isLogLong } = this;
+    await ensureLastLog(wal, LOG_BYTES);
+    const { beginLsn, beginStart, keepFrom, regionCount } = this.#begin();
+    const { publishedTs } = publisher; // the log that would tell of it goes, and `durableTs` may lag behind it
+    const history = this.#deps.history?.toHeader(); // of the same moment, so its base is a commit that survives
+    await wal.sync(beginLsn);
+    await pager.flushBefore(toPageLsn(beginLsn), { syncPages: SYNC_PAGES });
+    await wal.sync(mini.freedLsn);
+    await pager.datasync();
+    guard.requireSound();
+    environment.hooks.probe("txn.checkpoint-flushed");
+    const header: PageFileHeader = {
+      ...this.#deps.header,
+      format: Math.max(this.format, this.#nextFormat),
+      checkpointLsn: toPageLsn(beginLsn),
+      redoLsn: toPageLsn(beginStart),
+      regionCount,
+      publishedTimestamp: Math.max(publishedTs, publisher.durableTs),
+      nextTreeId: forest.nextTreeId,
+      isClean,
+      history,
+    };
+    await pager.writeHeader(header);
+    await pager.writeHeader(header); // both copies, for the log that the one before needs goes now
+    this.#deps.header = header;
+    if (history !== undefined) this.#deps.history!.noteDurable(history);
+    this.#beginLsn = beginLsn;
+    this.#neededFrom = keepFrom;
+    this.#writer.reset();
+    this.#writer.u64(beginLsn);
+    wal.append(RECORD_END_CHECKPOINT, this.#writer.view());
+    const { holds } = this.#deps;
+    const spares = isLogLong && !isClean ? await this.#sparesForNextRound() : undefined;
+    if (wal.stats().segmentBytes < this.#deps.options.segmentBytes) await this.#preferSegments();
+    this.beforeTruncation?.();
+    await wal.truncateBefore(Math.min(keepFrom, holds.lowest), spares);
+    this.#count++;
+    // Whoever reads an older part of the log may come to pages that were in use then.
+    if (!holds.isHeld) await pager.trimTail();
+  }
+
+  /**
+   * The segments that a busy log fills until its next checkpoint. With fewer spare ones it would remove files only to
+   * make them again, and a new one is written twice: first with zeros. `undefined`: as few as usual.
+   */
+  async #sparesForNextRound(): Promise<number | undefined> {
+    const { wal, options } = this.#deps;
+    const { segmentBytes } = wal.stats();
+    const count = Math.min(Math.ceil(options.checkpointLogBytes / segmentBytes) + 1, SPARES_MAX);
+    const freeBytes = await this.#freeBytes();
+    return freeBytes >= SPARES_FREE_FACTOR * count * segmentBytes ? count : undefined;
+  }
+
+  /** Lets the log's segments grow with the data, unless the disk is so full that the log has to reuse those that it has. */
+  async #preferSegments(): Promise<void> {
+    const { pager, wal } = this.#deps;
+    const dataBytes = (pager.pageCount - pager.space.freePages) * PAGE_BYTES;
+    const affordableBytes = (await this.#freeBytes()) / SPARES_FREE_FACTOR;
+    wal.preferSegments(Math.min(preferredSegmentBytes(dataBytes), affordableBytes));
+  }
+
+  /** 0 if it is not known. */
+  async #freeBytes(): Promise<number> {
+    const { environment, options } = this.#deps;
+    try {
+      return (await environment.disk.space(options.path)).freeBytes;
+    } catch (error) {
+      if (isKvsError(error)) return 0;
+      throw error;
+    }
+  }
+
+  #begin(): { beginLsn: number; beginStart: number; keepFrom: number; regionCount: number } {
+    const { wal, mini, pager } = this.#deps;
+    const active = mini.active();
+    const firstStart = active?.firstStart;
+    this.#writer.reset();
+    writeBeginCheckpoint(this.#writer, active === undefined ? [] : [active]);
+    const beginLsn = wal.append(RECORD_BEGIN_CHECKPOINT, this.#writer.view());
+    const beginStart = wal.lastStart;
+    mini.checkpointLsn = beginLsn;
+    pager.markTail();
+    return {
+      beginLsn,
+      beginStart,
+      keepFrom: Math.min(beginStart, firstStart ?? beginStart),
+      regionCount: pager.space.regionCount, // of a later one the header may be durable, the log not
+    };
+  }
+}
+
+/** Log that a checkpoint itself writes: with no more than that there is nothing to do. */
+const IDLE_LOG_BYTES = 256;
+/** Writers are slowed down from this many times the bound on, */
+const SLOW_FROM = 1.5;
+/** a little more with each byte, until at so many times the bound */
+const SLOWEST_AT = 3;
+/** each batch waits this long. */
+const DELAY_MS_MAX = 50;
+/** The pause after a failed checkpoint doubles from the first of these to the second. */
+const RETRY_MS = 1000;
+const RETRY_MS_MAX = 60_000;
+
+export interface CheckpointScheduleDependencies {
+  readonly environment: Environment;
+  readonly checkpointer: Checkpointer;
+  /** Log bytes after which a checkpoint begins. */
+  readonly logBytes: number;
+  /** Time after which one begins, if anything was written. */
+  readonly intervalMs: number;
+}
+
+/**
+ * Decides when checkpoints begin by themselves: after so much time, and after so much log. One at a
+ * time. After a failure, batches begin none for a while. They must not leave it to the timer, because
+ * the log would grow until then, and slow every writer down.
+ */
+export class CheckpointSchedule {
+  readonly #deps: CheckpointScheduleDependencies;
+  #timer: Timer | undefined;
+  #isRunning = false;
+  #failureCount = 0;
+  #retryAtMs = -Infinity;
+  #isStopped = false;
+
+  constructor(deps: CheckpointScheduleDependencies) {
+    this.#deps = deps;
+  }
+
+  /** Begins to count the time. */
+  start(): void {
+    const { environment, checkpointer, intervalMs } = this.#deps;
+    this.#timer = scheduleUpkeep(environment.clock, intervalMs, () => {
+      if (checkpointer.logBytes > IDLE_LOG_BYTES) this.#begin();
+      if (!this.#isStopped) this.start();
+    });
+  }
+
+  /** Looks whether the log has become long enough. */
+  noteLog(): void {
+    const { environment, checkpointer } = this.#deps;
+    if (checkpointer.isLogLong && environment.clock.monotonicMs() >= this.#retryAtMs) this.#begin();
+  }
+
+  /**
+   * How long a batch should wait before it begins: 0 while checkpoints keep up with the log. It grows
+   * gently, so that writers come down to the disk's pace without ever standing still.
+   */
+  get delayMs(): number {
+    const times = this.#deps.checkpointer.logBytes / this.#deps.logBytes;
+    if (times <= SLOW_FROM) return 0;
+    return DELAY_MS_MAX * Math.min(1, (times - SLOW_FROM) / (SLOWEST_AT - SLOW_FROM));
+  }
+
+  /** The log could not get its next segment: a checkpoint sets old ones free, if there are any. */
+  noteFullLog(): void {
+    if (this.#deps.checkpointer.hasLogToDrop) this.#begin();
+  }
+
+  /** The store was recovered: a checkpoint, while it is in use already, makes the next recovery short. */
+  noteRecovered(): void {
+    this.#begin();
+  }
+
+  /** Begins no more checkpoints. One under way goes on. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  #begin(): void {
+    if (this.#isRunning || this.#isStopped) return;
+    this.#isRunning = true;
+    const { environment, checkpointer } = this.#deps;
+    checkpointer
+      .run()
+      .then(() => {
+        this.#failureCount = 0;
+        this.#retryAtMs = -Infinity;
+      })
+      .catch((error: unknown) => {
+        const pauseMs = Math.min(RETRY_MS * 2 ** this.#failureCount++, RETRY_MS_MAX);
+        this.#retryAtMs = environment.clock.monotonicMs() + pauseMs;
+        const fields = { error: String(error) };
+        environment.trace.event("error", "txn.checkpoint", "a checkpoint failed", fields);
+      })
+      .finally(() => {
+        this.#isRunning = false;
+      });
+  }
+}
+
+/**
+ * Keeps the log from being cut while somebody still reads it: a copy under way, for one. Checkpoints
+ * ask for `lowest` before they cut.
+ */
+export class LogHolds {
+  readonly #positions = new Set<{ readonly position: number }>();
+
+  /** Whether anybody holds the log. */
+  get isHeld(): boolean {
+    return this.#positions.size > 0;
+  }
+
+  /** The log stays from here on; `Infinity` if nobody holds it. */
+  get lowest(): number {
+    let lowest = Infinity;
+    for (const { position } of this.#positions) lowest = Math.min(lowest, position);
+    return lowest;
+  }
+
+  /**
+   * Keeps the log from `position` on.
+   *
+   * @returns What lets it go. A second call does nothing.
+   */
+  hold(position: number): () => void {
+    const held = { position };
+    this.#positions.add(held);
+    return () => {
+      this.#positions.delete(held);
+    };
+  }
+}
