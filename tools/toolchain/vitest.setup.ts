@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import { afterEach, beforeAll, expect } from "vitest";
 import { processorMs } from "../tidy/src/processor-time.ts";
-import { repeats } from "../../vitest.config.ts";
+import { repeats } from "./seeds.ts";
 
 const FAST_CHECK = "node_modules/fast-check/lib/fast-check.js";
 

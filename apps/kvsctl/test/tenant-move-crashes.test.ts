@@ -10,7 +10,7 @@ import { type DataRequest, type Database } from "@kvs/protocol";
 import { ReplicatedNode, Server } from "@kvs/server";
 import { Simulation, subsetsInTurn } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { CommandFailure } from "../src/invocation.ts";
 import { moveTenant } from "../src/tenants/move-tenant.ts";
 import { hooked } from "./hooked-database.ts";

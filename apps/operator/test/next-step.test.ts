@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { describe, expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { clusterStatus } from "../src/cluster-status.ts";
 import { nextStep } from "../src/next-step.ts";
 import type { NodeAnswer, Observed } from "../src/observed.ts";

@@ -3,7 +3,7 @@ import { type KvsError } from "@kvs/env";
 import { forEachSeedAsync } from "@kvs/sim";
 import { timestampToMs } from "@kvs/txn";
 import { describe, expect, test, vi } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import {
   type BackupWriter,
   type ObjectStore,

@@ -3,7 +3,7 @@ import { type Environment, type KvsError, sleep } from "@kvs/env";
 import { InstantWorld, SimStorage, forEachSeedAsync } from "@kvs/sim";
 import { Store, type Timestamp } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import {
   BackupWriter,
   openStoreSource,

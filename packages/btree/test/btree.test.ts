@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { createRandom, pick, shuffle } from "@kvs/env";
 import { NO_PAGE, type PageId, PageView, bitOf, bitmapPageOf, hasBit } from "@kvs/pager";
 import { type SimStorage } from "@kvs/sim";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { type Random, createRandom } from "@kvs/env";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { BulkLoad } from "../src/bulk-load.ts";
 import { Descent } from "../src/descent.ts";
 import { hasKey, lowerBound } from "../src/search.ts";

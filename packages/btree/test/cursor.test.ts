@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { createRandom, pick } from "@kvs/env";
 import { positionAt } from "../src/page-check.ts";
 import { PageEditor } from "../src/page-editor.ts";

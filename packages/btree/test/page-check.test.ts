@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { createRandom } from "@kvs/env";
 import { PAGE_BYTES, PAGE_OVERFLOW, PageView } from "@kvs/pager";
 import { checkPage, comparePositions } from "../src/page-check.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { createRandom } from "@kvs/env";
 import { NO_PAGE, PageMiss } from "@kvs/pager";
 import { type Cursor } from "../src/cursor.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { ByteWriter } from "@kvs/codec";
 import { type Random, createRandom, isKvsError } from "@kvs/env";
 import {

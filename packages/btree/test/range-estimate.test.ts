@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { createRandom } from "@kvs/env";
 import { NEWEST_VERSION, Probe } from "../src/probe.ts";
 import { type RangeEstimate, RangeEstimator } from "../src/range-estimate.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { createRandom, pick } from "@kvs/env";
 import { type PageId } from "@kvs/pager";
 import { Descent } from "../src/descent.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type Random, createRandom } from "@kvs/env";
 import { NEWEST_VERSION, Probe } from "../src/probe.ts";
 import { TreeFill } from "../src/tree-fill.ts";

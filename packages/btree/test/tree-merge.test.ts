@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createRandom, shuffle } from "@kvs/env";
 import { type PageId } from "@kvs/pager";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { Descent } from "../src/descent.ts";
 import { positionsOf } from "../src/page-check.ts";
 import { childAt, entryCount, pageLevel, prefixLength, usedBytes } from "../src/tree-page.ts";

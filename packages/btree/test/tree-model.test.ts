@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { type Random, createRandom, pick } from "@kvs/env";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { MemoryPages, type MemoryPagesOptions } from "./memory-pages.ts";
 import { Model, TestTree, drawKey, drawValue, expectSameRows, visibleAt } from "./test-tree.ts";
 

@@ -1,6 +1,6 @@
 import { KvsError, type Random, pick, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type ClusterWorld, withCluster } from "./cluster-world.ts";
 import { Ledger } from "./ledger.ts";
 import { failureOf } from "./world.ts";

@@ -2,7 +2,7 @@ import { type Environment, type Random, sleep } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
 import { type Simulation, drawFaultPlan, startNemesis } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { Ledger } from "./ledger.ts";
 import { type World, withServer } from "./world.ts";
 

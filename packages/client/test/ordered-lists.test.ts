@@ -3,7 +3,7 @@ import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
 import { type BulkOperation, BulkWriteError, type Database } from "@kvs/protocol";
 import { openDatabase } from "@kvs/query/engine";
 import { describe, expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type ReplicatedWorld, withReplicas } from "./replicated-world.ts";
 
 type Call = (db: Database, name: string) => Promise<unknown>;

@@ -2,7 +2,7 @@ import { type DocumentValue, type Key } from "@kvs/codec";
 import { type Database, type KeyEntry, type KeyRangeOptions } from "@kvs/protocol";
 import { forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { type WorldOptions, failureOf, withServer } from "./world.ts";
 
 /** Runs with rare branches on in some runs, and reads that wait in others. */

@@ -11,7 +11,7 @@ import {
 import { type Database } from "@kvs/protocol";
 import { openDatabase } from "@kvs/query/engine";
 import { expect, test } from "vitest";
-import { repeats, seeds } from "../../../vitest.config.ts";
+import { repeats, seeds } from "../../../tools/toolchain/seeds.ts";
 import { withReplicas } from "./replicated-world.ts";
 
 const VALUES = [0, 1, 1.5, new Double(1), 2n, "", "a", "a\0", null, true, new Date(5), { x: 1 }];

@@ -7,7 +7,7 @@ import {
   isKvsError,
 } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type ConnectedDatabase, connectWith } from "../src/connect-with.ts";
 import { type NodeName, withReplicas } from "./replicated-world.ts";
 

@@ -10,7 +10,7 @@ import {
   validateHistory,
 } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type World, withServer } from "./world.ts";
 
 const KEYS = ["a", "b", "c"];

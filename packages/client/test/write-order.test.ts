@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type ConnectedDatabase } from "../src/connect-with.ts";
 import {
   NODES,

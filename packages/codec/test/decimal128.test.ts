@@ -2,7 +2,7 @@ import * as bson from "bson";
 import * as fc from "fast-check";
 import { inspect } from "node:util";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { Decimal128 } from "../src/index.ts";
 import { decimal } from "./arbitrary.ts";
 import { errorOf, toHex } from "./hostile.ts";

@@ -4,7 +4,7 @@ import * as fc from "fast-check";
 import { Packr, Unpackr } from "msgpackr";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { ByteWriter } from "../src/byte-writer.ts";
 import { decodeDocument } from "../src/document-decode.ts";
 import { encodeDocument, encodeDocumentInto, tryEncodeWithout } from "../src/document-encode.ts";

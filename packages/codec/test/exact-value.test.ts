@@ -1,7 +1,7 @@
 import { deepStrictEqual } from "node:assert/strict";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import {
   type AnyDocument,
   Binary,

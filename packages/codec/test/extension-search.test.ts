@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { Unpackr } from "msgpackr";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import {
   Binary,
   type DocumentValue,

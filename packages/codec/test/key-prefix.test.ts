@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { compareBytes } from "../src/compare-bytes.ts";
 import { type Key, type KeyPart, compareKeys } from "../src/key.ts";
 import { keyPrefixRange } from "../src/key-prefix.ts";

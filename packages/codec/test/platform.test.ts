@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import * as chosen from "#platform";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import * as node from "../src/platform/node.ts";
 import * as portableFunctions from "../src/platform/portable.ts";
 

@@ -1,7 +1,7 @@
 import { AssertionFailure } from "@kvs/env";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { decodeUtf8, encodeUtf8, encodeUtf8Into, isUtf8, utf8Length } from "../src/utf8.ts";
 import { text } from "./arbitrary.ts";
 import { errorOf, fromHex } from "./hostile.ts";

@@ -1,7 +1,7 @@
 import { AssertionFailure } from "@kvs/env";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { decodeDocument } from "../src/document-decode.ts";
 import { encodeDocument } from "../src/document-encode.ts";
 import { type DocumentValue } from "../src/document-value.ts";

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type CompressibleRange, FrameCutter, FrameJoiner } from "../src/frame-pieces.ts";
 import { type Compressors, LONG_FRAME_BYTES, createRandom } from "../src/index.ts";
 import { deflaters, handThread, isSame, noise } from "./hand-compressors.ts";

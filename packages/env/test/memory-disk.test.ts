@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { MemoryDisk } from "../src/memory-disk.ts";
 import { AssertionFailure } from "../src/assert.ts";
 import { createRandom } from "../src/random.ts";

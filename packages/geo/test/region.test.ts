@@ -1,7 +1,7 @@
 import { type DocumentValue } from "@kvs/codec";
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { repeats, seeds } from "../../../vitest.config.ts";
+import { repeats, seeds } from "../../../tools/toolchain/seeds.ts";
 import { EARTH_RADIUS_METERS, anglesFrom, readRegion, relates } from "../src/index.ts";
 import {
   STRICT,

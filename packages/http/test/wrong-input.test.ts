@@ -1,7 +1,7 @@
 /** A broken invariant during a request ends the server, so no input may reach one. */
 import { type Random, createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import type { CompleteRoute } from "../src/route.ts";
 import { ROUTES } from "../src/routes/routes.ts";
 import type { Schema } from "../src/schema.ts";

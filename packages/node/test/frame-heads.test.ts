@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test, vi } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { FrameHeads, binaryFrame } from "../src/network/frame-heads.ts";
 
 /** A frame as a client sends it: masked, its length in as few bytes as it takes. */

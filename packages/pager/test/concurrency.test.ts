@@ -1,7 +1,7 @@
 import { type Environment, sleep } from "@kvs/env";
 import { Simulation, forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import {
   PAGE_LEAF,
   type PageId,

@@ -1,7 +1,7 @@
 import { KvsError, createRandom } from "@kvs/env";
 import { type DiskVerdict, forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import {
   PAGE_BITMAP,
   PAGE_BYTES,

@@ -1,7 +1,7 @@
 import { KvsError } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { FreeSpace } from "../src/free-space.ts";
 import {
   BITMAP_BITS,

@@ -1,7 +1,7 @@
 import { type KvsError, createRandom } from "@kvs/env";
 import { forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats, seeds } from "../../../vitest.config.ts";
+import { repeats, seeds } from "../../../tools/toolchain/seeds.ts";
 import {
   PAGE_LEAF,
   type PageId,

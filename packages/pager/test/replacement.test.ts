@@ -1,7 +1,7 @@
 import { createRandom } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { toPageId } from "../src/index.ts";
 import { Replacement } from "../src/replacement.ts";
 import {

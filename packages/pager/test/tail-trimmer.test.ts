@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { repeats, seeds } from "../../../vitest.config.ts";
+import { repeats, seeds } from "../../../tools/toolchain/seeds.ts";
 import { BITMAP_BITS, toPageId, toPageLsn } from "../src/index.ts";
 import { CountingLog, PATH, makeWorld, openPager, writePage } from "./fixture.ts";
 import { type CrashImage, LoggedPages, recoverAndCheck } from "./logged-pages.ts";

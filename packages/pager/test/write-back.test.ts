@@ -1,7 +1,7 @@
 import { KvsError, createRandom } from "@kvs/env";
 import { forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { PAGE_LEAF, PageView, formatPage, pageLsn, toPageId, toPageLsn } from "../src/index.ts";
 import { findPageFault } from "../src/page-seal.ts";
 import {

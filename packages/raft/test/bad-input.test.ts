@@ -1,6 +1,6 @@
 import { AssertionFailure, createRandom, pick } from "@kvs/env";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 
 import { describeState, findViolation } from "../src/core/inspect.ts";
 import { type DropReason } from "../src/core/validate.ts";

@@ -1,7 +1,7 @@
 import { createRandom, pick } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 
 import {
   changeConfiguration,

@@ -2,7 +2,7 @@ import { crc32 } from "@kvs/codec";
 import { AssertionFailure, type Random, createRandom, isKvsError } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 
 import { decodeFrame, encodeFrame } from "../src/codec/frame-codec.ts";
 import { decodeMessage } from "../src/codec/message-codec.ts";

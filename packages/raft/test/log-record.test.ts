@@ -1,7 +1,7 @@
 import { AssertionFailure, isKvsError } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 
 import { decodePayloadsRecord, decodeRecord } from "../src/wal/log-record.ts";
 

@@ -3,7 +3,7 @@ import { runInNewContext } from "node:vm";
 import { AssertionFailure, type Random } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 
 import {
   type EntryBatch,

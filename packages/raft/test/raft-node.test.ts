@@ -1,6 +1,6 @@
 import { isKvsError } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 
 import { chaos, hostsBut, powerCuts } from "./driver-chaos.ts";
 import { text } from "./counter.ts";

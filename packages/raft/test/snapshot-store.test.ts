@@ -2,7 +2,7 @@ import { crc32 } from "@kvs/codec";
 import { type Environment, createRandom } from "@kvs/env";
 import { type DiskVerdict, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 
 import { toConfiguration } from "../src/core/configuration.ts";
 import { DiskSnapshotStore } from "../src/driver/disk-snapshot-store.ts";

@@ -2,7 +2,7 @@ import { type Environment } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 
 import { type TransportSubject, transportConformance } from "../src/conformance/index.ts";
 import {

@@ -1,7 +1,7 @@
 import { AssertionFailure, createRandom, type Random } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 
 import { drawWrite, LogModel } from "../src/conformance/log-model.ts";
 import { LogReader } from "../src/conformance/log-store-conformance.ts";

@@ -1,6 +1,6 @@
 import { type Environment } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type AuditLog, type AuditOptions } from "../src/audit/audit-log.ts";
 import { isAskedFor, parseAuditRules } from "../src/audit/audit-rules.ts";
 import { readAudit } from "../src/audit/read-audit.ts";

@@ -2,7 +2,7 @@ import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
 import { type Connection, MemoryBudget, createRandom } from "@kvs/env";
 import { RequestCode } from "@kvs/protocol";
 import { expect, test, vi } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { type Message, Peer } from "./peer.ts";
 import { type World, countKeys, keyOf, withServer } from "./world.ts";
 

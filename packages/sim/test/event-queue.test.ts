@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { EventQueue, type SimEvent } from "../src/event-queue.ts";
 
 function event(atMicros: number, rank = 0, sequence = 0): SimEvent {

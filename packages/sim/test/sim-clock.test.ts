@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { Simulation } from "../src/simulation.ts";
 
 test("late timers are counted, late by at most what is said, and keep their order", async () => {

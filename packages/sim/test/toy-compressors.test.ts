@@ -1,6 +1,6 @@
 import { createRandom, isKvsError } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { toyCompressors } from "../src/toy-compressors.ts";
 
 /** Runs of all lengths, with single bytes between them. */

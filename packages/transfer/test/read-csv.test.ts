@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { type CsvTable, type CsvWishes, readCsvStream } from "../src/read-csv.ts";
 import { type SourceRecord } from "../src/source-record.ts";
 import { TransferFailure } from "../src/transfer-failure.ts";

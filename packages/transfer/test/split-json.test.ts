@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { splitJson, splitLines } from "../src/split-json.ts";
 import { type RecordText } from "../src/record-text.ts";
 import { bytesOf, collect, inChunks } from "./chunks.ts";

@@ -1,7 +1,7 @@
 import { createRandom, pick } from "@kvs/env";
 import { type DiskCall } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { MAIN_TREE } from "../src/commit/batch-format.ts";
 import {
   bytes,

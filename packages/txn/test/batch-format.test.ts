@@ -2,7 +2,7 @@ import { ByteWriter, compareBytes } from "@kvs/codec";
 import { type Clock, TurnBudget, createRandom, isKvsError } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 
 import {
   BatchReader,

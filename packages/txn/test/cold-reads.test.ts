@@ -1,7 +1,7 @@
 import { type Environment, TurnBudget, createRandom } from "@kvs/env";
 import { type DiskCall } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type Mutation, type Store } from "../src/index.ts";
 import { bytes, contentOf, newStorage, put, text, withStore } from "./fixture.ts";
 

@@ -1,7 +1,7 @@
 import { ByteWriter } from "@kvs/codec";
 import { createRandom, isKvsError } from "@kvs/env";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 
 import {
   MINI_IN_BATCH,

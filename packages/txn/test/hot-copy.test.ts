@@ -2,7 +2,7 @@ import { createRandom, isKvsError } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { repeats, seeds } from "../../../vitest.config.ts";
+import { repeats, seeds } from "../../../tools/toolchain/seeds.ts";
 import { type Store, restoreCopy } from "../src/index.ts";
 import { copyOf, inPieces, restoreInto, restored } from "./copy-fixture.ts";
 import {

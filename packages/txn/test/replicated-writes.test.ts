@@ -4,7 +4,7 @@ import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { Wal } from "@kvs/wal";
 import { expect, test, vi } from "vitest";
 
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import {
   MINI_COMMITS,
   MINI_IN_BATCH,

@@ -3,7 +3,7 @@ import { type Environment, createRandom, pick } from "@kvs/env";
 import { PAGE_BYTES } from "@kvs/pager";
 import { type DiskCall, type DiskVerdict, InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 
 import {
   type CopyFrame,

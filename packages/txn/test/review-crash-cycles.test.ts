@@ -1,7 +1,7 @@
 import { createRandom, type Environment, isKvsError, type Random } from "@kvs/env";
 import { expect, test } from "vitest";
 
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type Mutation, type Store } from "../src/index.ts";
 import { bytes, expectSound, newStorage, text, withStore } from "./fixture.ts";
 

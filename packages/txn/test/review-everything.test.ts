@@ -1,7 +1,7 @@
 import { type Environment, createRandom, isKvsError, yieldTurn } from "@kvs/env";
 import { type DiskCall, type DiskVerdict, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 
 import { type Mutation, type Store } from "../src/index.ts";
 import { copyOf, restoreInto } from "./copy-fixture.ts";

@@ -2,7 +2,7 @@ import { type Clock, type Random, createRandom, isKvsError, yieldTurn } from "@k
 import { type DiskCall, type DiskVerdict, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type Mutation, type Store } from "../src/index.ts";
 import { contentOf, del, encodedAsIs, expectSound, newStorage, put, withStore } from "./fixture.ts";
 

@@ -1,6 +1,6 @@
 import { type Random, createRandom, pick } from "@kvs/env";
 import { expect, test } from "vitest";
-import { repeats, seeds } from "../../../vitest.config.ts";
+import { repeats, seeds } from "../../../tools/toolchain/seeds.ts";
 
 import { type EntryBatch, type ScanOptions, type Snapshot, type Store } from "../src/index.ts";
 import { bytes, codeIs, del, newStorage, put, text, withStore } from "./fixture.ts";

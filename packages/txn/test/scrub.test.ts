@@ -2,7 +2,7 @@ import { crc32 } from "@kvs/codec";
 import { type Random, createRandom, sleep, yieldTurn } from "@kvs/env";
 import { type InstantWorldOptions, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { PAGE_BYTES, type Store } from "../src/index.ts";
 import { bytes, codeIs, del, newStorage, put, withStore } from "./fixture.ts";
 import { SEALED, sing } from "./sealed-fixture.ts";

@@ -1,7 +1,7 @@
 import { compareBytes } from "@kvs/codec";
 import { type Random, createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { MAIN_TREE, type Mutation, SORTED_MAX, sortMutations } from "../src/commit/batch-format.ts";
 
 /** The plain way: by key, and of each the last one. */

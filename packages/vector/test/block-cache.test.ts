@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { VectorMemory } from "../src/index.ts";
 
 test("a key gives its newest block or nothing, and the latest blocks stay", () => {

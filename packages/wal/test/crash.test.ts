@@ -1,7 +1,7 @@
 import { type Random, createRandom, pick } from "@kvs/env";
 import { type SimStorage, forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 
 import { type Wal, type WalOptions } from "../src/index.ts";
 import { newStorage, openWal, payloadOf } from "./fixture.ts";

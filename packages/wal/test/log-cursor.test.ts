@@ -1,7 +1,7 @@
 import { createRandom } from "@kvs/env";
 import { forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 
 import { sealFragment } from "../src/record-format.ts";
 import { decodeSegmentHeader, encodeSegmentHeader } from "../src/segment-format.ts";

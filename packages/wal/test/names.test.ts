@@ -2,7 +2,7 @@ import { createRandom, isKvsError } from "@kvs/env";
 import { type DiskCall, type DiskVerdict, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type Wal, type WalOptions, checkWal } from "../src/index.ts";
 import { PATH, environmentOn, newStorage, openWal, payloadOf, readAll } from "./fixture.ts";
 import { LogModel, checkImage, checkLog } from "./log-model.ts";

@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 
 import { decodeRepair, encodeRepair } from "../src/repair.ts";
 import { newStorage, openWal, payloadOf, walError } from "./fixture.ts";

@@ -1,7 +1,7 @@
 import { createRandom, noTestHooks } from "@kvs/env";
 import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 
 import { checkWal } from "../src/index.ts";
 import { findTail } from "../src/tail-repair.ts";

@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { repeats, seeds } from "../../../vitest.config.ts";
+import { repeats, seeds } from "../../toolchain/seeds.ts";
 import { type StoreFiles, damage } from "../src/hostile-files.ts";
 import { HostileStores } from "../src/hostile-store.ts";
 import { Sandbox } from "../src/sandbox.ts";

@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../toolchain/seeds.ts";
 import { Sandbox } from "../src/sandbox.ts";
 import { type ScenarioContext } from "../src/scenario.ts";
 import { kill } from "../src/scenarios/kill.ts";

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { connect } from "@kvs/client";
 import { type Database } from "@kvs/protocol";
 import { freePorts } from "@kvs/server-app/testing";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../toolchain/seeds.ts";
 import { kvsctl } from "../src/programs.ts";
 import { ServerProcess } from "../src/server-process.ts";
 import { collect, wait } from "../src/walks.ts";

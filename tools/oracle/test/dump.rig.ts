@@ -8,7 +8,7 @@ import { createRandom } from "@kvs/env";
 import { BSON, type Document, MongoClient } from "mongodb";
 import { afterAll, expect, test } from "vitest";
 import { findProgram } from "../../toolchain/rigs.config.ts";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../toolchain/seeds.ts";
 import { POINT_OPTIONS, drawPoints } from "../src/draw-points.ts";
 import { type TestServer, startKvs, startMongodb } from "../src/servers.ts";
 

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../toolchain/seeds.ts";
 import { findProgram } from "../../toolchain/rigs.config.ts";
 
 const ORACLE = fileURLToPath(new URL("../src/main.ts", import.meta.url));

@@ -25,7 +25,7 @@ import {
   test,
   vi,
 } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../toolchain/seeds.ts";
 import { SECOND_REVISION } from "../src/application.ts";
 import { bundleProgram } from "../src/bundle-program.ts";
 import { type DatabaseContent, fill, readContent } from "../src/content.ts";

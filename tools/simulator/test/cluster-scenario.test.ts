@@ -1,6 +1,6 @@
 import { NO_FAULTS, parseHistory, validateHistory } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../toolchain/seeds.ts";
 import { ClusterRun } from "../src/scenarios/cluster/cluster-run.ts";
 import { MISSING_DISK_FAULT } from "../src/scenarios/cluster/missing-disk.ts";
 import { ROLLING_FAULT } from "../src/scenarios/cluster/rolling-restart.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../toolchain/seeds.ts";
 import { runDatabaseLives } from "../src/scenarios/storage/database-lives.ts";
 
 test("a database keeps its promises through crashes and jumps of its clock", async () => {

@@ -1,6 +1,6 @@
 import { NO_FAULTS } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../toolchain/seeds.ts";
 import { type SeedResult } from "../src/scenario.ts";
 import { COLLECTION_KINDS } from "../src/scenarios/model/collection-kinds.ts";
 import { CORE_FEATURES, FEATURES } from "../src/scenarios/model/features.ts";

@@ -1,6 +1,6 @@
 import { NO_FAULTS } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../toolchain/seeds.ts";
 import { type LeaderTroubleKind } from "../src/scenarios/raft/leader-trouble.ts";
 import { RaftRun } from "../src/scenarios/raft/raft-run.ts";
 

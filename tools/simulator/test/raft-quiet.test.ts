@@ -1,6 +1,6 @@
 import { NO_FAULTS } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../toolchain/seeds.ts";
 import { RaftRun } from "../src/scenarios/raft/raft-run.ts";
 
 /** A hibernating group of five, whose followers lose the connections between each other, but not their leader. */

@@ -1,6 +1,6 @@
 import { NO_FAULTS } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../toolchain/seeds.ts";
 import { REGION_FAULT } from "../src/scenarios/regions/region-cuts.ts";
 import { runRegions } from "../src/scenarios/regions/regions-run.ts";
 

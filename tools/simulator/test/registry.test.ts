@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../toolchain/seeds.ts";
 import { scenarios } from "../src/registry.ts";
 import { firstRunOf, firstSeedOf, record } from "./seed-runs.ts";
 

@@ -1,5 +1,5 @@
 import { type StoreOptions } from "@kvs/txn";
-import { fixtureSize } from "../../../vitest.config.ts";
+import { fixtureSize } from "../../toolchain/seeds.ts";
 import { type CrashSubject } from "../src/scenarios/storage/crash-explorer.ts";
 import { Script, type ScriptStep, deletes, range } from "../src/scenarios/storage/script.ts";
 

@@ -1,6 +1,6 @@
 import { NO_FAULTS } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { seeds } from "../../toolchain/seeds.ts";
 import { type Switch } from "../src/scenarios/standby/standby-knobs.ts";
 import { StandbyRun } from "../src/scenarios/standby/standby-run.ts";
 

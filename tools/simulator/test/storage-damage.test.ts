@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { fixtureSize, repeats } from "../../../vitest.config.ts";
+import { fixtureSize, repeats } from "../../toolchain/seeds.ts";
 import { exploreDamage } from "../src/scenarios/storage/damage-explorer.ts";
 import {
   everyByteFlipped,

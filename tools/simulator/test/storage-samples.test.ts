@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats } from "../../toolchain/seeds.ts";
 import {
   type CrashReport,
   type CrashSubject,

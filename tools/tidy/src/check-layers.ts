@@ -17,6 +17,7 @@ const SHARED_FILES = new Set([
   "tools/toolchain/process-stat.ts",
   "tools/toolchain/rigs.config.ts",
   "tools/toolchain/rigs.services.ts",
+  "tools/toolchain/seeds.ts",
 ]);
 
 /** What a file may import. */

@@ -14,7 +14,7 @@ import {
   parseApiKey,
 } from "@kvs/protocol";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import {
   GUARDED,
   type Login,

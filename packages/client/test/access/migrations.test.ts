@@ -9,7 +9,7 @@ import {
   undeclare,
 } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { connectWith } from "../../src/connect-with.ts";
 import { ROOT, THREE, codeOf, withAccess } from "./access-world.ts";
 

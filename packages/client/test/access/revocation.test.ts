@@ -1,7 +1,7 @@
 import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
 import { RequestCode, SCRAM_ITERATIONS_MIN, SCRAM_SALT_BYTES } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import {
   type AccessWorld,
   type Answered,

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { Double, UnfitValue, fromJson, fromJsonOrText, toJson, toPlain } from "../../src/index.ts";
 
 test("values that JSON has no place for have a spelling", () => {

@@ -1,7 +1,7 @@
 import { EJSON } from "bson";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import {
   Binary,
   Decimal128,

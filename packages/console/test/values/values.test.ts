@@ -15,7 +15,7 @@ import {
 } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { draftOf, readDraft } from "../../src/values/cell-draft.ts";
 import { changesOf, merge } from "../../src/values/changes.ts";
 import { FILTER_OPERATORS, fieldsOf, suggestionsAt } from "../../src/values/completions.ts";

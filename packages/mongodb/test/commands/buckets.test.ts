@@ -6,7 +6,7 @@ import { createRandom, isKvsError } from "@kvs/env";
 import type { TimeSeriesOptions } from "@kvs/protocol";
 import { Binary, type Document, deserialize, serialize } from "bson";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { BucketWriter, pointsOf } from "../../src/commands/buckets.ts";
 import { storedFromBson } from "../../src/wire/bson.ts";
 

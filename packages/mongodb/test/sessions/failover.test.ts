@@ -1,7 +1,7 @@
 import { pick } from "@kvs/env";
 import type { Document } from "bson";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type Cluster, NODES, type Session, withCluster } from "./cluster.ts";
 
 const SEEDS = seeds(1);

@@ -2,7 +2,7 @@ import { type Key, compareBytes, compareKeys, encodeKey } from "@kvs/codec";
 import { pick } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { keyBounds } from "../../src/api/key-bounds.ts";
 import { type KeyRangeOptions } from "../../src/api/key-value.ts";
 

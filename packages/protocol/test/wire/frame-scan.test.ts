@@ -1,7 +1,7 @@
 import { createRandom, isKvsError } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { FrameReader } from "../../src/wire/frame-reader.ts";
 import { FrameWriter } from "../../src/wire/frame-writer.ts";
 import { checkFrame } from "../../src/wire/frame-scan.ts";

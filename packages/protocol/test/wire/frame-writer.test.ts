@@ -1,7 +1,7 @@
 import { decodeDocument, decodeKey } from "@kvs/codec";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { FrameReader } from "../../src/wire/frame-reader.ts";
 import { FrameWriter } from "../../src/wire/frame-writer.ts";
 import { FRAME_MESSAGES_MAX } from "../../src/base/limits.ts";

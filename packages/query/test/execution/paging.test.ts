@@ -3,7 +3,7 @@ import { type DocumentObject, compareValues, decodeBase64, encodeBase64 } from "
 import { createRandom, isKvsError, pick } from "@kvs/env";
 import type { Collection, FindQuery, HostedDatabase, IndexOptions } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { encodeToken } from "../../src/execution/page-token.ts";
 import { parseCollation } from "../../src/language/collation/collation.ts";
 import { compareDocuments } from "../../src/language/sort/sort-key.ts";

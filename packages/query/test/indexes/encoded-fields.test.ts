@@ -10,7 +10,7 @@ import {
 } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { compileIndex } from "../../src/indexes/index-definition.ts";
 import { IndexKeys } from "../../src/indexes/index-keys.ts";
 import { indexedMembers } from "../../src/indexes/indexed-members.ts";

@@ -9,7 +9,7 @@ import {
 import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
 import { type Collection, type FindQuery, type HostedDatabase } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { collate, parseCollation } from "../../src/language/collation/collation.ts";
 import { compileFilter } from "../../src/language/filter/compile-filter.ts";
 import { parseFilter } from "../../src/language/filter/parse-filter.ts";

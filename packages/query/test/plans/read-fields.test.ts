@@ -2,7 +2,7 @@ import { inspect } from "node:util";
 import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
 import { type Collection, type Database } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { newStorage, withDatabase } from "../fixture.ts";
 
 type Things = Collection<object>;

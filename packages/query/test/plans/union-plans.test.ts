@@ -3,7 +3,7 @@ import { MemoryBudget, type Random, createRandom, pick } from "@kvs/env";
 import { type Collection, type FindQuery, type HostedDatabase } from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type DatabaseEngine } from "../../src/engine/database-engine.ts";
 import { openEngine } from "../../src/index.ts";
 import { summaryOf } from "../../src/plans/describe-plan.ts";

@@ -2,7 +2,7 @@ import { ByteSlabs, ByteWriter, compareBytes } from "@kvs/codec";
 import { createRandom } from "@kvs/env";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import {
   decodeDocumentRow,
   decodeValueRow,

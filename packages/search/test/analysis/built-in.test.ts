@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { BUILT_IN } from "../../src/analysis/built-in.ts";
 import { asciiFolded, fullyFolded, lowerCase } from "../../src/analysis/folding.ts";
 import {

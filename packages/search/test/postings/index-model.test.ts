@@ -1,6 +1,6 @@
 import type { Turns } from "@kvs/codec";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import {
   type AnalyzedDocument,
   type AnalyzedField,

@@ -1,7 +1,7 @@
 import { isKvsError } from "@kvs/env";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { parseLuceneSyntax, queryOf } from "../../src/index.ts";
 import { scopeOf, shown } from "./fixture.ts";
 

@@ -3,7 +3,7 @@ import { MemoryObjectStore } from "@kvs/archive/testing";
 import { CLUSTER_BACKUPS, newestFormat } from "@kvs/codec";
 import { noTestHooks, sleep as pause } from "@kvs/env";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { reportBackup } from "../../src/observe/backup-health.ts";
 import { CommandEncoder } from "../../src/replication/command.ts";
 import { type ClusterWorld } from "../replication/cluster-world.ts";

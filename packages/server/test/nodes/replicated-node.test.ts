@@ -1,6 +1,6 @@
 import { isKvsError } from "@kvs/env";
 import { expect, test, vi } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { withNodes } from "../replication/cluster-world.ts";
 
 test("what the leader answered is read on every node at once", async () => {

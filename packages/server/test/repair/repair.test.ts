@@ -2,7 +2,7 @@ import { CancelSource, type KeyProvider, hashesOf } from "@kvs/env";
 import { scramVerifier } from "@kvs/protocol";
 import { openDatabase } from "@kvs/query/engine";
 import { describe, expect, test, vi } from "vitest";
-import { fixtureSize } from "../../../../vitest.config.ts";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { withReplicas } from "../replicas/replica-world.ts";
 import { fillUp, giveBack } from "../replication/ballast.ts";
 import { type ClusterWorld, withNodes } from "../replication/cluster-world.ts";

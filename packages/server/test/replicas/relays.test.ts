@@ -2,7 +2,7 @@ import { crc32 } from "node:zlib";
 import { type HostedDatabase } from "@kvs/protocol";
 import { subsetsInTurn } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { fixtureSize, repeats } from "../../../../vitest.config.ts";
+import { fixtureSize, repeats } from "../../../../tools/toolchain/seeds.ts";
 import { REPLICAS_KEY, type ReplicaList } from "../../src/replicas/replica-list.ts";
 import { type ReplicaWorld, withReplicas } from "./replica-world.ts";
 

@@ -1,7 +1,7 @@
 import { type Environment } from "@kvs/env";
 import { restoreCopy } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 

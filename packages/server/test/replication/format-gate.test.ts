@@ -2,7 +2,7 @@ import { newestFormat } from "@kvs/codec";
 import { KvsError, noTestHooks } from "@kvs/env";
 import { type SimHost } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 import { grow, join, roleOf } from "./growth.ts";
 

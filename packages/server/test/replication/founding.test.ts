@@ -3,7 +3,7 @@ import { createRandom, isKvsError } from "@kvs/env";
 import { type ClusterStatus, clusterStatusDocument } from "@kvs/protocol";
 import { SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type ClusterWorld, type ClusterWorldOptions, withNodes } from "./cluster-world.ts";
 
 const NAMES = ["n1", "n2", "n3"];

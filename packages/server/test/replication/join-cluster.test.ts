@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { withNodes } from "./cluster-world.ts";
 import { Writer, codeOf, grow, join, roleOf } from "./growth.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { type ClusterWorld, rolesAtChanges, withNodes } from "./cluster-world.ts";
 import { Writer, codeOf, grow, idsOf, join, roleOf } from "./growth.ts";

@@ -4,7 +4,7 @@ import { openEngine } from "@kvs/query/engine";
 import { Simulation } from "@kvs/sim";
 import { encodeBatch } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { type ClusterNode } from "../../src/replication/cluster-options.ts";
 import { NodeFile } from "../../src/replication/membership/node-file.ts";

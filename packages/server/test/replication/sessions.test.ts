@@ -2,7 +2,7 @@ import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import { type HostedDatabase, type NumberedWrite, hostedExecutor } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 
 const NAMES = ["n1", "n2", "n3"];

@@ -1,7 +1,7 @@
 import { type Random, createRandom, shuffle } from "@kvs/env";
 import { type LossUnit } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { survivalOf } from "../../src/replication/membership/survival.ts";
 import {
   type PlacedMember,

@@ -1,6 +1,6 @@
 import { sleep } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 import { Writer, join, roleOf } from "./growth.ts";
 import { type LocatedOptions, withLocations } from "./located-world.ts";

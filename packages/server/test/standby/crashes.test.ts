@@ -8,7 +8,7 @@
 import { isKvsError } from "@kvs/env";
 import { subsetsInTurn, subsetsOf } from "@kvs/sim";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { fixtureSize, repeats } from "../../../../vitest.config.ts";
+import { fixtureSize, repeats } from "../../../../tools/toolchain/seeds.ts";
 import { NodeFile } from "../../src/replication/membership/node-file.ts";
 import { type Sites, withSites } from "./sites-world.ts";
 

@@ -1,7 +1,7 @@
 import { encodeUtf8 } from "@kvs/codec";
 import { subsetsOf } from "@kvs/sim";
 import { describe, expect, test, vi } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { NodeSource, ReplicatedNode, amongNodes } from "../../src/index.ts";
 import { type Sites, tlsOf, withSites } from "./sites-world.ts";
 

@@ -1,6 +1,6 @@
 import { createRandom, pick, type Random } from "@kvs/env";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import {
   keyValueModel,
   type KeyValueOperation,

@@ -1,6 +1,6 @@
 import { createRandom, pick, type Random } from "@kvs/env";
 import { describe, expect, test } from "vitest";
-import { repeats, seeds } from "../../../../vitest.config.ts";
+import { repeats, seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type HistoryEvent } from "../../src/check/history.ts";
 import { checkLinearizability, checkRegisterHistory } from "../../src/check/linearizability.ts";
 import { type TimedOperation } from "../../src/check/model.ts";

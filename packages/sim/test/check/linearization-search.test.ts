@@ -1,6 +1,6 @@
 import { createRandom, type Random } from "@kvs/env";
 import { expect, test } from "vitest";
-import { repeats, seeds } from "../../../../vitest.config.ts";
+import { repeats, seeds } from "../../../../tools/toolchain/seeds.ts";
 import { LinearizationSearch } from "../../src/check/linearization-search.ts";
 import { ANY_CONTENT, IMPOSSIBLE, type Model, type TimedOperation } from "../../src/check/model.ts";
 import {

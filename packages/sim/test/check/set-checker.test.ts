@@ -1,6 +1,6 @@
 import { createRandom, type Random } from "@kvs/env";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { HistoryRecorder } from "../../src/check/history-recorder.ts";
 import {
   checkSet,

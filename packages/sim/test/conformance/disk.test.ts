@@ -1,6 +1,6 @@
 import { type Disk, createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 
 import { diskConformance } from "../../src/conformance/disk.ts";
 import {

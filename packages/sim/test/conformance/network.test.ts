@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type NetworkTlsSubject } from "../../src/conformance/network-case.ts";
 import { networkConformance } from "../../src/conformance/network.ts";
 import { simulatedCertificate } from "../../src/network/simulated-certificate.ts";

@@ -1,6 +1,6 @@
 import { createRandom, pick, writeFullyAt } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 
 import { type CrashMode, DRAWN_CRASH_MODES } from "../../src/disk/crash-image.ts";
 import { type SimStorage } from "../../src/disk/sim-storage.ts";

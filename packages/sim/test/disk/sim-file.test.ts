@@ -1,6 +1,6 @@
 import { createRandom, readFullyAt, writeFullyAt } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 
 import { type DiskFaultPlan } from "../../src/disk/disk-faults.ts";
 import { SimStorage } from "../../src/disk/sim-storage.ts";

@@ -1,7 +1,7 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
 
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { BLOCK_BYTES, SparseBytes } from "../../src/disk/sparse-bytes.ts";
 
 const LENGTH = 5 * BLOCK_BYTES;

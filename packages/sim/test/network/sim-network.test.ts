@@ -1,6 +1,6 @@
 import { type Connection, isKvsError, type Network, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type LinkSettings } from "../../src/network/link.ts";
 import { Simulation } from "../../src/simulation.ts";
 import { numbered, numberOf } from "../chatter.ts";

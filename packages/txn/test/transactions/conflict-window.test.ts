@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { simpleCommitLog } from "../../src/index.ts";
 import { ConflictWindow, type WindowEntry } from "../../src/transactions/conflict-window.ts";
 import { lockKeyOf } from "../../src/transactions/lock-key.ts";

@@ -1,7 +1,7 @@
 import { createRandom } from "@kvs/env";
 import { type Anomaly, checkTransactions, isForbidden } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 
 import { type Isolation } from "../../src/transactions/transaction-options.ts";
 import { newStorage, withStore } from "../fixture.ts";

@@ -1,7 +1,7 @@
 import { type KvsError, createRandom, isKvsError, pick } from "@kvs/env";
 import { Simulation } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type LockOwner, LockTable } from "../../src/transactions/lock-table.ts";
 
 /** A transaction that gives up its locks when it is chosen. */

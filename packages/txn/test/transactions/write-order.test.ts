@@ -2,7 +2,7 @@ import { compareBytes } from "@kvs/codec";
 import { type Environment, type KvsError, TurnBudget, createRandom, sleep } from "@kvs/env";
 import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type Mutation, type Store } from "../../src/index.ts";
 import { UNORDERED } from "../../src/transactions/autocommit-write.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";

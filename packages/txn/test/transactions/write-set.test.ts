@@ -1,7 +1,7 @@
 import { compareBytes } from "@kvs/codec";
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { lockKeyOf } from "../../src/transactions/lock-key.ts";
 import { WriteSet } from "../../src/transactions/write-set.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { seeds } from "../../../../vitest.config.ts";
+import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { fuzzLog } from "./fuzz-log.ts";
 
 const INPUTS = 12_500;

@@ -4,7 +4,7 @@ import { type DocumentObject, encodeDocument } from "@kvs/codec";
 import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
 import { type Collection, type HostedDatabase, type IndexOrder } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../../vitest.config.ts";
+import { seeds } from "../../../../../tools/toolchain/seeds.ts";
 import { rewriteStages } from "../../../src/execution/aggregate/rewrite-stages.ts";
 import { givenStages } from "../../../src/execution/aggregate/stage.ts";
 import { newStorage, withDatabase } from "../../fixture.ts";

@@ -1,7 +1,7 @@
 import { Query } from "mingo";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../../vitest.config.ts";
+import { repeats } from "../../../../../tools/toolchain/seeds.ts";
 import { compileFilter, parseFilter } from "../../../src/index.ts";
 import { filter, orderedDocument } from "../../arbitrary.ts";
 import { conditionsOf, DIFFERENCES, findDifference } from "./mingo-differences.ts";

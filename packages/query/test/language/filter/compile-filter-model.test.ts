@@ -1,7 +1,7 @@
 import { type DocumentObject, encodeDocument } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../../vitest.config.ts";
+import { repeats } from "../../../../../tools/toolchain/seeds.ts";
 import { compileFilter, parseFilter } from "../../../src/index.ts";
 import { document, filter } from "../../arbitrary.ts";
 import { isMatch } from "./slow-matcher.ts";

@@ -1,7 +1,7 @@
 import { type KvsError } from "@kvs/env";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../../vitest.config.ts";
+import { repeats } from "../../../../../tools/toolchain/seeds.ts";
 import {
   compileFilter,
   FILTER_DEPTH_MAX,

@@ -1,7 +1,7 @@
 import { decodeListedInTurns, encodeDocument } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
-import { repeats } from "../../../../../vitest.config.ts";
+import { repeats } from "../../../../../tools/toolchain/seeds.ts";
 import { SlicedFilter } from "../../../src/language/filter/sliced-filter.ts";
 import { compileFilter, parseFilter } from "../../../src/index.ts";
 import { document, filter } from "../../arbitrary.ts";

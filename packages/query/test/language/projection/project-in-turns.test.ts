@@ -1,7 +1,7 @@
 import { type DocumentObject, decodeDocument, decodeObjectInto, encodeDocument } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../../vitest.config.ts";
+import { repeats } from "../../../../../tools/toolchain/seeds.ts";
 import { applyProjection, parseProjection } from "../../../src/index.ts";
 import { projectInTurns } from "../../../src/language/projection/project-in-turns.ts";
 import { document } from "../../arbitrary.ts";

@@ -1,7 +1,7 @@
 import { decodeExactInto, decodeObjectInto, encodeDocument } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../../vitest.config.ts";
+import { repeats } from "../../../../../tools/toolchain/seeds.ts";
 import { applyProjection, parseProjection } from "../../../src/index.ts";
 import { selectedBytes, selectedObject } from "../../../src/language/projection/select-members.ts";
 import { type StoredDocument, headOf } from "../../../src/language/sort/sorted-runs.ts";

@@ -2,7 +2,7 @@ import { compareValues, type DocumentObject, type DocumentValue } from "@kvs/cod
 import * as fc from "fast-check";
 import { aggregate } from "mingo";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../../vitest.config.ts";
+import { repeats } from "../../../../../tools/toolchain/seeds.ts";
 import { compareDocuments, compareSortKeys, parseSort, sortKeyOf } from "../../../src/index.ts";
 import { document, value } from "../../arbitrary.ts";
 import { sortKeyInTurns } from "../../../src/language/sort/sort-key.ts";

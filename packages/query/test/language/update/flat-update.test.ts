@@ -2,7 +2,7 @@ import { Decimal128, Double, decodeExact, encodeDocument } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../../vitest.config.ts";
+import { repeats } from "../../../../../tools/toolchain/seeds.ts";
 import { type CompiledUpdate } from "../../../src/language/update/compile-update.ts";
 import { FlatUpdate } from "../../../src/language/update/flat-update.ts";
 import { traced } from "../../../src/language/update/update-trace.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../../../../vitest.config.ts";
+import { seeds } from "../../../../../tools/toolchain/seeds.ts";
 import { type Random, createRandom, pick } from "@kvs/env";
 import { type MicroOperation, type HistoryValue } from "../../../src/check/history.ts";
 import { type AnomalyType, isForbidden } from "../../../src/check/serializability/anomaly.ts";
