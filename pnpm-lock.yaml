@@ -2142,6 +2142,9 @@ importers:
       '@vitest/coverage-v8':
         specifier: 'catalog:'
         version: 5.1.1(vitest@5.1.1)
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
       knip:
         specifier: 'catalog:'
         version: 6.44.2

@@ -1,50 +1,45 @@
-import { join } from "node:path";
-import type { ViteUserConfig } from "vitest/config";
-
 /**
- * The tests of one package: `vitest run --config ../../vitest.config.ts`, started in its folder.
- *
- * `test-report.json` is what `npm test` reads.
+ * The tests of all packages, apps and tools, with one project for each tier. The suffix of a file
+ * decides its tier: docs/testing.md. `vitest run PATH` runs the matching files of every tier.
  */
+import type { ViteUserConfig } from "vitest/config";
+import { TEST_OPTIONS } from "./tools/toolchain/test-options.ts";
+
+const TESTS = "{packages,apps,tools}/*/test/**";
+/** Fixtures may be projects with tests of their own. */
+const EXCLUDED = ["**/node_modules/**", "**/fixtures/**", "**/.scratch-*/**"];
+
+const TIERS = [
+  {
+    name: "fast",
+    include: [`${TESTS}/*.test.ts`],
+    exclude: [...EXCLUDED, "**/*.{slow,deep}.test.ts"],
+  },
+  { name: "slow", include: [`${TESTS}/*.slow.test.ts`], exclude: EXCLUDED },
+  { name: "deep", include: [`${TESTS}/*.deep.test.ts`], exclude: EXCLUDED },
+];
+
+/** The packages whose lines and branches `pnpm coverage` requires to be covered to 90 %. */
+const CORE_PACKAGES =
+  "btree client codec geo http level mongodb pager protocol query search series server sim txn vector wal".split(
+    " ",
+  );
+
 export default {
   test: {
-    include: ["test/**/*.test.ts"],
-    setupFiles: [join(import.meta.dirname, "tools/toolchain/vitest.setup.ts")],
-    reporters: ["default", "json"],
-    outputFile: { json: "test-report.json" },
-    // Tests assert no times; this only ends what hangs, on a machine that may be busy.
-    testTimeout: 300_000,
-    hookTimeout: 300_000,
-    expect: { poll: { timeout: 300_000 } },
-    pool: "forks",
-    // All cores are taken, so the collector's threads would only wait for each other.
-    // Simulated disks make many short-lived buffers, which would start one full collection after another.
-    execArgv: [
-      "--single-threaded-gc",
-      "--min-semi-space-size=32",
-      "--initial-old-space-size=512",
-      "--external-memory-accounted-in-global-limit",
-      // Most code of a test runs too briefly to repay the slowest of V8's compilers.
-      "--invocation-count-for-turbofan=30000",
-    ],
-    // Node loads the sources itself, as it does for users. Vite's runner would turn each use of an import into a call.
-    experimental: { viteModuleRunner: false, nodeLoader: false },
-    // Tests and the programs that they start strip and compile each source once. Node checks an entry against the text.
-    env: {
-      NODE_COMPILE_CACHE: join(import.meta.dirname, "node_modules/.cache/compile"),
-    },
-    // No package has module-level mutable state, so files may share a process: half the start-up.
-    isolate: false,
-    // `npm test` runs several projects at a time, and gives each a single worker.
-    maxWorkers: 2,
-    allowOnly: false,
-    // A missing snapshot is a failure; `-u` writes it.
-    update: "none",
+    projects: TIERS.map((tier) => ({ extends: false, test: { ...TEST_OPTIONS, ...tier } })),
+    globalSetup: ["tools/toolchain/test-variables.ts"],
+    // On two cores, the third worker computes while another one waits for a disk or a server.
+    maxWorkers: 3,
+    update: TEST_OPTIONS.update,
     coverage: {
       provider: "v8",
-      include: ["src/**"],
-      exclude: ["src/index.ts"],
+      include: CORE_PACKAGES.map((name) => `packages/${name}/src/**`),
+      exclude: ["packages/*/src/index.ts"],
       reporter: ["text"],
+      thresholds: Object.fromEntries(
+        CORE_PACKAGES.map((name) => [`packages/${name}/**`, { lines: 90, branches: 90 }]),
+      ),
     },
   },
 } satisfies ViteUserConfig;

@@ -50,6 +50,7 @@ jobs:
           node-version-file: .node-version
           package-manager-cache: false
       - run: npm test
+      - run: npm run test:slow
 
   # Ten times the seeds, and the larger fixtures of the sweeps: docs/testing.md.
   deep:

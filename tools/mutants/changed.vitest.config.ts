@@ -1,7 +1,7 @@
 /// <reference lib="es2023" />
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
-import config from "../../vitest.config.ts";
+import { TEST_OPTIONS } from "../toolchain/test-options.ts";
 
 /** Runs files in the order of the trial. Vitest starts with the slowest, which puts off the first failure. */
 class GivenOrder extends BaseSequencer {
@@ -16,8 +16,8 @@ class GivenOrder extends BaseSequencer {
 /** A package's tests as a trial: in one process, until the first failure. */
 export default defineConfig({
   test: {
-    ...config.test,
-    // The report of the package's own run is not to be overwritten.
+    ...TEST_OPTIONS,
+    include: ["test/**/*.test.ts"],
     reporters: ["json"],
     outputFile: process.env["REPORT_FILE"]!,
     bail: 1,

@@ -10,7 +10,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
 import type { ViteUserConfig } from "vitest/config";
-import config from "../../vitest.config.ts";
+import { TEST_OPTIONS } from "./test-options.ts";
 
 interface Program {
   /** The environment variable that may name its file. */
@@ -74,7 +74,7 @@ const RIGS_DIR = resolve(
 
 export default {
   test: {
-    ...config.test,
+    ...TEST_OPTIONS,
     include: ["{packages,apps,tools}/*/test/**/*.rig.ts"],
     reporters: ["verbose"],
     // Rigs come from several projects, and their programs are large.

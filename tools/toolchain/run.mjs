@@ -17,9 +17,9 @@ import { installToolchain, pinnedNode, toolchainEnvironment } from "./install.mj
 
 /** What each command runs, relative to the root. */
 const COMMANDS = {
-  verify: ["tools/tidy/src/verify.ts"],
-  quick: ["tools/tidy/src/verify.ts", "--quick"],
-  deep: ["tools/tidy/src/verify.ts", "--deep"],
+  fast: ["tools/tidy/src/verify.ts", "fast"],
+  slow: ["tools/tidy/src/verify.ts", "slow"],
+  deep: ["tools/tidy/src/verify.ts", "deep"],
   rigs: ["node_modules/vitest/vitest.mjs", "run", "--config", "tools/toolchain/rigs.config.ts"],
 };
 

@@ -1,22 +1,10 @@
-/** Runs before the tests of each package. */
-import { existsSync } from "node:fs";
-import { pathToFileURL } from "node:url";
-import { afterEach, beforeAll, expect } from "vitest";
-import { processorMs } from "../tidy/src/processor-time.ts";
+/** Runs before each test file. */
+import { configureGlobal } from "fast-check";
+import { expect } from "vitest";
 import { repeats } from "./seeds.ts";
 
-const FAST_CHECK = "node_modules/fast-check/lib/fast-check.js";
-
 // Property tests have a fixed seed, so that every run tries the same values. The deep run has another seed and more runs.
-if (existsSync(FAST_CHECK)) {
-  const { configureGlobal } = (await import(pathToFileURL(FAST_CHECK).href)) as {
-    readonly configureGlobal: (parameters: {
-      readonly seed: number;
-      readonly numRuns: number;
-    }) => void;
-  };
-  configureGlobal({ seed: repeats(1), numRuns: repeats(100) });
-}
+configureGlobal({ seed: repeats(1), numRuns: repeats(100) });
 
 // `toEqual` walks through arrays of bytes element by element, several times. It is left to say where they differ.
 expect.addEqualityTesters([
@@ -28,17 +16,6 @@ expect.addEqualityTesters([
       ? true
       : undefined,
 ]);
-
-// A test is charged with the processor time since the test before it ended, so the first test of a file pays for its fixtures.
-let chargedMs = 0;
-beforeAll(() => {
-  chargedMs = processorMs();
-});
-afterEach(({ task }) => {
-  const usedMs = processorMs() - chargedMs;
-  chargedMs += usedMs;
-  Object.assign(task.meta, { processorMs: Math.round(usedMs) });
-});
 
 // Stripped types leave every position as it is. Without maps, modules load and errors are made faster.
 process.setSourceMapsEnabled(false);

@@ -13,11 +13,11 @@ import { type SourceTree } from "./source-tree.ts";
 
 /** The configurations of tests and the helpers of tools, which every project may import. */
 const SHARED_FILES = new Set([
-  "vitest.config.ts",
   "tools/toolchain/process-stat.ts",
   "tools/toolchain/rigs.config.ts",
   "tools/toolchain/rigs.services.ts",
   "tools/toolchain/seeds.ts",
+  "tools/toolchain/test-options.ts",
 ]);
 
 /** What a file may import. */

@@ -12,10 +12,6 @@ const NODE_RANGE = ">=22.18";
 const PUBLISHED_FILES = ["dist", "src", "README.md", "CHANGELOG.md"];
 const PACKAGE_FILES = ["README.md", "tsconfig.json", "tsconfig.build.json"];
 const PACKAGE_SCRIPTS = ["build"];
-const TEST_SCRIPT = "vitest run --config ../../vitest.config.ts";
-const COVERAGE_SCRIPT = `${TEST_SCRIPT} --coverage --coverage.thresholds.lines=90 --coverage.thresholds.branches=90`;
-/** Packages whose tests must reach 90 % of lines and branches. */
-const COVERED = ["codec", "sim", "wal", "pager", "btree", "txn"];
 const NAME_SUFFIX = { package: "", app: "-app", tool: "-tool" } as const;
 
 const DEPENDENCY_FIELDS = [
@@ -43,7 +39,7 @@ function checkProject(tree: SourceTree, project: Project): Finding[] {
   expect("name", manifest.name, `@kvs/${name}${NAME_SUFFIX[kind]}`);
   expect("license", manifest.license, LICENSE);
   expect("type", manifest.type, "module");
-  expect("scripts.test", manifest.scripts?.["test"], TEST_SCRIPT);
+  expect("scripts.test", manifest.scripts?.["test"], `vitest run --root ../.. ${project.folder}/`);
   if (manifest.description === undefined || !manifest.description.endsWith(".")) {
     expect.report("description", "needs a description that is a sentence");
   }
@@ -62,9 +58,6 @@ function checkPackage(tree: SourceTree, project: Project, all: readonly Project[
   expect("private", manifest.private, undefined);
   expect("engines.node", manifest.engines?.["node"], NODE_RANGE);
   expect("publishConfig.access", manifest.publishConfig?.access, "public");
-  if (COVERED.includes(project.name)) {
-    expect("scripts.test:coverage", manifest.scripts?.["test:coverage"], COVERAGE_SCRIPT);
-  }
   for (const lacking of listLacking(tree, project)) expect.report(lacking.key, lacking.message);
   checkExports(manifest, expect);
   return expect.findings;

@@ -22,11 +22,7 @@ const POISON_FILE = "poison.ts";
  * The determinism fence holds: in each pure package's own TypeScript project, together with its
  * sources, every poison line is a compile error.
  */
-export async function checkFence(
-  tree: SourceTree,
-  root: string,
-  stop: AbortSignal,
-): Promise<Finding[]> {
+export async function checkFence(tree: SourceTree, root: string): Promise<Finding[]> {
   const poison = tree.read(POISON_LIST).trimEnd().split("\n");
   const pure = listProjects(tree).filter(
     ({ kind, name }) => kind === "package" && LAYERS[name]?.isPure !== false,
@@ -36,8 +32,8 @@ export async function checkFence(
     tree.read(`${folder}/tsconfig.json`),
   ).values()) {
     // What does not compile beside the sources of all does not beside those of one.
-    if ((await probe(alike, poison, { root, stop })).length === 0) continue;
-    for (const project of alike) findings.push(...(await probe([project], poison, { root, stop })));
+    if ((await probe(alike, poison, root)).length === 0) continue;
+    for (const project of alike) findings.push(...(await probe([project], poison, root)));
   }
   return findings;
 }
@@ -46,7 +42,7 @@ export async function checkFence(
 async function probe(
   projects: readonly Project[],
   poison: readonly string[],
-  { root, stop }: { readonly root: string; readonly stop: AbortSignal },
+  root: string,
 ): Promise<Finding[]> {
   const project = projects[0]!;
   const file = `${project.folder}/tsconfig.json`;
@@ -62,10 +58,7 @@ async function probe(
   };
   await writeFile(join(folder, "tsconfig.json"), JSON.stringify(config));
   await writeFile(join(folder, POISON_FILE), [...poison, CONTROL, ""].join("\n"));
-  const { output } = await runCommand("tsc", ["-p", ".", "--pretty", "false"], {
-    cwd: folder,
-    stop,
-  });
+  const { output } = await runCommand("tsc", ["-p", ".", "--pretty", "false"], { cwd: folder });
   const rejected = findRejectedLines(output);
   if (rejected.has(poison.length + 1) || rejected.size === 0) {
     return [{ file, line: 1, message: `the fence could not be tried: ${output.trim()}` }];

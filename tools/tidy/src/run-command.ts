@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
+import { superviseProcessTree } from "./process-tree.ts";
 
 export interface CommandResult {
   readonly exitCode: number;
@@ -11,16 +12,16 @@ export interface CommandResult {
 
 export interface CommandOptions {
   readonly cwd: string;
-  /** Aborting ends the command with SIGTERM. */
+  /** Aborting ends the command and the processes that it has started. */
   readonly stop?: AbortSignal;
   /** Beside those of this process. */
   readonly variables?: Readonly<Record<string, string>>;
-  /** The names of the variables of this process that the command gets. Default: all. */
-  readonly inherited?: RegExp;
+  /** Whether the command writes to the streams of this process, instead of into the result. */
+  readonly showsOutput?: boolean;
 }
 
-/** A step that takes longer hangs, also in the deep run on a slow machine. */
-const COMMAND_MAX_MS = 120 * 60_000;
+/** A command that takes longer hangs. The longest one runs all tests of the deep run. */
+const COMMAND_MAX_MS = 300 * 60_000;
 
 /** What would make the same check print or decide differently on another machine. */
 const DROPPED_VARIABLES = ["CI", "FORCE_COLOR", "NODE_OPTIONS"];
@@ -31,14 +32,8 @@ export function runCommand(
   programArguments: readonly string[],
   options: CommandOptions,
 ): Promise<CommandResult> {
-  const inherited = Object.entries(process.env).filter(
-    ([name]) => options.inherited?.test(name) ?? true,
-  );
-  const environment: NodeJS.ProcessEnv = {
-    ...Object.fromEntries(inherited),
-    ...options.variables,
-    NO_COLOR: "1",
-  };
+  const stream = options.showsOutput === true ? "inherit" : "pipe";
+  const environment: NodeJS.ProcessEnv = { ...process.env, ...options.variables, NO_COLOR: "1" };
   for (const name of DROPPED_VARIABLES) delete environment[name];
   return new Promise((resolve) => {
     const script = findWindowsScript(program);
@@ -48,13 +43,14 @@ export function runCommand(
       shell: script !== undefined,
       cwd: options.cwd,
       env: environment,
-      stdio: ["ignore", "pipe", "pipe"],
+      stdio: ["ignore", stream, stream],
       timeout: COMMAND_MAX_MS,
-      ...(options.stop === undefined ? {} : { signal: options.stop }),
+      detached: options.stop !== undefined && process.platform !== "win32",
     });
+    if (options.stop !== undefined) superviseProcessTree(child, options.stop);
     const chunks: Buffer[] = [];
-    child.stdout.on("data", (chunk: Buffer) => chunks.push(chunk));
-    child.stderr.on("data", (chunk: Buffer) => chunks.push(chunk));
+    child.stdout?.on("data", (chunk: Buffer) => chunks.push(chunk));
+    child.stderr?.on("data", (chunk: Buffer) => chunks.push(chunk));
     const finish = (exitCode: number, remark: string): void => {
       const output = stripVTControlCharacters(Buffer.concat(chunks).toString("utf8"));
       resolve({ exitCode, output: remark === "" ? output : `${output}\n${remark}\n` });

@@ -1,65 +1,51 @@
 /**
- * `npm test`: every check of the repository and every test, in one command. It prints one line for each step, the full output of
- * failing steps only, and ends with `N passed, N failed`, which counts checks and single tests.
+ * `node verify.ts TIER [VITEST ARGUMENTS…]` is behind `npm test`, `npm run test:slow` and
+ * `npm run test:deep`. With arguments, it leaves out the static checks.
  */
-import { writeFile } from "node:fs/promises";
-import { availableParallelism } from "node:os";
-import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { parseArgs } from "node:util";
-import { TIMES_FILE, formatTimes, readTimes } from "./recorded-times.ts";
-import { runSteps } from "./run-steps.ts";
-import { readSourceTree } from "./source-tree.ts";
-import { listQuickSteps, listSteps } from "./steps.ts";
+import { type Tier, runTier } from "./run-tier.ts";
 
-/** The deep run tries so many times as many seeds, unless `TEST_SEEDS` says otherwise. */
-const DEEP_SEEDS = "10";
-
-const { values: flags, positionals: names } = parseArgs({
-  allowPositionals: true,
-  options: {
-    /** Only the fast tests of the packages. */
-    quick: { type: "boolean", default: false },
-    deep: { type: "boolean", default: false },
-    /** Also the tests that have passed before and are unchanged. */
-    all: { type: "boolean", default: false },
-    /** As `--all`, and the times are written to their file. */
-    record: { type: "boolean", default: false },
+const TIERS: Readonly<Record<string, Tier>> = {
+  fast: {
+    stages: [["format"], ["lint:fast"], ["types", "bundle"]],
+    projects: ["fast"],
+    variables: { BUNDLE_DIR: inRoot("dist") },
   },
-});
-if (flags.deep) process.env["TEST_SEEDS"] ??= DEEP_SEEDS;
+  slow: {
+    stages: [["unused", "lint", "release --dry-run"]],
+    projects: ["slow"],
+    variables: { BUNDLE_DIR: inRoot("dist"), RELEASE_DIR: inRoot("release") },
+  },
+  deep: {
+    stages: [["format"], ["types", "unused", "lint", "release --dry-run"]],
+    projects: ["fast", "slow", "deep"],
+    variables: {
+      BUNDLE_DIR: inRoot("dist"),
+      RELEASE_DIR: inRoot("release"),
+      TEST_SEEDS: process.env["TEST_SEEDS"] ?? "10",
+    },
+  },
+};
+/** The scripts that build what the tests start. */
+const BUILDS: ReadonlySet<string> = new Set(["bundle", "release --dry-run"]);
 
-const root = fileURLToPath(new URL("../../..", import.meta.url));
+const [name = "", ...vitestArguments] = process.argv.slice(2);
+const tier = TIERS[name];
+if (tier === undefined) {
+  throw new Error(`the tier must be one of ${Object.keys(TIERS).join(", ")}, but got "${name}"`);
+}
+const builds = tier.stages.flat().filter((script) => BUILDS.has(script));
+
 const stop = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
   process.on(signal, () => stop.abort());
 }
-
-const context = { tree: await readSourceTree(root), root, stop: stop.signal };
-const times = readTimes(context.tree);
-const steps = flags.quick
-  ? listQuickSteps(context, times.slowFiles)
-  : await listSteps(context, flags.all || flags.record);
-
-const unknown = names.find((name) => steps.every((step) => step.name !== name));
-if (unknown !== undefined) {
-  console.error(
-    `There is no step "${unknown}". The steps are: ${steps.map(({ name }) => name).join(", ")}.`,
-  );
-  process.exit(2);
-}
-const named = steps.filter(({ name }) => names.length === 0 || names.includes(name));
-const wanted = steps.filter(
-  (step) => named.includes(step) || named.some(({ after }) => after === step.name),
+const { failed } = await runTier(
+  vitestArguments.length === 0 ? tier : { ...tier, stages: [builds] },
+  { root: inRoot("."), vitestArguments, stop: stop.signal, print: console.log },
 );
+process.exitCode = failed === 0 ? 0 : 1;
 
-const { isGreen, ended } = await runSteps(wanted, {
-  print: (text) => console.log(text),
-  cores: availableParallelism(),
-  expected: times.steps,
-  stop: stop.signal,
-});
-if (flags.record && !flags.quick && ended.length === steps.length) {
-  await writeFile(join(root, TIMES_FILE), formatTimes(ended));
+function inRoot(path: string): string {
+  return fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 }
-process.exitCode = isGreen ? 0 : 1;

@@ -31,9 +31,7 @@ function check(
 const WAL_SCRIPTS = {
   build: "tsc",
   types: "tsc",
-  test: "vitest run --config ../../vitest.config.ts",
-  "test:coverage":
-    "vitest run --config ../../vitest.config.ts --coverage --coverage.thresholds.lines=90 --coverage.thresholds.branches=90",
+  test: "vitest run --root ../.. packages/wal/",
 };
 
 const PUBLISHED = { ".": { types: "./dist/index.d.ts", default: "./dist/index.js" } };
@@ -68,7 +66,6 @@ test.each([
   ["private", { private: true }],
   ["build script", { scripts: { ...WAL_SCRIPTS, build: undefined } }],
   ["scripts.test", { scripts: { ...WAL_SCRIPTS, test: "vitest" } }],
-  ["scripts.test:coverage", { scripts: { ...WAL_SCRIPTS, "test:coverage": "vitest" } }],
   ["exports", { exports: { ".": "./dist/index.js" }, publishConfig: { access: "public" } }],
   ["publishConfig", { publishConfig: { access: "public" } }],
   ["publishConfig.access", { publishConfig: { exports: PUBLISHED, access: "restricted" } }],
@@ -110,7 +107,8 @@ test("a finding names the line of the key", () => {
 });
 
 test("tools are private", () => {
-  const changes = { name: "@kvs/bench-tool", private: undefined };
+  const scripts = { types: "tsc", test: "vitest run --root ../.. tools/bench/" };
+  const changes = { name: "@kvs/bench-tool", private: undefined, scripts };
 
   expect(check(changes, ROOT, "tools/bench")).toEqual([
     "tools/bench/package.json:2 is not published: it must be private",

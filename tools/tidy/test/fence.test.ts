@@ -2,6 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { checkFence, findRejectedLines } from "../src/fence.ts";
+import { readSourceTree } from "../src/source-tree.ts";
 import { manifestOf, shown, treeOf } from "./tree.ts";
 
 const POISON = "tools/tidy/poison.txt";
@@ -31,8 +32,14 @@ async function check(compilerOptions: object, lines = poison, source = ""): Prom
     await mkdir(dirname(join(root, file)), { recursive: true });
     await writeFile(join(root, file), text);
   }
-  return shown(await checkFence(treeOf(files), root, new AbortController().signal));
+  return shown(await checkFence(treeOf(files), root));
 }
+
+test("no line of poison.txt compiles in the pure packages of this repository", async () => {
+  const repository = join(import.meta.dirname, "../../..");
+
+  expect(shown(await checkFence(await readSourceTree(repository), repository))).toEqual([]);
+});
 
 test("a package without Node's types is fenced", async () => {
   expect(await check({ types: [] })).toEqual([]);

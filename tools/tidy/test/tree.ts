@@ -28,7 +28,7 @@ export function manifestOf(name: string, changes: Readonly<Record<string, unknow
     scripts: {
       build: "tsc -p tsconfig.build.json",
       types: "tsc -p . && tsc -p test",
-      test: "vitest run --config ../../vitest.config.ts",
+      test: `vitest run --root ../.. packages/${name}/`,
     },
     engines: { node: ">=22.18" },
     ...changes,

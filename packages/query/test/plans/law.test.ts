@@ -19,7 +19,7 @@ import { newStorage, withDatabase } from "../fixture.ts";
 import { Generated } from "./generated.ts";
 
 const SEEDS = repeats(3);
-const FIRST_SEED = Number(process.env["PLAN_FIRST_SEED"] ?? 1);
+const FIRST_SEED = Number(process.env["TEST_FIRST_SEED"] ?? 1);
 const DOCUMENTS = 40;
 const QUERIES = 25;
 const EXACT = { exact: true } as const;

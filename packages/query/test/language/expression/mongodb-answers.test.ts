@@ -1,6 +1,6 @@
 /**
  * Compares values, types and failures with recorded answers of MongoDB. To record them again, or many more into a file
- * that `KVS_EXPRESSION_ANSWERS` names: `node tools/oracle/src/record-expressions.ts FILE --count N --seed S`.
+ * that `TEST_EXPRESSION_ANSWERS` names: `node tools/oracle/src/record-expressions.ts FILE --count N --seed S`.
  */
 import { readFileSync } from "node:fs";
 import {
@@ -33,7 +33,7 @@ interface Case {
 }
 
 const file =
-  process.env["KVS_EXPRESSION_ANSWERS"] ?? new URL("mongodb-answers.jsonl", import.meta.url);
+  process.env["TEST_EXPRESSION_ANSWERS"] ?? new URL("mongodb-answers.jsonl", import.meta.url);
 const [head, ...lines] = readFileSync(file, "utf8").trimEnd().split("\n");
 const cases = lines.map((line) => JSON.parse(line) as Case);
 const documents = JSON.parse(head!) as { values: unknown; shapes: unknown };

@@ -1,0 +1,72 @@
+import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { runCommand } from "../src/run-command.ts";
+
+const ROOT = join(import.meta.dirname, "../../..");
+const PASSING = `test("passes", () => expect(process.env.GIVEN).toBe("yes"));`;
+
+/** Runs a tier in a small project, and returns the lines that it prints. */
+async function run(stages: string[][], files: Record<string, string>) {
+  const root = await mkdtemp(join(tmpdir(), "kvs tier-"));
+  onTestFinished(() => rm(root, { recursive: true }));
+  await mkdir(join(root, "node_modules"));
+  await symlink(join(ROOT, "node_modules/vitest"), join(root, "node_modules/vitest"), "junction");
+  const all = {
+    "package.json": JSON.stringify({ scripts: { good: "node -v", bad: "node missing.js" } }),
+    "vitest.config.mjs": `export default { test: { name: "fast", globals: true } };`,
+    ...files,
+  };
+  for (const [name, text] of Object.entries(all)) await writeFile(join(root, name), text);
+  const tier = { stages, projects: ["fast"], variables: { GIVEN: "yes" } };
+  const program = `import { runTier } from "${import.meta.resolve("../src/run-tier.ts")}";
+    const stop = new AbortController().signal;
+    await runTier(${JSON.stringify(tier)}, { root: process.cwd(), vitestArguments: [], stop, print: console.log });`;
+  const { output } = await runCommand("node", ["--input-type=module", "-e", program], {
+    cwd: root,
+  });
+  return output.trimEnd().split("\n");
+}
+
+test("a tier counts scripts and tests, and names the failed and skipped tests", async () => {
+  const tests = `${PASSING} test("breaks", () => expect(1).toBe(2)); test.skipIf(true)("absent", () => {});`;
+
+  const lines = await run([["good"]], { "a.test.js": tests });
+
+  expect(lines).toEqual(expect.arrayContaining(["FAIL breaks", "skip absent"]));
+  expect(lines.at(-1)).toBe("2 passed, 1 failed");
+});
+
+test("a tier shows the output of a failed script, and runs no later stage", async () => {
+  const lines = await run([["bad", "good"], ["good"]], { "a.test.js": PASSING });
+
+  expect(lines.join("\n")).toMatch(/^FAIL bad$.*missing\.js/ms);
+  expect(lines.at(-1)).toBe("1 passed, 1 failed");
+});
+
+test("a test file that does not load fails the tier", async () => {
+  const lines = await run([], { "a.test.js": PASSING, "b.test.js": "throw new Error();" });
+
+  expect(lines.at(-1)).toBe("1 passed, 1 failed");
+});
+
+test("a tier does not count an earlier report when Vitest crashes", async () => {
+  const report = { testResults: [{ assertionResults: [{ status: "passed" }] }] };
+
+  const lines = await run([], {
+    "test-report.json": JSON.stringify(report),
+    "vitest.config.mjs": "process.exit(0);",
+  });
+
+  expect(lines.at(-1)).toBe("0 passed, 1 failed");
+});
+
+test("plain vitest runs a file from the root, and hides the caller's variables from it", async () => {
+  const variables = { KVS_URL: "kvs://127.0.0.1:1", HTTPS_PROXY: "http://127.0.0.1:1" };
+  const words = ["run", "--no-cache", "tools/tidy/test/test-setup.test.ts"];
+
+  const result = await runCommand("vitest", words, { cwd: ROOT, variables });
+
+  expect(result).toEqual({ exitCode: 0, output: expect.stringContaining("4 passed") });
+});
