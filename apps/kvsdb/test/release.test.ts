@@ -43,7 +43,7 @@ let folder = "";
 /** A project of a user's own, into which all that a release consists of is installed. */
 let user = "";
 
-/** Under `npm test`, the release has been built already, into `RELEASE_DIR`. */
+/** Under `npm run test:slow`, the release has been built already, into `RELEASE_DIR`. */
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "kvs-release-"));
   user = join(folder, "user");

@@ -27,7 +27,7 @@ const TIME_FLAGS: Readonly<Record<LoadSize, readonly string[]>> = {
 const END_MS = 500;
 const LOOK_MS = 50;
 
-/** How large loads are. `full` is what was seen to end a server, or what its limits allow. `least` is for `npm test`. */
+/** How large loads are. `full` is what was seen to end a server, or what its limits allow. `least` is for the slow tier. */
 export type LoadSize = "full" | "least";
 
 export interface ConfinedServerOptions {

@@ -72,7 +72,7 @@ export function trialsOf({ tests = {}, seeds = {}, shows }: Mutant): Trial[] {
 
 /** Runs a trial on changed sources, in processes of its own. */
 export function tryChanges(changes: readonly Change[], trial: Trial): Promise<Verdict> {
-  // The case that notices it may need more seeds than `npm test` tries.
+  // The case that notices it may need more seeds than CI tries.
   const env = {
     NODE_COMPILE_CACHE: COMPILE_CACHE,
     ...changedEnvironment(changes),
