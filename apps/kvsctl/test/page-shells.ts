@@ -7,7 +7,7 @@ import { delimiter, dirname, join } from "node:path";
 import { bundled } from "@kvs/server-app/testing";
 import { expect, onTestFinished } from "vitest";
 
-const ROOT = join(import.meta.dirname, "../../..");
+export const ROOT = join(import.meta.dirname, "../../..");
 
 /** Shells in an empty folder. They end, and the folder goes away, with the test. */
 export async function openShells(): Promise<{ folder: string; shells: Shells }> {
@@ -69,9 +69,12 @@ export class Shells {
   readonly #folder: string;
   readonly #first: string[] = ["exec 2>&1", "set -e"];
   readonly #started: Shell[] = [];
+  readonly #hasGroups: boolean;
 
-  constructor(folder: string) {
+  /** With `hasGroups`, each shell leads a process group, and `stop` also signals its children. */
+  constructor(folder: string, { hasGroups = false } = {}) {
     this.#folder = folder;
+    this.#hasGroups = hasGroups;
   }
 
   /** Later shells begin with this line. */
@@ -94,7 +97,11 @@ export class Shells {
   }
 
   async stop(signal: NodeJS.Signals = "SIGKILL"): Promise<void> {
-    for (const { child } of this.#started) child.kill(signal);
+    for (const { child } of this.#started) {
+      const isRunning = child.exitCode === null && child.signalCode === null;
+      if (this.#hasGroups && isRunning) process.kill(-child.pid!, signal);
+      else child.kill(signal);
+    }
     await Promise.all(this.#started.map(({ ended }) => ended));
   }
 
@@ -103,6 +110,7 @@ export class Shells {
     const path = [...ours, process.env["PATH"]];
     const child = spawn("sh", ["-c", [...this.#first, script].join("\n")], {
       cwd: this.#folder,
+      detached: this.#hasGroups,
       env: { PATH: path.join(delimiter), NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"] },
       stdio: ["ignore", "pipe", "inherit"],
     });
