@@ -1,5 +1,8 @@
 /** Reads /proc/PID/stat for all tools. Only Linux has it. Source: proc_pid_stat(5). */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
+
+/** Whether this system describes its processes in /proc. */
+export const hasProc: boolean = existsSync("/proc/self/stat");
 
 export interface ProcessStat {
   /** One letter: `R` runs or waits for a processor, `S` waits for an event, `D` waits for a disk. */

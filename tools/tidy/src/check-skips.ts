@@ -21,6 +21,7 @@ const CONDITIONS: ReadonlySet<string> = new Set([
   // Features of the system
   'existsSync("/dev/full")',
   "existsSync(OPEN_FILES)",
+  "hasProc",
   "isLinux",
   "process.platform",
   // Data that a clone may lack: the commits of releases, and vectors of another project
@@ -33,7 +34,7 @@ const TEST_FILE = /^(?!tools\/tidy\/)[^/]+\/[^/]+\/test\/.*\.ts$/;
 const CONDITIONAL = /(?:\.runIf|\.skipIf|(?<![.\w])skip)\(((?:[^(),]|\([^()]*\))*)/g;
 const UNCONDITIONAL = /\b(?:test|it|describe)\.(?:skip|todo)\b/g;
 
-/** Every test runs on every commit, unless the machine lacks something that it needs. */
+/** Every test runs with its tier, unless the machine lacks something that it needs. */
 export function checkSkips(tree: SourceTree): Finding[] {
   const findings: Finding[] = [];
   for (const file of tree.files.filter((each) => TEST_FILE.test(each))) {
