@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { cpuMicrosOf } from "../src/cpu.ts";
-import { parseProcessStat } from "../../toolchain/process-stat.ts";
+import { hasProc, parseProcessStat } from "../../toolchain/process-stat.ts";
 
 test("user and system time are read past a name with spaces and parentheses", () => {
   const line =
@@ -13,11 +13,14 @@ test("a line without numbers is refused", () => {
   expect(() => parseProcessStat("1 (sh) S")).toThrow("no processor times");
 });
 
-test("the time of this process grows as it works, seen from inside and from outside", () => {
-  const inside = cpuMicrosOf();
-  const outside = cpuMicrosOf(process.pid);
-  let sum = 0;
-  while (cpuMicrosOf() - inside < 50_000) sum += Math.sqrt(sum + 1);
+test.runIf(hasProc)(
+  "the time of this process grows as it works, seen from inside and from outside",
+  () => {
+    const inside = cpuMicrosOf();
+    const outside = cpuMicrosOf(process.pid);
+    let sum = 0;
+    while (cpuMicrosOf() - inside < 50_000) sum += Math.sqrt(sum + 1);
 
-  expect(cpuMicrosOf(process.pid)).toBeGreaterThan(outside);
-});
+    expect(cpuMicrosOf(process.pid)).toBeGreaterThan(outside);
+  },
+);

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { hasProc } from "../../toolchain/process-stat.ts";
 import { EngineProcess } from "../src/engine/engine-process.ts";
 import { memoryOf } from "../src/process-memory.ts";
 
@@ -15,7 +16,7 @@ beforeEach(() => {
 
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-test(
+test.runIf(hasProc)(
   "a store is filled, written to and read in a process of its own",
   async () => {
     await EngineProcess.use(folder, async (engine) => {

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { hasProc } from "../../toolchain/process-stat.ts";
 import { mainThreadMicrosOf } from "../src/cpu.ts";
 import { runAtRate, runCallers, runOnce, runSlices } from "../src/load.ts";
 
@@ -87,7 +88,7 @@ test("work done once has the rate of the operations that it tells of afterwards"
   expect(cpuMicrosPerOp).toBeGreaterThan(0);
 });
 
-test("a sample of a process has its main thread's share", async () => {
+test.runIf(hasProc)("a sample of a process has its main thread's share", async () => {
   const work = async (): Promise<void> => {
     const before = mainThreadMicrosOf(process.pid);
     while (mainThreadMicrosOf(process.pid) - before < 50_000);

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
-import { existsSync, readdirSync } from "node:fs";
-import { readProcessStat } from "../../toolchain/process-stat.ts";
+import { readdirSync } from "node:fs";
+import { hasProc, readProcessStat } from "../../toolchain/process-stat.ts";
 
 /** How a program ended. */
 export interface Ended {
@@ -65,7 +65,7 @@ export async function runLimited(
 
 function sampleGroup(group: number): { computedMs: number; isAsleep: boolean } {
   const sample = { computedMs: 0, isAsleep: true };
-  if (!existsSync("/proc/self/stat")) return sample;
+  if (!hasProc) return sample;
   for (const pid of readdirSync("/proc").filter((name) => /^\d+$/u.test(name))) {
     try {
       const status = readProcessStat(Number(pid));
