@@ -1,0 +1,4 @@
+import { diskSubject } from "./disk-subject.ts";
+import { testSubject } from "./test-subject.ts";
+
+testSubject(diskSubject({ shortcutsOff: ["all"] }));
