@@ -1791,6 +1791,9 @@ importers:
         specifier: 'catalog:'
         version: 4.6.7
     devDependencies:
+      '@kvs/chaos-tool':
+        specifier: workspace:*
+        version: link:../chaos
       '@kvs/kvsctl-app':
         specifier: workspace:*
         version: link:../../apps/kvsctl

@@ -88,22 +88,33 @@ async function checkReadOnly(folder: string): Promise<void> {
   await other.close();
 }
 
-/** The leader is killed, and comes back so far behind that a snapshot replaces its store. */
+/**
+ * The leader is killed during writes, and comes back so far behind that a snapshot replaces its
+ * store. Then the next leader is killed too, and every acknowledged write is read back.
+ */
 async function checkCluster(folder: string): Promise<void> {
   const cluster = await ServerCluster.start(folder, ...SMALL, "--log-entries", "100");
   await using database = await cluster.connect();
-  await database.kv.put("before", 1);
+  const valueOf = (key: number): string => String(key).padEnd(VALUE_BYTES, "x");
+  let acknowledged = 0;
+  const write = async (count: number): Promise<void> => {
+    for (const end = acknowledged + count; acknowledged < end; acknowledged++) {
+      await database.kv.put(["written", acknowledged], valueOf(acknowledged));
+    }
+  };
+  await write(10);
 
-  const killed = await cluster.killLeader();
-  const value = "x".repeat(VALUE_BYTES);
-  for (let at = 0; at < 400; at++) await database.kv.put(["after", at], value);
+  const [killed] = await Promise.all([cluster.killLeader(), write(50)]);
+  await write(400);
   await cluster.restart(killed);
   while (existsSync(join(folder, killed, "pages.kvs"))) await setTimeout(100);
-  await cluster.killLeader();
+  await Promise.all([cluster.killLeader(), write(50)]);
+  await write(1); // it needs the node that came back
 
-  await database.kv.put("last", 2); // it needs the node that came back
-  assert.equal(await database.kv.get("before"), 1);
-  assert.equal(await database.kv.get(["after", 399]), value);
+  for (let key = 0; key < acknowledged; key++) {
+    const value = await database.kv.get(["written", key]);
+    assert.ok(value === valueOf(key), `acknowledged write ${key} is read back`);
+  }
   await cluster.stop();
 }
 
