@@ -1,7 +1,7 @@
 /**
  * Builds web.js, the client for browsers, as one minified file from the sources as they are.
  *
- * tools/conformance/test/web.test.ts watches its size, and runs the conformance cases on it.
+ * tools/conformance/test/web.slow.test.ts watches its size, and runs the conformance cases on it.
  */
 import { join } from "node:path";
 import { rolldown } from "rolldown";

@@ -1,6 +1,6 @@
-const WRITER = "packages/archive/test/backup-writer.test.ts";
-const RESTORE = "packages/archive/test/restore.test.ts";
-const TRUE_STATE = "packages/archive/test/true-state.test.ts";
+const WRITER = "packages/archive/test/backup-writer.slow.test.ts";
+const RESTORE = "packages/archive/test/restore.slow.test.ts";
+const TRUE_STATE = "packages/archive/test/true-state.slow.test.ts";
 
 /** Deliberate bugs of continuous backups, and the tests that notice them. */
 export const mutants = [
@@ -90,7 +90,7 @@ export const mutants = [
     file: "packages/txn/src/commit/commit-stream.ts",
     find: "if (this.#candidate?.timestamp === previousTs)",
     replace: "if (this.#candidate !== undefined)",
-    tests: { "packages/txn/test/commit-stream.test.ts": "a batch that fails half way" },
+    tests: { "packages/txn/test/commit/commit-stream.slow.test.ts": "a batch that fails half way" },
   },
   {
     id: "archive.stream-hides-gaps",
@@ -98,6 +98,6 @@ export const mutants = [
     file: "packages/txn/src/commit/commit-stream.ts",
     find: "const isNext = !this.isOver && previousTs === this.#lastTs;",
     replace: "this.isOver = false;\n    const isNext = previousTs >= this.#lastTs;",
-    tests: { "packages/txn/test/commit-stream.test.ts": "are gaps" },
+    tests: { "packages/txn/test/commit/commit-stream.slow.test.ts": "are gaps" },
   },
 ];

@@ -17,7 +17,7 @@ export const mutants = [
     file: "packages/btree/src/row-stage.ts",
     find: " || !isBelow(source, keyFrom, keyTo, high)",
     replace: "",
-    tests: { "packages/btree/test/bulk-insert.test.ts": "bulk inserts leave the rows" },
+    tests: { "packages/btree/test/bulk-insert.slow.test.ts": "bulk inserts leave the rows" },
   },
   {
     id: "btree.bulk-without-undo",
@@ -25,7 +25,9 @@ export const mutants = [
     file: "packages/btree/src/bulk-insert.ts",
     find: 'writer.begin("rows");',
     replace: 'writer.begin("none");',
-    tests: { "packages/txn/test/batch-application.test.ts": "rows that were inserted in bulk" },
+    tests: {
+      "packages/txn/test/commit/batch-application.slow.test.ts": "rows that were inserted in bulk",
+    },
   },
   {
     id: "txn.prune-tombstone-early",
@@ -34,7 +36,8 @@ export const mutants = [
     find: "isTombstone && (to < count || mayPruneLast)",
     replace: "isTombstone",
     tests: {
-      "packages/btree/test/vacuum.test.ts": "a tombstone stays while an older version may stand",
+      "packages/btree/test/vacuum.slow.test.ts":
+        "a tombstone stays while an older version may stand",
       "tools/simulator/test/storage-special.test.ts": "a delete hides all older versions",
     },
     seeds: { storage: 2 },

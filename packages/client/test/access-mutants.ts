@@ -1,6 +1,6 @@
 const ACCESS = "packages/server/src/access";
-const REVOCATION = "packages/client/test/access/revocation.test.ts";
-const TABLE = "apps/kvsctl/test/rights/rights.test.ts";
+const REVOCATION = "packages/client/test/access/revocation.slow.test.ts";
+const TABLE = "apps/kvsctl/test/rights/rights.slow.test.ts";
 
 /** Deliberate bugs in the check of rights, and the tests that notice them. */
 export const mutants = [
@@ -11,7 +11,8 @@ export const mutants = [
     find: "grant.database === undefined && isCovered(grant)",
     replace: "isCovered(grant)",
     tests: {
-      "packages/client/test/access/every-request.test.ts": "refused with all rights but its own",
+      "packages/client/test/access/every-request.slow.test.ts":
+        "refused with all rights but its own",
     },
   },
   {
@@ -89,6 +90,6 @@ export const mutants = [
     file: "packages/http/src/gateway.ts",
     find: "if (isKvsError(error)) requireLogin(error.outcome);",
     replace: "",
-    tests: { "packages/http/test/login.test.ts": "does not name the document" },
+    tests: { "packages/http/test/login.slow.test.ts": "does not name the document" },
   },
 ];

@@ -1,6 +1,6 @@
 const ALONE = "requests, entries and answers of one turn are each compressed alone";
 const NEVER = "accounts, copies, snapshots and the cluster's own writes are never compressed";
-const FILE = "packages/client/test/compression.test.ts";
+const FILE = "packages/client/test/compression.slow.test.ts";
 
 /** Deliberate bugs of compression, and the tests that notice them. How to add one: tools/mutants/README.md. */
 export const mutants = [

@@ -6,7 +6,7 @@ export const mutants = [
     file: "packages/client/src/remote-transaction.ts",
     find: "[this.#number, afterWrites]",
     replace: "[this.#number]",
-    tests: { "packages/client/test/round-trips.test.ts": "stops the commit behind it" },
+    tests: { "packages/client/test/round-trips.slow.test.ts": "stops the commit behind it" },
     seeds: { cluster: 2 },
   },
   {
@@ -16,7 +16,7 @@ export const mutants = [
     file: "packages/client/src/unconfirmed-begin.ts",
     find: "() => true,",
     replace: "() => false,",
-    tests: { "packages/client/test/round-trips.test.ts": "outlives a begin" },
+    tests: { "packages/client/test/round-trips.slow.test.ts": "outlives a begin" },
     seeds: { cluster: 6 },
   },
   {
@@ -26,7 +26,7 @@ export const mutants = [
     find: 'if (afterLoss(request, true) === "again") {',
     replace: "if (!request.kind.isBound) {",
     tests: {
-      "packages/client/test/faults.test.ts": "connections that break: each write happens once",
+      "packages/client/test/faults.slow.test.ts": "connections that break: each write happens once",
     },
   },
   {
@@ -36,8 +36,8 @@ export const mutants = [
     find: 'lossOf(request, cause, "unknown")',
     replace: 'lossOf(request, cause, "none")',
     tests: {
-      "packages/client/test/faults.test.ts": "connections that break: each write happens once",
-      "packages/client/test/transaction-faults.test.ts":
+      "packages/client/test/faults.slow.test.ts": "connections that break: each write happens once",
+      "packages/client/test/transaction-faults.slow.test.ts":
         "serializable over connections and servers that break",
     },
     seeds: { cluster: 1 },
@@ -49,7 +49,7 @@ export const mutants = [
     find: "const request = this.#pending.get(id);",
     replace: "const request = [...this.#pending.all()].find((each) => each.channel === channel);",
     tests: {
-      "packages/client/test/faults.test.ts": "any mixture of faults",
+      "packages/client/test/faults.slow.test.ts": "any mixture of faults",
     },
     seeds: { cluster: 1 },
   },
@@ -59,7 +59,7 @@ export const mutants = [
     file: "packages/client/src/dispatcher.ts",
     find: 'if (afterError(request, error) === "fail") {',
     replace: 'if (!isMisled && afterError(request, error) === "fail") {',
-    tests: { "packages/client/test/cluster-faults.test.ts": "is not sent to the next leader" },
+    tests: { "packages/client/test/cluster-faults.slow.test.ts": "is not sent to the next leader" },
   },
   {
     id: "client.redirect-without-session",
@@ -67,7 +67,7 @@ export const mutants = [
     file: "packages/client/src/dispatcher.ts",
     find: "request.isInDoubt = request.isNumbered;\n        again.push(request);",
     replace: "this.session.expired(this.session.id);\n        again.push(request);",
-    tests: { "packages/client/test/exactly-once.test.ts": "connections that break" },
+    tests: { "packages/client/test/exactly-once.slow.test.ts": "connections that break" },
   },
   {
     id: "client.send-overdue",
@@ -86,7 +86,7 @@ export const mutants = [
     file: "packages/client/src/connection-pool.ts",
     find: "if (leader === undefined || isSame(leader, address)) return false;",
     replace: "if (leader !== address) return false;",
-    tests: { "packages/client/test/cluster.test.ts": "a follower tells who leads" },
+    tests: { "packages/client/test/cluster.slow.test.ts": "a follower tells who leads" },
   },
   {
     id: "client.seek-without-pause",
@@ -94,7 +94,7 @@ export const mutants = [
     file: "packages/client/src/connection-pool.ts",
     find: "return isAlone ? backoffMs(attempts, random) : seekDelayMs(attempts, isTold, random);",
     replace: "return 0;",
-    tests: { "packages/client/test/cluster.test.ts": "are not asked without end" },
+    tests: { "packages/client/test/cluster.slow.test.ts": "are not asked without end" },
   },
   {
     id: "client.believe-old-terms",
@@ -104,7 +104,9 @@ export const mutants = [
     const before = this.#leader;
     const isNews = term > this.#term || before === undefined;`,
     replace: "const [before, isNews] = [this.#leader, true];",
-    tests: { "packages/client/test/cluster.test.ts": "a node whose news are old is not believed" },
+    tests: {
+      "packages/client/test/cluster.slow.test.ts": "a node whose news are old is not believed",
+    },
   },
   {
     id: "client.limit-resumes-early",
@@ -112,7 +114,9 @@ export const mutants = [
     file: "packages/client/src/pacer.ts",
     find: "(first === undefined || !this.#awaitsRefusals(first))",
     replace: "true",
-    tests: { "packages/client/test/pacer.test.ts": "a write that is on its way during the pause" },
+    tests: {
+      "packages/client/test/pacer.slow.test.ts": "a write that is on its way during the pause",
+    },
   },
   {
     id: "client.limit-waits-at-deposed",
@@ -120,6 +124,8 @@ export const mutants = [
     file: "packages/client/src/dispatcher.ts",
     find: "if (this.#deposed.has(channel)) redirected",
     replace: "if (false) redirected",
-    tests: { "packages/client/test/pacer.test.ts": "a refusal that comes after its node has said" },
+    tests: {
+      "packages/client/test/pacer.slow.test.ts": "a refusal that comes after its node has said",
+    },
   },
 ];

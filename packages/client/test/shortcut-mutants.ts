@@ -1,5 +1,5 @@
 const COMPARED = {
-  "packages/client/test/shortcuts.test.ts": "requests have the same answers",
+  "packages/client/test/shortcuts.slow.test.ts": "requests have the same answers",
 };
 
 /** Deliberate bugs of shortcuts and their switches. How to add one: tools/mutants/README.md. */

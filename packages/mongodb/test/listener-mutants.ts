@@ -1,5 +1,5 @@
-const LOGIN = "packages/mongodb/test/login.test.ts";
-const CONNECTION = "packages/mongodb/test/connection.test.ts";
+const LOGIN = "packages/mongodb/test/login.slow.test.ts";
+const CONNECTION = "packages/mongodb/test/connection.slow.test.ts";
 
 /** Deliberate bugs of the gateway's listener, and the tests that notice them. How to add one: tools/mutants/README.md. */
 export const mutants = [

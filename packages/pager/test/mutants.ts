@@ -7,10 +7,12 @@ export const mutants = [
     find: "batch.lsn = Math.max(batch.lsn, cache.pageLsnOf(frame));",
     replace: "",
     tests: {
-      "packages/pager/test/write-back.test.ts": "no page is on the disk before its log is durable",
-      "tools/simulator/test/storage-oracles.test.ts": "no page is written before its log",
-      "tools/simulator/test/storage-samples.test.ts": "the store recovers from sampled power cuts",
-      "packages/txn/test/reliability.test.ts": "pages that leave a small cache",
+      "packages/pager/test/write-back.slow.test.ts":
+        "no page is on the disk before its log is durable",
+      "tools/simulator/test/storage-oracles.slow.test.ts": "no page is written before its log",
+      "tools/simulator/test/storage-samples.slow.test.ts":
+        "the store recovers from sampled power cuts",
+      "packages/txn/test/reliability.slow.test.ts": "pages that leave a small cache",
     },
     seeds: { storage: 1 },
   },
@@ -36,8 +38,8 @@ export const mutants = [
       this.#end(batch, failure);
     })();`,
     tests: {
-      "packages/pager/test/write-back.test.ts": "a page that changes while it is written",
-      "tools/simulator/test/storage-oracles.test.ts": "nor changes while it is written",
+      "packages/pager/test/write-back.slow.test.ts": "a page that changes while it is written",
+      "tools/simulator/test/storage-oracles.slow.test.ts": "nor changes while it is written",
     },
     seeds: { storage: 1 },
   },
@@ -57,8 +59,9 @@ export const mutants = [
     find: "if (fault !== undefined) throw",
     replace: 'if (fault !== undefined && fault.reason !== "checksum") throw',
     tests: {
-      "packages/pager/test/disk-faults.test.ts": "a damaged page is an error for those who need it",
-      "tools/simulator/test/storage-damage.test.ts": "a flipped bit, in any byte",
+      "packages/pager/test/disk-faults.slow.test.ts":
+        "a damaged page is an error for those who need it",
+      "tools/simulator/test/storage-damage.slow.test.ts": "a flipped bit, in any byte",
     },
     seeds: { storage: 4 },
   },
@@ -68,7 +71,7 @@ export const mutants = [
     file: "packages/pager/src/page-loader.ts",
     find: "if (this.#loading.get(id) !== loading) continue;",
     replace: "if (this.#deps.cache.frameOf(id) !== ABSENT) continue;",
-    tests: { "packages/pager/test/page-runs.test.ts": "a run does not bring back a page" },
+    tests: { "packages/pager/test/page-runs.slow.test.ts": "a run does not bring back a page" },
   },
   {
     id: "pager.run-ignores-write",
@@ -76,7 +79,7 @@ export const mutants = [
     file: "packages/pager/src/page-loader.ts",
     find: " && !writeBack.isWriting(id);",
     replace: ";",
-    tests: { "packages/pager/test/page-runs.test.ts": "a run leaves out a dropped page" },
+    tests: { "packages/pager/test/page-runs.slow.test.ts": "a run leaves out a dropped page" },
   },
   {
     id: "pager.ignore-page-id",
@@ -84,7 +87,9 @@ export const mutants = [
     file: "packages/pager/src/page-loader.ts",
     find: "if (fault !== undefined) throw",
     replace: 'if (fault !== undefined && !fault.reason.endsWith("-id")) throw',
-    tests: { "packages/pager/test/disk-faults.test.ts": "pages that changed places are found" },
+    tests: {
+      "packages/pager/test/disk-faults.slow.test.ts": "pages that changed places are found",
+    },
   },
   {
     id: "pager.ignore-log-end",
@@ -95,7 +100,8 @@ export const mutants = [
     tests: {
       "packages/pager/test/log-end.test.ts":
         "a page of an earlier life whose log is gone is refused",
-      "tools/simulator/test/reliability-rollback.test.ts": "a log that went back alone is refused",
+      "tools/simulator/test/reliability-rollback.slow.test.ts":
+        "a log that went back alone is refused",
     },
   },
   {
@@ -112,7 +118,7 @@ export const mutants = [
     file: "packages/pager/src/free-space.ts",
     find: "this.#regions[region]!.mark(bits, true);",
     replace: "",
-    tests: { "packages/pager/test/allocation.test.ts": "no page is given out twice" },
+    tests: { "packages/pager/test/allocation.slow.test.ts": "no page is given out twice" },
     seeds: { storage: 1 },
   },
   {
@@ -121,7 +127,7 @@ export const mutants = [
     file: "packages/pager/src/tail-trimmer.ts",
     find: "const { tail } = space;",
     replace: "const tail = space.usedEnd;",
-    tests: { "packages/pager/test/tail-trimmer.test.ts": "redo finds its pages" },
+    tests: { "packages/pager/test/tail-trimmer.slow.test.ts": "redo finds its pages" },
   },
   {
     id: "pager.skip-associated-data",
@@ -129,7 +135,7 @@ export const mutants = [
     file: "packages/pager/src/page-sealer.ts",
     find: "return page.subarray(PAGE_TYPE_OFFSET, PAGE_TYPE_OFFSET + BOUND_BYTES);",
     replace: "return NOTHING;",
-    tests: { "packages/pager/test/page-sealer.test.ts": "a body is bound to its file" },
+    tests: { "packages/pager/test/page-sealer.slow.test.ts": "a body is bound to its file" },
   },
   {
     id: "pager.reuse-nonce",
@@ -138,8 +144,8 @@ export const mutants = [
     find: "this.#nonces.writeNext(page, PAGE_NONCE_OFFSET);",
     replace: "",
     tests: {
-      "packages/pager/test/page-sealer.test.ts": "no two pages are sealed with one nonce",
-      "packages/txn/test/encryption.test.ts": "share no nonce of a key",
+      "packages/pager/test/page-sealer.slow.test.ts": "no two pages are sealed with one nonce",
+      "packages/txn/test/keys/encryption.slow.test.ts": "share no nonce of a key",
     },
   },
   {
@@ -148,7 +154,7 @@ export const mutants = [
     file: "packages/pager/src/page-file.ts",
     find: "headerPageOf(sequence) * PAGE_BYTES);\n      await this.file.datasync();",
     replace: "headerPageOf(sequence) * PAGE_BYTES);",
-    tests: { "packages/pager/test/page-file.test.ts": "a crash at any call of header writes" },
+    tests: { "packages/pager/test/page-file.slow.test.ts": "a crash at any call of header writes" },
     seeds: { storage: 1 },
   },
 ];

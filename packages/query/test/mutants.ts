@@ -42,7 +42,7 @@ export const mutants = [
     file: "packages/query/src/language/collation/weight-table.ts",
     find: "2 + digits.length)",
     replace: "2)",
-    tests: { "packages/query/test/language/collation/collation.test.ts": "orders as" },
+    tests: { "packages/query/test/language/collation/collation.slow.test.ts": "orders as" },
   },
   {
     id: "query.live-steps-of-another",
@@ -50,7 +50,9 @@ export const mutants = [
     file: "packages/query/src/engine/live/live-query.ts",
     find: "since?.token === position.token &&",
     replace: "since !== undefined &&",
-    tests: { "packages/query/test/engine/live/live-queries.test.ts": "the token of another query" },
+    tests: {
+      "packages/query/test/engine/live/live-queries.slow.test.ts": "the token of another query",
+    },
   },
   {
     id: "query.live-never-refilled",
@@ -59,7 +61,8 @@ export const mutants = [
     find: "if (!result.isSufficient) return this.#runAgain(commit);",
     replace: "",
     tests: {
-      "packages/query/test/engine/live/live-queries.test.ts": "whose spare documents have left",
+      "packages/query/test/engine/live/live-queries.slow.test.ts":
+        "whose spare documents have left",
     },
   },
   {
@@ -68,6 +71,6 @@ export const mutants = [
     file: "packages/query/src/engine/live/commit-feed.ts",
     find: "if (named !== undefined) this.#noteGap(named, timestamp);",
     replace: "",
-    tests: { "packages/query/test/engine/live/live-queries.test.ts": "follows its name" },
+    tests: { "packages/query/test/engine/live/live-queries.slow.test.ts": "follows its name" },
   },
 ];

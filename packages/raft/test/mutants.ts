@@ -270,7 +270,7 @@ export const mutants = [
     tests: {
       "packages/raft/test/rules.test.ts":
         "quiet followers that are woken do not depose a leader that sleeps",
-      "tools/simulator/test/raft-quiet.test.ts": "followers of a hibernating leader",
+      "tools/simulator/test/raft-quiet.slow.test.ts": "followers of a hibernating leader",
     },
   },
   {
@@ -374,7 +374,9 @@ export const mutants = [
     file: "packages/raft/src/driver/waiters.ts",
     find: "if (next.term < batch.term) {",
     replace: "if (next.term < 0) {",
-    tests: { "packages/raft/test/waiters.test.ts": "of a batch whose end another leader replaced" },
+    tests: {
+      "packages/raft/test/waiters.slow.test.ts": "of a batch whose end another leader replaced",
+    },
   },
   {
     id: "raft.driver.keeps-callers",
@@ -412,7 +414,7 @@ export const mutants = [
     replace: "",
     tests: {
       "packages/raft/test/read-by-lease.test.ts": "a lease ends while its machine sleeps",
-      "tools/simulator/test/raft-leases.test.ts": "no lease outlives its leadership",
+      "tools/simulator/test/raft-leases.slow.test.ts": "no lease outlives its leadership",
     },
   },
   {
@@ -463,7 +465,8 @@ export const mutants = [
     find: "new EntryMemory(options.memoryMaxBytes ?? MEMORY_MAX_BYTES)",
     replace: "new EntryMemory(Infinity)",
     tests: {
-      "packages/raft/test/overload.test.ts": "refuses proposals, and holds no more than it may",
+      "packages/raft/test/overload.slow.test.ts":
+        "refuses proposals, and holds no more than it may",
     },
   },
   {
@@ -473,7 +476,7 @@ export const mutants = [
     find: "node.broke(error);",
     replace: "throw error;",
     tests: {
-      "packages/raft/test/multi-raft.test.ts":
+      "packages/raft/test/multi-raft.slow.test.ts":
         "a broken invariant of one group stops that replica by name",
     },
   },
@@ -491,7 +494,7 @@ export const mutants = [
     file: "packages/raft/src/wal/wal-log-store.ts",
     find: "    await this.#wal.sync();\n    for (const [retention",
     replace: "    for (const [retention",
-    tests: { "packages/raft/test/wal-crash.test.ts": "after a crash at any disk call" },
+    tests: { "packages/raft/test/wal-crash.slow.test.ts": "after a crash at any disk call" },
   },
   {
     id: "raft.log.prune-forgets-vote",
@@ -499,7 +502,7 @@ export const mutants = [
     file: "packages/raft/src/wal/wal-log-store.ts",
     find: "this.#writer.hardState(group, index, hardState);",
     replace: "index.setHardState(hardState, Infinity);",
-    tests: { "packages/raft/test/wal-crash.test.ts": "after a crash at any disk call" },
+    tests: { "packages/raft/test/wal-crash.slow.test.ts": "after a crash at any disk call" },
   },
   {
     id: "raft.log.damage-ends-log",
@@ -508,7 +511,7 @@ export const mutants = [
     find: "      recovery.loseAwaited();\n",
     replace: "      break;\n",
     tests: {
-      "packages/raft/test/wal-log-store.test.ts":
+      "packages/raft/test/wal-log-store.slow.test.ts":
         "a damaged payload in the middle is known to have existed",
     },
   },
@@ -518,7 +521,7 @@ export const mutants = [
     file: "packages/raft/src/wal/record-writer.ts",
     find: "this.#append(RECORD_KINDS.cut);",
     replace: "",
-    tests: { "packages/raft/test/wal-crash.test.ts": "after a crash at any disk call" },
+    tests: { "packages/raft/test/wal-crash.slow.test.ts": "after a crash at any disk call" },
     seeds: { raft: 57 },
   },
   {
@@ -527,7 +530,7 @@ export const mutants = [
     file: "packages/raft/src/wal/wal-log-store.ts",
     find: "const synced = this.#wal.sync();",
     replace: "return;\n    const synced = this.#wal.sync();",
-    tests: { "packages/raft/test/wal-crash.test.ts": "after a crash at any disk call" },
+    tests: { "packages/raft/test/wal-crash.slow.test.ts": "after a crash at any disk call" },
     seeds: { raft: 1 },
   },
   {
@@ -537,7 +540,9 @@ export const mutants = [
     find: "else index.replace(placement);",
     replace:
       "else if ((index.find(firstIndex)?.firstIndex ?? Infinity) <= firstIndex) {\n      index.replace(placement);\n    }",
-    tests: { "packages/raft/test/wal-crash.test.ts": "while entries of an idle group are moved" },
+    tests: {
+      "packages/raft/test/wal-crash.slow.test.ts": "while entries of an idle group are moved",
+    },
   },
   {
     id: "raft.log.keep-torn-entries",
@@ -546,7 +551,7 @@ export const mutants = [
     find: "  return recovery.groups;",
     replace:
       "  if (recovery.awaited !== undefined) recovery.loseAwaited();\n  return recovery.groups;",
-    tests: { "packages/raft/test/wal-crash.test.ts": "after a crash at any disk call" },
+    tests: { "packages/raft/test/wal-crash.slow.test.ts": "after a crash at any disk call" },
   },
   {
     id: "raft.told-commit-of-other-term",
@@ -555,7 +560,7 @@ export const mutants = [
     find: "if (next.term !== term || next.lastIndex > index) break;",
     replace: "if (next.lastIndex > index) break;",
     tests: {
-      "packages/raft/test/waiters.test.ts": "submitters hear of their commit once",
+      "packages/raft/test/waiters.slow.test.ts": "submitters hear of their commit once",
     },
   },
   {

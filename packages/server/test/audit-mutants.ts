@@ -1,6 +1,6 @@
-const GUARD = "packages/server/test/audit-guard.test.ts";
-const LOG = "packages/server/test/audit-log.test.ts";
-const VERIFY = "packages/server/test/verify-audit.test.ts";
+const GUARD = "packages/server/test/audit-guard.slow.test.ts";
+const LOG = "packages/server/test/audit-log.slow.test.ts";
+const VERIFY = "packages/server/test/verify-audit.slow.test.ts";
 
 /** Deliberate bugs of the audit log, and the tests that notice them. How to add one: tools/mutants/README.md. */
 export const mutants = [

@@ -8,8 +8,8 @@ export const mutants = [
     replace:
       'if (answer instanceof Promise && request.type === "put") { answer.catch(() => undefined); handled.answer(1, NUMBER); }\nelse if (answer instanceof Promise) handled.later(answer, writer);',
     tests: {
-      "packages/server/test/exchange.test.ts": "what is answered has taken effect",
-      "packages/client/test/faults.test.ts": "a server that dies: each write happens once",
+      "packages/server/test/exchange.slow.test.ts": "what is answered has taken effect",
+      "packages/client/test/faults.slow.test.ts": "a server that dies: each write happens once",
     },
   },
   {
@@ -19,7 +19,7 @@ export const mutants = [
     find: "nowMs - cursor.lastUsedMs < idleMs",
     replace: "true",
     tests: {
-      "packages/server/test/cursors.test.ts":
+      "packages/server/test/cursors.slow.test.ts":
         "a cursor that is not stepped for half an hour expires",
     },
   },
@@ -42,7 +42,7 @@ export const mutants = [
     replace: "if (id !== turn.id) return;",
     tests: {
       "packages/server/test/limits/throttle.test.ts": "no write overtakes a refused one",
-      "packages/client/test/pacer.test.ts": "a write that is on its way during the pause",
+      "packages/client/test/pacer.slow.test.ts": "a write that is on its way during the pause",
     },
   },
   {
@@ -52,7 +52,7 @@ export const mutants = [
     find: "return this.#rollBack().catch(() => undefined); // before",
     replace: "return Promise.resolve(); // before",
     tests: {
-      "packages/client/test/pacer.test.ts":
+      "packages/client/test/pacer.slow.test.ts":
         "a transaction whose request cannot wait commits nothing",
     },
   },
@@ -62,7 +62,9 @@ export const mutants = [
     file: "packages/server/src/connection/outbox.ts",
     find: "return this.#isBlocked && this.#unsentBytes > limitBytes * UNREAD_SHARE;",
     replace: "return false;",
-    tests: { "packages/server/test/exchange.test.ts": "does not hold up the long reads of others" },
+    tests: {
+      "packages/server/test/exchange.slow.test.ts": "does not hold up the long reads of others",
+    },
   },
   {
     id: "server.limit-reads-after-write",
@@ -70,7 +72,7 @@ export const mutants = [
     file: "packages/server/src/connection/exchange.ts",
     find: " && writeCount === this.#writeCount",
     replace: "",
-    tests: { "packages/server/test/exchange.test.ts": "do not see its later write" },
+    tests: { "packages/server/test/exchange.slow.test.ts": "do not see its later write" },
   },
   {
     id: "server.limit-sorts-unbounded",
@@ -78,6 +80,8 @@ export const mutants = [
     file: "packages/query/src/language/sort/external-sorter.ts",
     find: "space.queryBytes ?? Infinity",
     replace: "Infinity",
-    tests: { "packages/client/test/query-memory.test.ts": "a sort and a distinct stay within" },
+    tests: {
+      "packages/client/test/query-memory.slow.test.ts": "a sort and a distinct stay within",
+    },
   },
 ];

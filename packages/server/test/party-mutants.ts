@@ -8,7 +8,7 @@ export const mutants = [
     find: "fence.row?.disks.some((disk)",
     replace: "fence.row?.disks.every((disk)",
     tests: {
-      "packages/server/test/standby/planned-switch.test.ts":
+      "packages/server/test/standby/planned-switch.slow.test.ts":
         "if its fence names any node that is up",
     },
   },
@@ -19,7 +19,7 @@ export const mutants = [
     find: "!up.some(({ diskId }) => disks",
     replace: "!up.every(({ diskId }) => disks",
     tests: {
-      "packages/server/test/standby/planned-switch.test.ts":
+      "packages/server/test/standby/planned-switch.slow.test.ts":
         "if its fence names any node that is up",
     },
   },
@@ -31,7 +31,7 @@ export const mutants = [
     find: "role.nodeId < own!.role.nodeId",
     replace: "role.nodeId < Math.min(2, own!.role.nodeId)",
     tests: {
-      "packages/server/test/standby/planned-switch.test.ts":
+      "packages/server/test/standby/planned-switch.slow.test.ts":
         "one node of a standby pulls over the remote link",
     },
   },
@@ -43,7 +43,7 @@ export const mutants = [
     replace:
       "for (const [at, { name }] of inRegion.entries()) sources.set(name, at < 2 ? relay.name : members[0]!.name);",
     tests: {
-      "packages/server/test/replicas/relays.test.ts": "a region ends with all data",
+      "packages/server/test/replicas/relays.slow.test.ts": "a region ends with all data",
     },
   },
   {
@@ -54,7 +54,7 @@ export const mutants = [
     find: "move?.origin !== origin || move.attempt !== attempt",
     replace: "move?.origin !== origin",
     tests: {
-      "apps/kvsctl/test/tenant-move-crashes.test.ts": "is repeated to two clusters",
+      "apps/kvsctl/test/tenant-move-crashes.slow.test.ts": "is repeated to two clusters",
     },
   },
   {
@@ -64,7 +64,7 @@ export const mutants = [
     find: "before.move!.attempt > attempt",
     replace: "before.move!.attempt !== attempt",
     tests: {
-      "apps/kvsctl/test/tenant-move-crashes.test.ts": "whichever parties lose power",
+      "apps/kvsctl/test/tenant-move-crashes.slow.test.ts": "whichever parties lose power",
     },
   },
 ];

@@ -27,7 +27,7 @@ export const mutants = [
     find: "environment.clock, options.commitDelayMs)",
     replace: "environment.clock)",
     tests: {
-      "packages/mongodb/test/commit-delay.test.ts": "a gateway with the delay",
+      "packages/mongodb/test/commit-delay.slow.test.ts": "a gateway with the delay",
     },
   },
 ];

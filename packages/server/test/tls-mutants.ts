@@ -1,4 +1,4 @@
-const TESTS = "packages/server/test/network-tls.test.ts";
+const TESTS = "packages/server/test/network-tls.slow.test.ts";
 
 /** Deliberate bugs of TLS among nodes, and the tests that notice them. How to add one: tools/mutants/README.md. */
 export const mutants = [

@@ -6,6 +6,6 @@ export const mutants = [
     file: "packages/sharing/src/owner.ts",
     find: "sessions.wrapLog(log),",
     replace: "log,",
-    tests: { "packages/sharing/test/takeover-crashes.test.ts": "each write happens once" },
+    tests: { "packages/sharing/test/takeover-crashes.slow.test.ts": "each write happens once" },
   },
 ];

@@ -6,7 +6,7 @@ export const mutants = [
     file: "packages/txn/src/store-reads.ts",
     find: "?? Infinity, this.#history.floor)",
     replace: "?? Infinity, this.#publisher.publishedTs)",
-    tests: { "packages/txn/test/history.test.ts": "every version within the window" },
+    tests: { "packages/txn/test/history.slow.test.ts": "every version within the window" },
   },
   {
     id: "txn.unseen-ignores-floor",
@@ -14,7 +14,7 @@ export const mutants = [
     file: "packages/txn/src/store-reads.ts",
     find: "below > this.#history.floor",
     replace: "below > this.#publisher.publishedTs",
-    tests: { "packages/txn/test/history.test.ts": "every version within the window" },
+    tests: { "packages/txn/test/history.slow.test.ts": "every version within the window" },
   },
   {
     id: "txn.floor-of-header-alone",
@@ -22,7 +22,7 @@ export const mutants = [
     file: "packages/txn/src/history.ts",
     find: "Math.max(stored.base, committedTs - stored.windowMs * TICKS_PER_MS)",
     replace: "stored.base",
-    tests: { "packages/txn/test/history.test.ts": "a longer window does not reach" },
+    tests: { "packages/txn/test/history.slow.test.ts": "a longer window does not reach" },
   },
   {
     id: "txn.floor-of-earlier-process",
@@ -30,7 +30,7 @@ export const mutants = [
     file: "packages/txn/src/history.ts",
     find: "stored.logEpoch + 1 === logEpoch",
     replace: "stored.logEpoch < logEpoch",
-    tests: { "packages/txn/test/history.test.ts": "a program without history that prunes" },
+    tests: { "packages/txn/test/history.slow.test.ts": "a program without history that prunes" },
   },
   {
     id: "txn.floor-rises-under-copy",
@@ -38,7 +38,7 @@ export const mutants = [
     file: "packages/txn/src/maintenance/space-reclaimer.ts",
     find: "if (!holds.isHeld) history.useDurableBase();",
     replace: "history.useDurableBase();",
-    tests: { "packages/txn/test/history.test.ts": "a copy that began before" },
+    tests: { "packages/txn/test/history.slow.test.ts": "a copy that began before" },
   },
   {
     id: "txn.floor-not-durable",
@@ -46,7 +46,7 @@ export const mutants = [
     file: "packages/txn/src/maintenance/space-reclaimer.ts",
     find: "history.isFloorLate) await checkpointer.run();",
     replace: "history.isFloorLate) history.noteDurable(history.toHeader()!);",
-    tests: { "packages/txn/test/history.test.ts": "a crash after an idle store" },
+    tests: { "packages/txn/test/history.slow.test.ts": "a crash after an idle store" },
   },
   {
     id: "txn.stale-candidate",
@@ -54,7 +54,7 @@ export const mutants = [
     file: "packages/txn/src/scan.ts",
     find: "if (this.#isCandidateStale()) this.#beginSeek();",
     replace: "",
-    tests: { "packages/txn/test/history.test.ts": "does not return a deleted key" },
+    tests: { "packages/txn/test/history.slow.test.ts": "does not return a deleted key" },
   },
   {
     id: "txn.ack-before-durable",
@@ -62,7 +62,7 @@ export const mutants = [
     file: "packages/txn/src/commit/publisher.ts",
     find: "this.#settlers.push({ resolve, reject });",
     replace: "this.#settlers.push({ resolve, reject });\n      this.advance(lsn);",
-    tests: { "packages/txn/test/reliability.test.ts": "writes that a power cut reorders" },
+    tests: { "packages/txn/test/reliability.slow.test.ts": "writes that a power cut reorders" },
     seeds: { storage: 1 },
   },
   {
@@ -72,8 +72,8 @@ export const mutants = [
     find: "this.#settlers.push({ resolve, reject });",
     replace: "this.#settlers.push({ resolve, reject });\n      this.#publishedTs = timestamp;",
     tests: {
-      "packages/txn/test/reliability.test.ts": "writes that a power cut reorders",
-      "tools/simulator/test/storage-directed.test.ts":
+      "packages/txn/test/reliability.slow.test.ts": "writes that a power cut reorders",
+      "tools/simulator/test/storage-directed.slow.test.ts":
         "a reader sees nothing of a batch that is not durable",
     },
   },
@@ -85,7 +85,8 @@ export const mutants = [
     replace:
       "mini.owner.joinsRows = this.#batch.remaining > 1;\n    if (this.#batch.remaining > 1) this.#appendCommit();",
     tests: {
-      "tools/simulator/test/storage-samples.test.ts": "the store recovers from sampled power cuts",
+      "tools/simulator/test/storage-samples.slow.test.ts":
+        "the store recovers from sampled power cuts",
     },
     seeds: { storage: 1 },
   },
@@ -95,7 +96,9 @@ export const mutants = [
     file: "packages/txn/src/recovery/checkpoint.ts",
     find: "await wal.sync(mini.freedLsn);",
     replace: "",
-    tests: { "packages/txn/test/fuzzy-checkpoint.test.ts": "a leaf that is merged away" },
+    tests: {
+      "packages/txn/test/recovery/fuzzy-checkpoint.slow.test.ts": "a leaf that is merged away",
+    },
   },
   {
     id: "txn.checkpoint-timestamp-lags",
@@ -103,7 +106,10 @@ export const mutants = [
     file: "packages/txn/src/recovery/checkpoint.ts",
     find: "Math.max(publishedTs, publisher.durableTs)",
     replace: "publisher.durableTs",
-    tests: { "packages/txn/test/replicated-writes.test.ts": "a checkpoint names the last batch" },
+    tests: {
+      "packages/txn/test/commit/replicated-writes.slow.test.ts":
+        "a checkpoint names the last batch",
+    },
   },
   {
     id: "txn.skip-page-images",
@@ -112,7 +118,8 @@ export const mutants = [
     find: "return pageLsn(view) <= this.checkpointLsn;",
     replace: "return false;",
     tests: {
-      "tools/simulator/test/storage-samples.test.ts": "the store recovers from sampled power cuts",
+      "tools/simulator/test/storage-samples.slow.test.ts":
+        "the store recovers from sampled power cuts",
     },
     seeds: { storage: 1 },
   },
@@ -123,7 +130,8 @@ export const mutants = [
     find: 'undo !== "none" && owner.timestamp !== 0',
     replace: 'undo !== "none" && owner.timestamp !== 0 && !owner.isCompensation',
     tests: {
-      "packages/txn/test/live-undo.test.ts": "a crash anywhere while a batch is taken back",
+      "packages/txn/test/recovery/live-undo.slow.test.ts":
+        "a crash anywhere while a batch is taken back",
     },
     seeds: { storage: 3 },
   },
@@ -133,7 +141,10 @@ export const mutants = [
     file: "packages/txn/src/open-store.ts",
     find: "for (const batch of analysis.losers) {",
     replace: "for (const batch of analysis.losers.slice(0, 0)) {",
-    tests: { "packages/txn/test/recovery-crash.test.ts": "a crash at each disk call of recovery" },
+    tests: {
+      "packages/txn/test/recovery/recovery-crash.slow.test.ts":
+        "a crash at each disk call of recovery",
+    },
     seeds: { storage: 1 },
   },
   {
@@ -142,7 +153,10 @@ export const mutants = [
     file: "packages/txn/src/recovery/undo.ts",
     find: "const next = head.previousStart;",
     replace: "const next = batch.lastStart;",
-    tests: { "packages/txn/test/recovery-crash.test.ts": "a crash at each disk call of recovery" },
+    tests: {
+      "packages/txn/test/recovery/recovery-crash.slow.test.ts":
+        "a crash at each disk call of recovery",
+    },
   },
   {
     id: "txn.undo-last-row-only",
@@ -151,8 +165,10 @@ export const mutants = [
     find: "for (let at = 0; at < head.rows.length; at++) {",
     replace: "for (let at = Math.max(0, head.rows.length - 1); at < head.rows.length; at++) {",
     tests: {
-      "packages/txn/test/recovery-crash.test.ts": "a crash at each disk call of recovery",
-      "packages/txn/test/live-undo.test.ts": "a batch that meets an unreadable page half way",
+      "packages/txn/test/recovery/recovery-crash.slow.test.ts":
+        "a crash at each disk call of recovery",
+      "packages/txn/test/recovery/live-undo.slow.test.ts":
+        "a batch that meets an unreadable page half way",
     },
   },
   {
@@ -162,7 +178,8 @@ export const mutants = [
     find: "if (guard.isPoisoned) return;",
     replace: "return;",
     tests: {
-      "packages/txn/test/live-undo.test.ts": "a batch that meets an unreadable page half way",
+      "packages/txn/test/recovery/live-undo.slow.test.ts":
+        "a batch that meets an unreadable page half way",
     },
   },
   {
@@ -171,7 +188,9 @@ export const mutants = [
     file: "packages/txn/src/recovery/checkpoint.ts",
     find: "const firstStart = active?.firstStart;",
     replace: "const firstStart = undefined;",
-    tests: { "packages/txn/test/fuzzy-checkpoint.test.ts": "the log is never cut too early" },
+    tests: {
+      "packages/txn/test/recovery/fuzzy-checkpoint.slow.test.ts": "the log is never cut too early",
+    },
     seeds: { storage: 10 },
   },
   {
@@ -180,7 +199,9 @@ export const mutants = [
     file: "packages/txn/src/recovery/checkpoint.ts",
     find: "await pager.flushBefore(toPageLsn(beginLsn), { syncPages: SYNC_PAGES });",
     replace: "",
-    tests: { "packages/txn/test/fuzzy-checkpoint.test.ts": "a leaf that is merged away" },
+    tests: {
+      "packages/txn/test/recovery/fuzzy-checkpoint.slow.test.ts": "a leaf that is merged away",
+    },
     seeds: { storage: 1 },
   },
   {
@@ -190,7 +211,8 @@ export const mutants = [
     find: "freeBytes >= SPARES_FREE_FACTOR * count * segmentBytes",
     replace: "freeBytes >= 0",
     tests: {
-      "packages/txn/test/checkpoint-schedule.test.ts": "a busy log reuses all its segments",
+      "packages/txn/test/recovery/checkpoint-schedule.slow.test.ts":
+        "a busy log reuses all its segments",
     },
   },
   {
@@ -199,7 +221,10 @@ export const mutants = [
     file: "packages/txn/src/commit/batch-queue.ts",
     find: "return Promise.resolve(isPublished).then((published) => published);",
     replace: "return isPublished;",
-    tests: { "packages/txn/test/batch-queue.test.ts": "batches of one turn are answered in their" },
+    tests: {
+      "packages/txn/test/commit/batch-queue.slow.test.ts":
+        "batches of one turn are answered in their",
+    },
   },
   {
     id: "txn.copy-without-hold",
@@ -208,7 +233,8 @@ export const mutants = [
     find: "for (const { position } of this.#positions) lowest = Math.min(lowest, position);",
     replace: "",
     tests: {
-      "packages/txn/test/hot-copy.test.ts": "a copy made while writers go on holds a prefix",
+      "packages/txn/test/copies/hot-copy.slow.test.ts":
+        "a copy made while writers go on holds a prefix",
     },
   },
   {
@@ -218,7 +244,8 @@ export const mutants = [
     find: "for (let base = from; base < end; base += segmentBytes) {",
     replace: "for (let base = end; base < end; base += segmentBytes) {",
     tests: {
-      "packages/txn/test/hot-copy.test.ts": "a copy made while writers go on holds a prefix",
+      "packages/txn/test/copies/hot-copy.slow.test.ts":
+        "a copy made while writers go on holds a prefix",
     },
     seeds: { storage: 1 },
   },
@@ -238,7 +265,7 @@ export const mutants = [
     find: "batch.set(only.value, writer.position);",
     replace: "batch.set(only.value, writer.position);\n    this.giveBack(batch);",
     tests: {
-      "packages/txn/test/batch-memory.test.ts": "long values that are put at the same time",
+      "packages/txn/test/commit/batch-memory.test.ts": "long values that are put at the same time",
     },
   },
   {
@@ -247,7 +274,10 @@ export const mutants = [
     file: "packages/txn/src/keys/key-ring-rotation.ts",
     find: 'const retired = ring.idsIn("retired");',
     replace: 'const retired: number[] = [];\n    await ring.destroy(ring.idsIn("retired"));',
-    tests: { "packages/txn/test/key-ring-rotation.test.ts": "a crash at any moment of a rotation" },
+    tests: {
+      "packages/txn/test/keys/key-ring-rotation.slow.test.ts":
+        "a crash at any moment of a rotation",
+    },
   },
   {
     id: "txn.keyring-no-sync",
@@ -263,7 +293,9 @@ export const mutants = [
     await file.close();
   }
   await disk.rename(newPath, path);`,
-    tests: { "packages/txn/test/key-ring.test.ts": "a key that is in use survives a power cut" },
+    tests: {
+      "packages/txn/test/keys/key-ring.test.ts": "a key that is in use survives a power cut",
+    },
     seeds: { storage: 1 },
   },
   {
@@ -282,7 +314,7 @@ export const mutants = [
     find: "record.u64(this.#timestamp);",
     replace: "record.u64(owner.timestamp);",
     tests: {
-      "packages/txn/test/replicated-writes.test.ts":
+      "packages/txn/test/commit/replicated-writes.slow.test.ts":
         "a record that a run ends for a split names the last batch in it",
     },
   },
@@ -293,7 +325,8 @@ export const mutants = [
     find: "isLast || this.owner.isRun;",
     replace: "isLast;",
     tests: {
-      "packages/txn/test/replicated-writes.test.ts": "wherever the log ends within runs",
+      "packages/txn/test/commit/replicated-writes.slow.test.ts":
+        "wherever the log ends within runs",
     },
   },
   {
@@ -302,7 +335,7 @@ export const mutants = [
     file: "packages/pager/src/file-extension.ts",
     find: "await Promise.all([this.#syncing, this.#noting(this.#deps.file.datasync())]);",
     replace: "",
-    tests: { "packages/txn/test/load-writer.test.ts": "is durable at its answer" },
+    tests: { "packages/txn/test/load-writer.slow.test.ts": "is durable at its answer" },
     seeds: { storage: 1 },
   },
   {
@@ -311,7 +344,7 @@ export const mutants = [
     file: "packages/pager/src/file-extension.ts",
     find: "this.#lsn = file.header.checkpointLsn;",
     replace: "this.#lsn = file.header.checkpointLsn + 1;",
-    tests: { "packages/txn/test/load-writer.test.ts": "mends a torn write of it" },
+    tests: { "packages/txn/test/load-writer.slow.test.ts": "mends a torn write of it" },
   },
   {
     id: "txn.load-before-checkpoint",
@@ -319,7 +352,7 @@ export const mutants = [
     file: "packages/txn/src/recovery/checkpoint.ts",
     find: "if (this.#count === 0 || isDue())",
     replace: "if (isDue())",
-    tests: { "packages/txn/test/load-writer.test.ts": "redo lays nothing over a load" },
+    tests: { "packages/txn/test/load-writer.slow.test.ts": "redo lays nothing over a load" },
   },
   {
     id: "txn.copy-misses-load",
@@ -327,7 +360,7 @@ export const mutants = [
     file: "packages/txn/src/copies/hot-copy.ts",
     find: "while (this.#nextPage < pager.pageCount);",
     replace: "while (false);",
-    tests: { "packages/txn/test/load-writer.test.ts": "a copy that has read its last page" },
+    tests: { "packages/txn/test/load-writer.slow.test.ts": "a copy that has read its last page" },
   },
   {
     id: "txn.rotation-misses-load",
@@ -335,6 +368,6 @@ export const mutants = [
     file: "packages/txn/src/keys/key-ring-rotation.ts",
     find: "await queue.drain();",
     replace: "",
-    tests: { "packages/txn/test/load-writer.test.ts": "a rotation keeps the old key" },
+    tests: { "packages/txn/test/load-writer.slow.test.ts": "a rotation keeps the old key" },
   },
 ];

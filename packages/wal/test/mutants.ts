@@ -9,7 +9,7 @@ export const mutants = [
       "for (let at = 0; at < part.length;) at += await this.fileOf(base).writeAt(part.subarray(at), offset + at);",
     tests: {
       "packages/wal/test/promises.test.ts": "what is acknowledged is durable at that moment",
-      "tools/simulator/test/storage-oracles.test.ts": "at each answer the worst power cut",
+      "tools/simulator/test/storage-oracles.slow.test.ts": "at each answer the worst power cut",
     },
     seeds: { storage: 1 },
   },
@@ -68,7 +68,7 @@ export const mutants = [
     find: "this.#nonces.writeNext(seal, NONCE_OFFSET);",
     replace: "",
     tests: {
-      "packages/wal/test/sealing.test.ts": "no nonce is used twice",
+      "packages/wal/test/sealing.slow.test.ts": "no nonce is used twice",
       "packages/wal/test/forged-blocks.test.ts": "no two blocks have one nonce",
     },
   },
@@ -79,7 +79,7 @@ export const mutants = [
     find: "return this.#bytes.subarray(0, this.#fill);",
     replace: "return new Uint8Array(0);",
     tests: {
-      "packages/wal/test/sealing.test.ts": "a sealed record that was moved to another place",
+      "packages/wal/test/sealing.slow.test.ts": "a sealed record that was moved to another place",
       "packages/wal/test/forged-blocks.test.ts": "a block that was moved to another place",
     },
   },
@@ -100,7 +100,7 @@ export const mutants = [
     find: "if (!this.#block.isOpen) this.#recordLsn = lsn;",
     replace: "this.#recordLsn = lsn;",
     tests: {
-      "packages/wal/test/sealed-blocks.test.ts": "a block that is torn is cut as a whole",
+      "packages/wal/test/sealed-blocks.slow.test.ts": "a block that is torn is cut as a whole",
     },
   },
   {
@@ -122,7 +122,7 @@ export const mutants = [
     find: "const isNew = name === NEW_SEGMENT_NAME;",
     replace: "const isNew = false;",
     tests: {
-      "packages/wal/test/names.test.ts": "a segment is found under any name that its file had",
+      "packages/wal/test/names.slow.test.ts": "a segment is found under any name that its file had",
     },
   },
   {
@@ -157,7 +157,9 @@ export const mutants = [
     file: "packages/wal/src/open-log.ts",
     find: "if (!isNoSpace(error)) throw error;\n    if (!(await rewriteInLog",
     replace: "if (isNoSpace(error)) return;\n    if (!(await rewriteInLog",
-    tests: { "packages/wal/test/faults.test.ts": "and the disk is full when the log opens again" },
+    tests: {
+      "packages/wal/test/faults.slow.test.ts": "and the disk is full when the log opens again",
+    },
   },
   {
     id: "wal.ignore-retention",

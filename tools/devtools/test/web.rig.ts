@@ -129,7 +129,7 @@ function call(page: Page, method: string, argument: unknown): Promise<unknown> {
 
 test("Vite takes the web client for kvsdb, and nothing else of the package", async () => {
   const files = await readdir(project.path("web/dist/assets"));
-  // tools/conformance/test/web.test.ts limits the size of the client itself.
+  // tools/conformance/test/web.slow.test.ts limits the size of the client itself.
   const client = createRequire(project.path("web/package.json")).resolve("kvsdb/web");
   const bytesMax = gzipSync(await readFile(client)).length + APPLICATION_BYTES;
 

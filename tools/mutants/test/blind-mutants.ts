@@ -10,7 +10,7 @@ export const mutants: readonly Mutant[] = [
     find: "return sign * compareBytes(left.id, right.id);",
     replace: "return compareBytes(left.id, right.id);",
     tests: {
-      "packages/query/test/indexes/search/search-cursor.test.ts":
+      "packages/query/test/indexes/search/search-cursor.slow.test.ts":
         "tokens page through equal ranks in both directions",
     },
   },
@@ -21,7 +21,7 @@ export const mutants: readonly Mutant[] = [
     find: "if (countedFor[bucket] !== match) counts[bucket]!++;",
     replace: "if (countedFor[bucket]! <= match) counts[bucket]!++;",
     tests: {
-      "packages/query/test/indexes/search/search-cursor.test.ts":
+      "packages/query/test/indexes/search/search-cursor.slow.test.ts":
         "facets count each match once in each bucket",
     },
   },
@@ -33,7 +33,7 @@ export const mutants: readonly Mutant[] = [
     find: "if (distance < (nearest?.geoNearDistance ?? Infinity))",
     replace: "if (this.isWanted(distance) && distance < (nearest?.geoNearDistance ?? Infinity))",
     tests: {
-      "tools/simulator/test/model.test.ts": "places",
+      "tools/simulator/test/model.slow.test.ts": "places",
     },
   },
   {
@@ -43,7 +43,7 @@ export const mutants: readonly Mutant[] = [
     find: "this.series = values && collation === undefined ? new Set(values.map(seriesOf)) : undefined;",
     replace: "this.series = values && new Set(values.map(seriesOf));",
     tests: {
-      "packages/query/test/indexes/series/series-reader.test.ts":
+      "packages/query/test/indexes/series/series-reader.slow.test.ts":
         "joins, samples, collations and reads by _id",
     },
   },
@@ -55,7 +55,7 @@ export const mutants: readonly Mutant[] = [
     find: "if (!isFirst && evicted > from.after) throw",
     replace: "if (!isFirst && evicted > from.after + 1) throw",
     tests: {
-      "packages/query/test/indexes/natural/capped.test.ts":
+      "packages/query/test/indexes/natural/capped.slow.test.ts":
         "a tailable cursor fails if it is overtaken",
     },
   },
@@ -67,7 +67,7 @@ export const mutants: readonly Mutant[] = [
     find: "scram: verifier, stamp: newStamp(environment) };",
     replace: "scram: verifier };",
     tests: {
-      "packages/client/test/access/tenants.test.ts": "a new password ends the old one",
+      "packages/client/test/access/tenants.slow.test.ts": "a new password ends the old one",
     },
   },
   {
@@ -78,7 +78,7 @@ export const mutants: readonly Mutant[] = [
     find: '{ scope: "collection", operation: "dropIndex" },',
     replace: "",
     tests: {
-      "packages/mongodb/test/commands/search-indexes.test.ts":
+      "packages/mongodb/test/commands/search-indexes.slow.test.ts":
         "search indexes need the rights of other indexes",
     },
   },
@@ -91,7 +91,7 @@ export const mutants: readonly Mutant[] = [
     replace:
       'if (outcomes.length > 0 && outcomes.every((outcome) => typeof outcome === "object")) leftCount++;',
     tests: {
-      "tools/simulator/test/across-failures.test.ts": "resolveAcross can be repeated",
+      "tools/simulator/test/across-failures.slow.test.ts": "resolveAcross can be repeated",
     },
   },
   {
@@ -102,7 +102,7 @@ export const mutants: readonly Mutant[] = [
     find: "const oldest = usable.findLast(",
     replace: "const oldest = survey.backups.findLast(",
     tests: {
-      "packages/archive/test/backup-writer.test.ts":
+      "packages/archive/test/backup-writer.slow.test.ts":
         "keeps an old full backup while the newer one lacks a part",
     },
   },
@@ -113,7 +113,7 @@ export const mutants: readonly Mutant[] = [
     file: "packages/query/src/indexes/search/value-queries.ts",
     find: 'clause.includesFrom ? "gte"',
     replace: 'clause.includesTo ? "gte"',
-    tests: { "packages/query/test/indexes/search/operators.test.ts": "each end of a range" },
+    tests: { "packages/query/test/indexes/search/operators.slow.test.ts": "each end of a range" },
   },
   {
     id: "blind.vector-only-deletes-not-packed",
@@ -123,7 +123,8 @@ export const mutants: readonly Mutant[] = [
     find: "if (entries.length === 0 && !hasRemoved) return [];",
     replace: "if (entries.length === 0) return [];",
     tests: {
-      "packages/query/test/indexes/vector/list-changes.test.ts": "when all vectors are deleted",
+      "packages/query/test/indexes/vector/list-changes.slow.test.ts":
+        "when all vectors are deleted",
     },
   },
   {
@@ -132,7 +133,7 @@ export const mutants: readonly Mutant[] = [
     file: "packages/geo/src/region.ts",
     find: "point.y <= max.y",
     replace: "point.y < max.y",
-    tests: { "tools/oracle/test/golden.test.ts": "KVS gives MongoDB's recorded answers" },
+    tests: { "tools/oracle/test/golden.slow.test.ts": "KVS gives MongoDB's recorded answers" },
   },
   {
     id: "blind.series-groups-not-reset",
@@ -141,7 +142,7 @@ export const mutants: readonly Mutant[] = [
     file: "packages/query/src/execution/aggregate/column-groups.ts",
     find: "if (constants.size > 0) this.#known.clear();",
     replace: "if (constants.size > 1) this.#known.clear();",
-    tests: { "packages/query/test/indexes/series/series-reader.test.ts": "to groups" },
+    tests: { "packages/query/test/indexes/series/series-reader.slow.test.ts": "to groups" },
   },
   {
     id: "blind.live-leaves-past-boundary",
@@ -150,7 +151,7 @@ export const mutants: readonly Mutant[] = [
     file: "packages/query/src/engine/live/live-result.ts",
     find: 'return old === undefined ? "unchanged" : "changed";',
     replace: 'return "unchanged";',
-    tests: { "tools/simulator/test/model.test.ts": "live queries" },
+    tests: { "tools/simulator/test/model.slow.test.ts": "live queries" },
   },
   {
     id: "blind.across-databases-of-one-store",
@@ -159,7 +160,9 @@ export const mutants: readonly Mutant[] = [
     file: "packages/protocol/src/api/transactions/transaction-across.ts",
     find: "ofStore.find(({ database }) => database === one.database)!",
     replace: "ofStore[0]!",
-    tests: { "tools/simulator/test/transaction-across.test.ts": "a database that is given twice" },
+    tests: {
+      "tools/simulator/test/transaction-across.slow.test.ts": "a database that is given twice",
+    },
   },
   {
     id: "blind.backup-restore-last-millisecond",
@@ -167,7 +170,7 @@ export const mutants: readonly Mutant[] = [
     file: "packages/archive/src/restore.ts",
     find: "timestampFromMs(at.timeMs + 1) - 1",
     replace: "timestampFromMs(at.timeMs) - 1",
-    tests: { "packages/archive/test/backup-writer.test.ts": "every moment can be restored" },
+    tests: { "packages/archive/test/backup-writer.slow.test.ts": "every moment can be restored" },
   },
   {
     id: "blind.tenant-read-only-cannot-read",
@@ -176,7 +179,8 @@ export const mutants: readonly Mutant[] = [
     find: 'state === "active" || state === "readOnly"',
     replace: 'state === "active"',
     tests: {
-      "packages/client/test/access/tenants.test.ts": "nobody writes a tenant that is read-only",
+      "packages/client/test/access/tenants.slow.test.ts":
+        "nobody writes a tenant that is read-only",
     },
   },
   {
@@ -187,7 +191,8 @@ export const mutants: readonly Mutant[] = [
     find: "return value.map(withSortedMembers);",
     replace: "return value;",
     tests: {
-      "packages/mongodb/test/commands/search-indexes.test.ts": "with its members in another order",
+      "packages/mongodb/test/commands/search-indexes.slow.test.ts":
+        "with its members in another order",
     },
   },
   {
@@ -198,7 +203,8 @@ export const mutants: readonly Mutant[] = [
     find: "rewrite.isModified ||= isSum",
     replace: "rewrite.isModified = isSum",
     tests: {
-      "packages/query/test/language/update/flat-update.test.ts": "a flat update gives the bytes",
+      "packages/query/test/language/update/flat-update.slow.test.ts":
+        "a flat update gives the bytes",
     },
   },
 ];

@@ -1,7 +1,7 @@
 /** Bugs in queries that were chosen from the sources without a look at any test, and that the model has to notice. */
 import { type Mutant } from "../src/catalogue.ts";
 
-const MODEL = "tools/simulator/test/model.test.ts";
+const MODEL = "tools/simulator/test/model.slow.test.ts";
 
 export const mutants: readonly Mutant[] = [
   {

@@ -10,7 +10,7 @@ export const mutants: readonly Mutant[] = [
     find: "[...parameters], query, condition]",
     replace: "[...parameters], query]",
     tests: {
-      "packages/http/test/cluster.test.ts": "a key answers only the request that it came with",
+      "packages/http/test/cluster.slow.test.ts": "a key answers only the request that it came with",
     },
   },
   {
@@ -20,7 +20,7 @@ export const mutants: readonly Mutant[] = [
     find: "history: store.historyMs ?? 0,",
     replace: "history: Math.sign(store.historyMs ?? 0),",
     tests: {
-      "packages/sharing/test/shared-folder.test.ts": "a process joins only with the owner's",
+      "packages/sharing/test/shared-folder.slow.test.ts": "a process joins only with the owner's",
     },
   },
   {
@@ -31,7 +31,7 @@ export const mutants: readonly Mutant[] = [
     find: "fence?.disks.some((disk) => disks.includes(disk))",
     replace: "fence?.disks.every((disk) => disks.includes(disk))",
     tests: {
-      "packages/server/test/standby/planned-switch.test.ts":
+      "packages/server/test/standby/planned-switch.slow.test.ts":
         "if its fence names any node that is up",
     },
   },
@@ -42,7 +42,7 @@ export const mutants: readonly Mutant[] = [
     find: "permit?.attempt === attempt && permit.timeline === timeline;",
     replace: "permit?.attempt === attempt;",
     tests: {
-      "packages/server/test/replicas/promoted-replicas.test.ts":
+      "packages/server/test/replicas/promoted-replicas.slow.test.ts":
         "a replica that returns without a token",
     },
   },
@@ -54,7 +54,7 @@ export const mutants: readonly Mutant[] = [
     find: "this.#toSkip -= found.length - this.#unread.length;",
     replace: "this.#toSkip = 0;",
     tests: {
-      "packages/mongodb/test/commands/capped.test.ts":
+      "packages/mongodb/test/commands/capped.slow.test.ts":
         "tailable cursors give what skip and limit select",
     },
   },
@@ -66,7 +66,7 @@ export const mutants: readonly Mutant[] = [
     find: "size: _size, ...kept }",
     replace: "size: _size, max: _max, ...kept }",
     tests: {
-      "packages/mongodb/test/commands/capped.test.ts": "the capped copy of a collection with",
+      "packages/mongodb/test/commands/capped.slow.test.ts": "the capped copy of a collection with",
     },
   },
 ];

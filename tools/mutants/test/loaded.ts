@@ -1,2 +1,2 @@
-/** What `change.test.ts` loads, as it is and changed. */
+/** What `change.slow.test.ts` loads, as it is and changed. */
 export const TEXT: string = "as it stands";

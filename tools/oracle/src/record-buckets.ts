@@ -1,5 +1,5 @@
 /**
- * Records the buckets that MongoDB makes of drawn points, for packages/mongodb/test/commands/buckets.test.ts. The file named
+ * Records the buckets that MongoDB makes of drawn points, for packages/mongodb/test/commands/buckets.slow.test.ts. The file named
  * by the one argument gets a document of BSON, compressed with Brotli: the options, the buckets, and the points that MongoDB
  * reads from them.
  */

@@ -1,6 +1,6 @@
 /** Deliberate bugs of transactions across stores. How to add one: tools/mutants/README.md. */
-const TESTS = "tools/simulator/test/transaction-across.test.ts";
-const FAILURES = "tools/simulator/test/across-failures.test.ts";
+const TESTS = "tools/simulator/test/transaction-across.slow.test.ts";
+const FAILURES = "tools/simulator/test/across-failures.slow.test.ts";
 
 export const mutants = [
   {

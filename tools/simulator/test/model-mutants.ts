@@ -1,7 +1,7 @@
 const SOURCES = "packages/query/src";
 
 function noticedIn(name: string): Record<string, string> {
-  return { "tools/simulator/test/model.test.ts": name };
+  return { "tools/simulator/test/model.slow.test.ts": name };
 }
 
 /** Deliberate bugs at the boundaries between features, which the model has to notice. */

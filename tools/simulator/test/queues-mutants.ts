@@ -8,7 +8,9 @@ export const mutants = [
     file: "packages/protocol/src/api/leases/lease.ts",
     find: "(await read(tx))?.holder !== this.#holder",
     replace: "false",
-    tests: { "packages/query/test/engine/migrate.test.ts": "has lost its lease alters nothing" },
+    tests: {
+      "packages/query/test/engine/migrate.slow.test.ts": "has lost its lease alters nothing",
+    },
   },
   {
     id: "queues.finish-without-job",
@@ -59,6 +61,6 @@ export const mutants = [
     find: "update(ID, record, {",
     replace:
       'update(ID, { ...record, migrations: record.migrations.map((it) => ({ ...it, walk: it.walk && { ...it.walk, after: "" } })) }, {',
-    tests: { "tools/simulator/test/queues-scenario.test.ts": "keep their promises" },
+    tests: { "tools/simulator/test/queues-scenario.slow.test.ts": "keep their promises" },
   },
 ];

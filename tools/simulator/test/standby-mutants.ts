@@ -23,6 +23,6 @@ export const mutants = [
     file: "packages/server/src/standby/catch-up.ts",
     find: "if (this.#isCopying) return;",
     replace: "",
-    tests: { "tools/simulator/test/standby-scenario.test.ts": "after a blackout" },
+    tests: { "tools/simulator/test/standby-scenario.slow.test.ts": "after a blackout" },
   },
 ];

@@ -24,7 +24,7 @@ export const mutants = [
     file: "packages/server/src/verify/run-plan.ts",
     find: "!copy.isAbsent && mayStop(pass, copy, known)",
     replace: "!copy.isAbsent",
-    tests: { "packages/server/test/verify/faults.test.ts": "only a minority stops" },
+    tests: { "packages/server/test/verify/faults.slow.test.ts": "only a minority stops" },
   },
   {
     id: "verify.quarantined-serves",
@@ -33,7 +33,7 @@ export const mutants = [
     find: "if (this.#replica.condition.isWithdrawn && isRefusedAtOnce(request))",
     replace: "if (false)",
     tests: {
-      "packages/server/test/repair/quarantine.test.ts": "a quarantined member serves no data",
+      "packages/server/test/repair/quarantine.slow.test.ts": "a quarantined member serves no data",
     },
   },
 ];

@@ -4,7 +4,7 @@ import { type Manifest } from "./project.ts";
 import { type SourceTree } from "./source-tree.ts";
 
 /** Installs each example outside the repository, and runs its tests. */
-const TEST_FILE = "apps/kvsdb/test/release.test.ts";
+const TEST_FILE = "apps/kvsdb/test/release.slow.test.ts";
 /** The test of the tutorial builds this example, and runs it. */
 const OF_TUTORIAL = "tracker";
 

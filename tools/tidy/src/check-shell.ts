@@ -20,9 +20,9 @@ const EXEC = /(?:^|[&|] *)exec /;
 /** The tests that start a POSIX shell, because what they check is written for one. They do not run on Windows. */
 const SHELL_TESTS: ReadonlySet<string> = new Set([
   "apps/kvsctl/test/page-shells.ts", // the commands of the manual
-  "apps/kvsctl/test/tls-server.test.ts", // the health check of the Dockerfile
-  "apps/server/test/compose.test.ts", // that of the Compose files
-  "tools/mutants/test/run-limited.test.ts", // process groups
+  "apps/kvsctl/test/tls-server.slow.test.ts", // the health check of the Dockerfile
+  "apps/server/test/compose.slow.test.ts", // that of the Compose files
+  "tools/mutants/test/run-limited.slow.test.ts", // process groups
 ]);
 const TEST_FILE = /^(?!tools\/tidy\/test\/check-)[^/]+\/[^/]+\/test\/.*(?<!\.rig)\.ts$/;
 const SHELL = /"(?:\/bin\/)?(?:ba)?sh",\s*\[?\s*"-c"|#!\/bin\/(?:ba)?sh|\bshell: true/g;

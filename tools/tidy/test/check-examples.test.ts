@@ -4,7 +4,7 @@ import { shown, treeOf } from "./tree.ts";
 
 const REPOSITORY = {
   "pnpm-workspace.yaml": "catalog:\n  hono: 5.0.6\n",
-  "apps/kvsdb/test/release.test.ts": 'installExample("api", [])',
+  "apps/kvsdb/test/release.slow.test.ts": 'installExample("api", [])',
   "examples/api/README.md": "",
 };
 
@@ -24,6 +24,6 @@ test("an example names the libraries of the catalog in their versions, and no pa
 test("a new example needs a README and a test that runs it", () => {
   expect(check("chat", {})).toEqual([
     "examples/chat/package.json:1 the example lacks README.md",
-    "examples/chat/package.json:1 apps/kvsdb/test/release.test.ts does not run it",
+    "examples/chat/package.json:1 apps/kvsdb/test/release.slow.test.ts does not run it",
   ]);
 });

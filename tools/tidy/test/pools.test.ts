@@ -28,8 +28,8 @@ interface SharedPool {
   readonly tests: readonly Place[];
 }
 
-const OF_CLIENT = "client/test/access/shares.test.ts";
-const OF_ENGINE = "client/test/access/engine-shares.test.ts";
+const OF_CLIENT = "client/test/access/shares.slow.test.ts";
+const OF_ENGINE = "client/test/access/engine-shares.slow.test.ts";
 
 const SHARED: readonly SharedPool[] = [
   {
@@ -37,8 +37,8 @@ const SHARED: readonly SharedPool[] = [
     at: ["server/src/connection/frame-reservation.ts isBeyondShare"],
     tests: [
       `${OF_CLIENT} the answers that a tenant does not read`,
-      "http/test/shares.test.ts the answers that an account does not read",
-      "mongodb/test/shares.test.ts the answers that an account does not read",
+      "http/test/shares.slow.test.ts the answers that an account does not read",
+      "mongodb/test/shares.slow.test.ts the answers that an account does not read",
     ],
   },
   {
@@ -46,7 +46,7 @@ const SHARED: readonly SharedPool[] = [
     at: ["server/src/limits/admission.ts Admission"],
     tests: [
       `${OF_CLIENT} an account that floods`,
-      "client/test/access/tenants.test.ts a tenant that floods",
+      "client/test/access/tenants.slow.test.ts a tenant that floods",
     ],
   },
   {
@@ -56,27 +56,27 @@ const SHARED: readonly SharedPool[] = [
       "node/src/network/http-service.ts REQUESTS_MAX PIPELINED_REQUESTS_MAX",
     ],
     tests: [
-      "http/test/shares.test.ts only its share of the places",
-      "node/test/http-service.test.ts the requests of one socket leave places",
+      "http/test/shares.slow.test.ts only its share of the places",
+      "node/test/network/http-service.slow.test.ts the requests of one socket leave places",
     ],
   },
   {
     what: "the bodies of HTTP requests",
     at: ["node/src/network/request-bodies.ts BODIES_MAX_BYTES UNOWNED_MAX_BYTES MemoryBudget"],
     tests: [
-      "http/test/shares.test.ts only its share of the bodies",
-      "node/test/request-bodies.test.ts short bodies that never end",
+      "http/test/shares.slow.test.ts only its share of the bodies",
+      "node/test/network/request-bodies.slow.test.ts short bodies that never end",
     ],
   },
   {
     what: "short answers over HTTP that are not read, of which the oldest reader loses its socket",
     at: ["node/src/network/unread-answers.ts UNREAD_MAX_BYTES"],
-    tests: ["node/test/unread-answers.test.ts more answers than it may leave unread"],
+    tests: ["node/test/network/unread-answers.slow.test.ts more answers than it may leave unread"],
   },
   {
     what: "streams of events",
     at: ["http/src/event-streams.ts STREAMS_MAX MemoryBudget"],
-    tests: ["http/test/shares.test.ts only its share of the streams"],
+    tests: ["http/test/shares.slow.test.ts only its share of the streams"],
   },
   {
     what: "connections",
@@ -89,21 +89,21 @@ const SHARED: readonly SharedPool[] = [
   {
     what: "other sockets, of which the address with the most loses one",
     at: ["node/src/network/open-port.ts PLAIN_SOCKETS_MAX"],
-    tests: ["node/test/port-sockets.test.ts more sockets than a port has"],
+    tests: ["node/test/network/port-sockets.slow.test.ts more sockets than a port has"],
   },
   {
     what: "the memory of idle cursors",
     at: ["server/src/limits/idle-cursors.ts MemoryBudget"],
     tests: [
       `${OF_CLIENT} the idle cursors of a tenant`,
-      "http/test/shares.test.ts the idle cursors of an account",
-      "mongodb/test/shares.test.ts the idle cursors of an account",
+      "http/test/shares.slow.test.ts the idle cursors of an account",
+      "mongodb/test/shares.slow.test.ts the idle cursors of an account",
     ],
   },
   {
     what: "the cursors of the HTTP API",
     at: ["http/src/cursors.ts NODE_CURSORS_MAX MemoryBudget"],
-    tests: ["http/test/shares.test.ts only its share of the number of cursors"],
+    tests: ["http/test/shares.slow.test.ts only its share of the number of cursors"],
   },
   {
     what: "the writes of open transactions",
@@ -121,17 +121,17 @@ const SHARED: readonly SharedPool[] = [
   {
     what: "the transactions of MongoDB's drivers",
     at: ["mongodb/src/sessions/transactions.ts OPEN_MAX OWNER_OPEN_MAX MemoryBudget"],
-    tests: ["mongodb/test/sessions/sessions.test.ts leave some to another"],
+    tests: ["mongodb/test/sessions/sessions.slow.test.ts leave some to another"],
   },
   {
     what: "the cursors of MongoDB's drivers, of which the owner with the most loses one",
     at: ["mongodb/src/commands/cursor-limits.ts CURSORS_MAX"],
-    tests: ["mongodb/test/commands/cursors.test.ts loses a cursor to another at once"],
+    tests: ["mongodb/test/commands/cursors.slow.test.ts loses a cursor to another at once"],
   },
   {
     what: "the snapshots of MongoDB's drivers, of which the account with the most loses one",
     at: ["mongodb/src/sessions/snapshots.ts OPEN_MAX OWNER_OPEN_MAX"],
-    tests: ["mongodb/test/sessions/sessions.test.ts make room for an owner who has fewer"],
+    tests: ["mongodb/test/sessions/sessions.slow.test.ts make room for an owner who has fewer"],
   },
   {
     what: "the memory of sorts, groups, updates and decoded documents",
@@ -151,7 +151,7 @@ const SHARED: readonly SharedPool[] = [
   {
     what: "prepared transactions",
     at: ["txn/src/transactions/prepared-transactions.ts PREPARED_MAX MemoryBudget"],
-    tests: ["txn/test/transactions/prepared.test.ts only its share of the prepared"],
+    tests: ["txn/test/transactions/prepared.slow.test.ts only its share of the prepared"],
   },
   {
     what: "the conflict window, of which the database with the most keys loses its oldest",
@@ -164,7 +164,7 @@ const SHARED: readonly SharedPool[] = [
   {
     what: "the sessions of writes, of which the account with the most loses one",
     at: ["server/src/replication/sessions/session-table.ts SESSIONS_MAX"],
-    tests: ["server/test/replication/session-table.test.ts opens too many sessions"],
+    tests: ["server/test/replication/sessions/session-table.test.ts opens too many sessions"],
   },
   {
     what: "databases in use",
@@ -197,17 +197,17 @@ const SHARED: readonly SharedPool[] = [
   {
     what: "the memory of the process, which all pools together can exhaust",
     at: ["server/src/limits/eviction.ts Eviction"],
-    tests: ["client/test/access/eviction.test.ts the tenant that holds most"],
+    tests: ["client/test/access/eviction.slow.test.ts the tenant that holds most"],
   },
   {
     what: "the memory of updates of long documents, in turns",
     at: ["txn/src/transactions/rewrite-memory.ts MemoryBudget"],
-    tests: ["txn/test/transactions/rewrite-memory.test.ts different owners take turns"],
+    tests: ["txn/test/transactions/rewrite-memory.slow.test.ts different owners take turns"],
   },
   {
     what: "the decoding of long documents, in turns",
     at: ["query/src/language/decoding-memory.ts MemoryBudget"],
-    tests: ["query/test/language/decoding-memory.test.ts wait to decode take turns"],
+    tests: ["query/test/language/decoding-memory.slow.test.ts wait to decode take turns"],
   },
   {
     what: "the steps of packers, and of searches that index many pending documents, in turns",
@@ -217,7 +217,7 @@ const SHARED: readonly SharedPool[] = [
   {
     what: "the caches of small and of large sets of pending documents",
     at: ["query/src/indexes/packed/pending-documents.ts FairCache FairCache"],
-    tests: ["query/test/indexes/packed/pending-documents.test.ts do not push out"],
+    tests: ["query/test/indexes/packed/pending-documents.slow.test.ts do not push out"],
   },
   {
     what: "the cache of the pages of search indexes",

@@ -405,7 +405,7 @@ export const WAYS: Readonly<Record<string, Way>> = {
   ...REPORTS,
 };
 
-/** The requests whose answers have no stored key or document. The client's every-request.test.ts checks their rights. */
+/** The requests whose answers have no stored key or document. The client's every-request.slow.test.ts checks their rights. */
 export const WITHOUT_DATA: readonly string[] = [
   "put delete batch remove addJobs awaitJobs explain startChanges changeRetention setChangeRetention",
   "createIndex replaceIndex awaitIndex dropIndex indexes indexUsage setSchema schema validate setRules adviseRules",

@@ -1,5 +1,5 @@
 const FAILOVERS = {
-  "packages/mongodb/test/sessions/failover.test.ts":
+  "packages/mongodb/test/sessions/failover.slow.test.ts":
     "failovers and lost answers lose and double nothing",
 };
 
@@ -28,7 +28,7 @@ export const mutants = [
     find: 'this.#state = hasFailed ? "aborted" : "in doubt";',
     replace: 'this.#state = "aborted";',
     tests: {
-      "packages/mongodb/test/sessions/sessions.test.ts": "a commit that outlasts its leader",
+      "packages/mongodb/test/sessions/sessions.slow.test.ts": "a commit that outlasts its leader",
     },
   },
   {
@@ -37,7 +37,9 @@ export const mutants = [
     file: "packages/mongodb/src/sessions/sessions.ts",
     find: "result.operationTime ?? times.now().operationTime",
     replace: "times.now().operationTime",
-    tests: { "packages/mongodb/test/sessions/write-times.test.ts": "each kind of write answers" },
+    tests: {
+      "packages/mongodb/test/sessions/write-times.slow.test.ts": "each kind of write answers",
+    },
   },
   {
     id: "gateway-sessions.stale-causal-read",
@@ -46,7 +48,7 @@ export const mutants = [
     find: "replica.version >= versionOf(time)",
     replace: "true",
     tests: {
-      "packages/mongodb/test/sessions/sessions.test.ts":
+      "packages/mongodb/test/sessions/sessions.slow.test.ts":
         "a secondary serves the reads that allow it",
     },
   },

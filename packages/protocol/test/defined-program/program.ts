@@ -1,5 +1,5 @@
 /**
- * A program that is only compiled. definition.test.ts removes the directives, and expects each error to contain the directive's
+ * A program that is only compiled. definition.slow.test.ts removes the directives, and expects each error to contain the directive's
  * text. After `at`, the text is the name that the error points at.
  */
 import type { DocumentObject } from "@kvs/codec";

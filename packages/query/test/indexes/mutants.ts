@@ -1,4 +1,4 @@
-const BUILDER = "packages/query/test/engine/index-builder.test.ts";
+const BUILDER = "packages/query/test/engine/background/index-builder.slow.test.ts";
 const WHILE_WRITING = { [BUILDER]: "indexes that are built while all kinds of writes go on" };
 
 /** Deliberate bugs of indexes, catalogs and stored answers, and the tests and seeds that notice them. */
@@ -72,7 +72,7 @@ export const mutants = [
     find: " && compareBytes(keys[to]!, gte) >= 0",
     replace: "",
     tests: {
-      "packages/query/test/rows/first-taken.test.ts": "an insert names the first of its ids",
+      "packages/query/test/rows/first-taken.slow.test.ts": "an insert names the first of its ids",
     },
   },
   {
@@ -116,7 +116,7 @@ export const mutants = [
     find: "return isUsual ? [] : this.#answers.mutations(write, encodeModifyAnswer(answer), answerOwner);",
     replace: "return [];",
     tests: {
-      "packages/query/test/execution/modify-documents.test.ts":
+      "packages/query/test/execution/modify-documents.slow.test.ts":
         "an answer is removed once the client has it",
     },
     seeds: { cluster: 12 },
@@ -128,7 +128,8 @@ export const mutants = [
     find: "if (!this.isNamed(space, name)) throw collectionMoved(name);",
     replace: "",
     tests: {
-      "packages/query/test/engine/collection-service.test.ts": "waited for a lock during a rename",
+      "packages/query/test/engine/catalog/collection-service.slow.test.ts":
+        "waited for a lock during a rename",
     },
   },
   {
@@ -137,6 +138,6 @@ export const mutants = [
     file: "packages/query/src/indexes/space-list.ts",
     find: "readAt === this.#rows.publishedTs",
     replace: "readAt >= 0",
-    tests: { "packages/client/test/read-consistency.test.ts": "every node follows a name" },
+    tests: { "packages/client/test/read-consistency.slow.test.ts": "every node follows a name" },
   },
 ];

@@ -1,5 +1,5 @@
-const LAW = { "packages/query/test/plans/law.test.ts": "with any index or hint" };
-const UNIONS = { "packages/query/test/plans/union-plans.test.ts": "give what a scan gives" };
+const LAW = { "packages/query/test/plans/law.slow.test.ts": "with any index or hint" };
+const UNIONS = { "packages/query/test/plans/union-plans.slow.test.ts": "give what a scan gives" };
 
 /** Deliberate bugs of plans, and the tests that notice them. How to add one: tools/mutants/README.md. */
 export const mutants = [
@@ -9,7 +9,7 @@ export const mutants = [
     file: "packages/query/src/plans/field-bounds.ts",
     find: "if (this.#field.hasArrays) return false;",
     replace: "",
-    tests: { "packages/query/test/plans/planner.test.ts": "bounds respect arrays" },
+    tests: { "packages/query/test/plans/planner.slow.test.ts": "bounds respect arrays" },
   },
   {
     id: "query.plan-compound-arrays",
@@ -17,7 +17,7 @@ export const mutants = [
     file: "packages/query/src/plans/plan-search.ts",
     find: "if (hasArrays[field] !== true) return true;",
     replace: "if (field >= 0) return true;",
-    tests: { "packages/query/test/plans/planner.test.ts": "bounds respect arrays" },
+    tests: { "packages/query/test/plans/planner.slow.test.ts": "bounds respect arrays" },
   },
   {
     id: "query.plan-sparse-for-missing",
@@ -41,7 +41,9 @@ export const mutants = [
     file: "packages/txn/src/transactions/transaction-scan.ts",
     find: "reads.closeRange(reads.openRange({ ...bounds, to }));",
     replace: "",
-    tests: { "packages/query/test/plans/planner.test.ts": "conflicts with phantoms of its plan" },
+    tests: {
+      "packages/query/test/plans/planner.slow.test.ts": "conflicts with phantoms of its plan",
+    },
   },
   {
     id: "query.plan-cached-for-good",
@@ -49,7 +51,7 @@ export const mutants = [
     file: "packages/query/src/plans/planner.ts",
     find: "rows <= 2 * cached.rows + SHORT_ROWS",
     replace: "rows >= 0",
-    tests: { "packages/query/test/plans/planner.test.ts": "the narrower index wins, or two" },
+    tests: { "packages/query/test/plans/planner.slow.test.ts": "the narrower index wins, or two" },
   },
   {
     id: "query.equality-ignores-flags",
@@ -57,7 +59,7 @@ export const mutants = [
     file: "packages/query/src/plans/planner.ts",
     find: "const marking = this.#learn(this.#plans);",
     replace: "const marking = undefined;",
-    tests: { "packages/query/test/plans/planner.test.ts": "an equality that takes the plan" },
+    tests: { "packages/query/test/plans/planner.slow.test.ts": "an equality that takes the plan" },
   },
   {
     id: "query.equality-remembers-partial-index",
@@ -66,7 +68,9 @@ export const mutants = [
     file: "packages/query/src/plans/equality-plans.ts",
     find: "if (isPlain && plan.isExact",
     replace: "if (plan.isExact",
-    tests: { "packages/query/test/plans/sequences.test.ts": "each read gives what a scan gives" },
+    tests: {
+      "packages/query/test/plans/sequences.slow.test.ts": "each read gives what a scan gives",
+    },
   },
   {
     id: "query.equality-remembers-groups",
@@ -75,7 +79,9 @@ export const mutants = [
     file: "packages/query/src/plans/equality-plans.ts",
     find: "collation ?? paths ?? groups",
     replace: "collation ?? paths",
-    tests: { "packages/query/test/plans/sequences.test.ts": "each read gives what a scan gives" },
+    tests: {
+      "packages/query/test/plans/sequences.slow.test.ts": "each read gives what a scan gives",
+    },
   },
   {
     id: "query.union-merges-as-stored",
@@ -100,7 +106,7 @@ export const mutants = [
     find: "fields.length > FIELDS_BYTES_MAX",
     replace: "false",
     tests: {
-      "packages/query/test/execution/paging.test.ts": "behind the cut",
+      "packages/query/test/execution/paging.slow.test.ts": "behind the cut",
     },
   },
   {
@@ -110,7 +116,7 @@ export const mutants = [
     find: "tiedFields !== undefined || ",
     replace: "",
     tests: {
-      "packages/query/test/execution/paging.test.ts": "plain sort",
+      "packages/query/test/execution/paging.slow.test.ts": "plain sort",
     },
   },
   {
@@ -120,7 +126,8 @@ export const mutants = [
     find: "found.index.collation?.id !== collation?.id",
     replace: "false",
     tests: {
-      "packages/query/test/language/collation/combinations.test.ts": "follows its own collation",
+      "packages/query/test/language/collation/combinations.slow.test.ts":
+        "follows its own collation",
     },
   },
   {
@@ -129,7 +136,7 @@ export const mutants = [
     file: "packages/query/src/plans/read-fields.ts",
     find: "new Set(filtered)",
     replace: "new Set()",
-    tests: { "packages/query/test/plans/read-fields.test.ts": "same answer at the commit" },
+    tests: { "packages/query/test/plans/read-fields.slow.test.ts": "same answer at the commit" },
   },
   {
     id: "query.fields-without-sort",
@@ -137,7 +144,7 @@ export const mutants = [
     file: "packages/query/src/plans/read-fields.ts",
     find: "named.add(path.names[0]!)",
     replace: "void path",
-    tests: { "packages/query/test/plans/read-fields.test.ts": "same answer at the commit" },
+    tests: { "packages/query/test/plans/read-fields.slow.test.ts": "same answer at the commit" },
   },
   {
     id: "query.fields-without-expressions",
@@ -146,8 +153,8 @@ export const mutants = [
     find: "computed?.reads ?? []",
     replace: "[]",
     tests: {
-      "tools/simulator/test/cluster-scenario.test.ts": "read fields by projections",
-      "packages/query/test/plans/read-fields.test.ts": "same answer at the commit",
+      "tools/simulator/test/cluster-scenario.slow.test.ts": "read fields by projections",
+      "packages/query/test/plans/read-fields.slow.test.ts": "same answer at the commit",
     },
   },
   {
@@ -156,7 +163,7 @@ export const mutants = [
     file: "packages/query/src/plans/document-search.ts",
     find: "dependOn(indexesOf(choice, catalog))",
     replace: "dependOn([])",
-    tests: { "packages/query/test/plans/read-fields.test.ts": "is validated against" },
+    tests: { "packages/query/test/plans/read-fields.slow.test.ts": "is validated against" },
   },
   {
     id: "query.fields-without-sequence",
@@ -164,7 +171,7 @@ export const mutants = [
     file: "packages/query/src/plans/read-fields.ts",
     find: "sequenceOf(before) !== sequenceOf(after)",
     replace: "false",
-    tests: { "packages/query/test/plans/read-fields.test.ts": "is validated against" },
+    tests: { "packages/query/test/plans/read-fields.slow.test.ts": "is validated against" },
   },
   {
     id: "query.fields-exclude-too-much",
@@ -172,7 +179,7 @@ export const mutants = [
     file: "packages/query/src/plans/read-fields.ts",
     find: 'members.get(name) === "all"',
     replace: "true",
-    tests: { "packages/query/test/plans/read-fields.test.ts": "is validated against" },
+    tests: { "packages/query/test/plans/read-fields.slow.test.ts": "is validated against" },
   },
   {
     id: "query.fields-of-hidden-by-id",
@@ -180,7 +187,7 @@ export const mutants = [
     file: "packages/query/src/plans/row-filter.ts",
     find: "(rule && testOfFilter({ ...rule, rule }, fields)) ?? ",
     replace: "",
-    tests: { "packages/query/test/plans/read-fields.test.ts": "a ruled read" },
+    tests: { "packages/query/test/plans/read-fields.slow.test.ts": "a ruled read" },
   },
   {
     id: "query.fields-of-hidden-by-cost",
@@ -188,6 +195,6 @@ export const mutants = [
     file: "packages/query/src/plans/row-filter.ts",
     find: "plan.rule !== undefined",
     replace: "false",
-    tests: { "packages/query/test/plans/read-fields.test.ts": "a ruled read" },
+    tests: { "packages/query/test/plans/read-fields.slow.test.ts": "a ruled read" },
   },
 ];

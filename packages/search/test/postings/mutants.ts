@@ -1,5 +1,5 @@
-const MODEL = "packages/search/test/postings/index-model.test.ts";
-const INDEX = "packages/search/test/postings/inverted-index.test.ts";
+const MODEL = "packages/search/test/postings/index-model.slow.test.ts";
+const INDEX = "packages/search/test/postings/inverted-index.slow.test.ts";
 
 /** Deliberate bugs of the inverted index, and the tests that notice them. */
 export const mutants = [

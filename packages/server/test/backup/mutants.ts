@@ -7,7 +7,7 @@ export const mutants = [
     find: "term !== entries.term || batch.length === 0",
     replace: "batch.length === 0",
     tests: {
-      "packages/server/test/backup/cluster-backup.test.ts":
+      "packages/server/test/backup/cluster-backup.slow.test.ts":
         "a command that is refused for its term is not in the backup",
     },
   },
@@ -18,7 +18,7 @@ export const mutants = [
     find: "if (fits && !this.#deps.diskSpace.isClearingUp) return this.#index;",
     replace: "",
     tests: {
-      "packages/server/test/backup/cluster-backup.test.ts":
+      "packages/server/test/backup/cluster-backup.slow.test.ts":
         "every node keeps its log while the target is down",
     },
   },
@@ -29,7 +29,7 @@ export const mutants = [
     find: "this.from = start;",
     replace: "this.from = start ?? { timestamp: afterTs, index: 0 };",
     tests: {
-      "packages/server/test/backup/cluster-backup.test.ts":
+      "packages/server/test/backup/cluster-backup.slow.test.ts":
         "a leader whose snapshot has commits that the target lacks reports the gap",
     },
   },
@@ -40,7 +40,7 @@ export const mutants = [
     find: "if (freedBytes < this.#limits.saveBytes) return;",
     replace: "",
     tests: {
-      "packages/server/test/backup/cluster-backup.test.ts":
+      "packages/server/test/backup/cluster-backup.slow.test.ts":
         "an idle cluster makes no requests and no commits",
     },
   },

@@ -1,5 +1,5 @@
 const FOLLOW = "packages/server/src/follow";
-const PULLER = "packages/server/test/follow/puller.test.ts";
+const PULLER = "packages/server/test/follow/puller.slow.test.ts";
 
 /** Deliberate bugs of followers, and the tests that notice them. How to add one: tools/mutants/README.md. */
 export const mutants = [
@@ -42,7 +42,7 @@ export const mutants = [
     find: "await messages.next();\n        this.#admit(request, principal);",
     replace: "await messages.next();",
     tests: {
-      "packages/server/test/follow/commit-stream-server.test.ts":
+      "packages/server/test/follow/commit-stream-server.slow.test.ts":
         "for as long as the node is admitted",
     },
   },

@@ -18,7 +18,7 @@ export const mutants = [
     find: "joinSnapshot({ sessions: this.sessions.encode(),",
     replace: "joinSnapshot({ sessions: new SessionTable().encode(),",
     tests: {
-      "packages/server/test/replication/sessions.test.ts":
+      "packages/server/test/replication/sessions/sessions.slow.test.ts":
         "sessions travel with the snapshot of the state",
     },
   },
@@ -29,7 +29,7 @@ export const mutants = [
     find: "if (records[at] === sequence) return records[at + 1];",
     replace: "",
     tests: {
-      "packages/server/test/replication/sessions.test.ts":
+      "packages/server/test/replication/sessions/sessions.slow.test.ts":
         "the next leader knows which writes were done",
     },
   },
@@ -40,7 +40,7 @@ export const mutants = [
     find: "throw tooManyRecords();\n    this.#note(claims, sequence);",
     replace: "throw tooManyRecords();",
     tests: {
-      "packages/server/test/replication/sessions.test.ts":
+      "packages/server/test/replication/sessions/sessions.slow.test.ts":
         "a write that is asked for again while it is under way is waited for",
     },
   },
@@ -51,7 +51,7 @@ export const mutants = [
     find: "if (write.sequence < session.floor) throw answeredBefore(write);",
     replace: "",
     tests: {
-      "packages/server/test/replication/sessions.test.ts":
+      "packages/server/test/replication/sessions/sessions.slow.test.ts":
         "what was answered is not executed when a late copy of it arrives",
     },
   },
@@ -62,7 +62,8 @@ export const mutants = [
     find: 'if (token.attempt !== "") {',
     replace: 'if (token.attempt === "never") {',
     tests: {
-      "packages/server/test/replication/membership.test.ts": "two nodes cannot join with one token",
+      "packages/server/test/replication/membership/membership.slow.test.ts":
+        "two nodes cannot join with one token",
     },
   },
   {
@@ -72,7 +73,7 @@ export const mutants = [
     find: "const id = list.nextId;",
     replace: "let id = 1;\n    while (list.members.some((each) => each.id === id)) id++;",
     tests: {
-      "packages/server/test/replication/membership.test.ts":
+      "packages/server/test/replication/membership/membership.slow.test.ts":
         "a new node does not get the number of one that is gone",
     },
   },
@@ -83,7 +84,7 @@ export const mutants = [
     find: "changeMembership(operations);",
     replace: "changeMembership(operations, { allowLagging: true });",
     tests: {
-      "packages/server/test/replication/membership.test.ts":
+      "packages/server/test/replication/membership/membership.slow.test.ts":
         "a node does not vote before it has caught up",
     },
   },
@@ -94,7 +95,7 @@ export const mutants = [
     find: "if (dependency?.refusal === undefined) listener.onProposed(timestamp);",
     replace: "listener.onCommitted(timestamp) || listener.onPublished(timestamp);",
     tests: {
-      "packages/server/test/nodes/replicated-node.test.ts":
+      "packages/server/test/nodes/replicated-node.slow.test.ts":
         "a leader that is cut off answers nothing",
     },
     seeds: { cluster: 1 },
@@ -106,7 +107,7 @@ export const mutants = [
     find: "proposalTimeoutTicks: Infinity,",
     replace: "",
     tests: {
-      "packages/server/test/replication/full-disk.test.ts": "the full disks of all followers",
+      "packages/server/test/replication/full-disk.slow.test.ts": "the full disks of all followers",
     },
     seeds: { cluster: 178 },
   },
@@ -125,7 +126,7 @@ export const mutants = [
     find: "if (this.#isAlone) return !this.isBehindAnswers;",
     replace: "return true;",
     tests: {
-      "packages/server/test/nodes/replicated-node.test.ts":
+      "packages/server/test/nodes/replicated-node.slow.test.ts":
         "a leader that is cut off answers nothing",
     },
     seeds: { cluster: 2 },
@@ -148,7 +149,7 @@ export const mutants = [
     find: "if (isFinal) await",
     replace: "if (false) await",
     tests: {
-      "packages/server/test/nodes/replicated-node.test.ts":
+      "packages/server/test/nodes/replicated-node.slow.test.ts":
         "a leader that is cut off answers nothing",
     },
   },
@@ -159,7 +160,7 @@ export const mutants = [
     find: "if (isProof(answer)) return answer;",
     replace: "if (true) return answer;",
     tests: {
-      "packages/server/test/nodes/replicated-node.test.ts":
+      "packages/server/test/nodes/replicated-node.slow.test.ts":
         "a leader that is cut off answers nothing",
     },
   },
@@ -170,7 +171,7 @@ export const mutants = [
     find: "await replica.read(undefined, () => {",
     replace: "await Promise.resolve().then(() => {",
     tests: {
-      "packages/server/test/nodes/replicated-node.test.ts":
+      "packages/server/test/nodes/replicated-node.slow.test.ts":
         "a leader that is cut off answers nothing",
     },
   },
@@ -181,7 +182,7 @@ export const mutants = [
     find: "return ageMs <= maxStalenessMs;",
     replace: "return true;",
     tests: {
-      "packages/server/test/replication/sessions.test.ts":
+      "packages/server/test/replication/sessions/sessions.slow.test.ts":
         "a node alone answers reads that allow data of such an age",
     },
   },
@@ -192,7 +193,7 @@ export const mutants = [
     find: "state.onReplaced(() => this.#readAgain());",
     replace: "",
     tests: {
-      "packages/server/test/replication/node-data.test.ts":
+      "packages/server/test/replication/node-data.slow.test.ts":
         "a node that lacks more than the log still has",
     },
   },
@@ -203,7 +204,7 @@ export const mutants = [
     find: "await node.readIndex();",
     replace: "",
     tests: {
-      "packages/server/test/nodes/replicated-node.test.ts":
+      "packages/server/test/nodes/replicated-node.slow.test.ts":
         "a new leader evaluates no write before",
     },
     seeds: { cluster: 7 },
@@ -226,7 +227,7 @@ export const mutants = [
     find: "machine.nowTs",
     replace: "0",
     tests: {
-      "packages/server/test/replication/expiry.test.ts": "after the leader's clock was ahead",
+      "packages/server/test/replication/expiry.slow.test.ts": "after the leader's clock was ahead",
     },
   },
   {
@@ -280,7 +281,7 @@ export const mutants = [
     find: "return this.diskId !== undefined && this.founders === undefined;",
     replace: "return false;",
     tests: {
-      "packages/server/test/replication/founding.test.ts":
+      "packages/server/test/replication/membership/founding.slow.test.ts":
         "a node that lost its disk does not vote as what it was",
     },
   },
@@ -291,7 +292,7 @@ export const mutants = [
     find: "this.#deps = deps;\n    this.#schedule();",
     replace: "this.#deps = deps;",
     tests: {
-      "packages/server/test/replication/moved-members.test.ts":
+      "packages/server/test/replication/membership/moved-members.slow.test.ts":
         "nodes that all come back at new addresses find each other",
     },
   },
@@ -302,7 +303,7 @@ export const mutants = [
     find: "missing + margin <= this.#freeBytes",
     replace: "true",
     tests: {
-      "packages/server/test/replication/full-disk.test.ts":
+      "packages/server/test/replication/full-disk.slow.test.ts":
         "a server whose disk is full refuses writes at once",
     },
   },
@@ -368,7 +369,8 @@ export const mutants = [
     find: "if (write !== undefined) log.passed.end(write);",
     replace: "",
     tests: {
-      "packages/client/test/overtaken-writes.test.ts": "an update whose filter matches nothing",
+      "packages/client/test/overtaken-writes.slow.test.ts":
+        "an update whose filter matches nothing",
     },
   },
   {
@@ -378,7 +380,7 @@ export const mutants = [
     find: "this.passed.pass(write, lockKeys, isRefused);",
     replace: "",
     tests: {
-      "packages/client/test/overtaken-writes.test.ts": "comes before a later put of its key",
+      "packages/client/test/overtaken-writes.slow.test.ts": "comes before a later put of its key",
     },
   },
   {
@@ -387,7 +389,7 @@ export const mutants = [
     file: "packages/txn/src/transactions/autocommit-write.ts",
     find: " || this.requester?.triesOtherKeys === true",
     replace: "",
-    tests: { "packages/client/test/overtaken-writes.test.ts": "compete for jobs" },
+    tests: { "packages/client/test/overtaken-writes.slow.test.ts": "compete for jobs" },
   },
   {
     id: "server.order-victim-unnoted",
@@ -395,6 +397,6 @@ export const mutants = [
     file: "packages/txn/src/transactions/autocommit-write.ts",
     find: "this.passOver(error);",
     replace: "",
-    tests: { "packages/client/test/overtaken-writes.test.ts": "the victim of a deadlock" },
+    tests: { "packages/client/test/overtaken-writes.slow.test.ts": "the victim of a deadlock" },
   },
 ];

@@ -7,7 +7,7 @@ export const mutants = [
     find: "if (fence.isRaised && !fence.admits(batch)) throw fenced();",
     replace: "",
     tests: {
-      "packages/server/test/standby/planned-switch.test.ts": "a fence outlasts its leader",
+      "packages/server/test/standby/planned-switch.slow.test.ts": "a fence outlasts its leader",
     },
   },
   {
@@ -17,7 +17,7 @@ export const mutants = [
     find: "fence.row?.timeline !== timeline",
     replace: "false",
     tests: {
-      "packages/server/test/standby/planned-switch.test.ts":
+      "packages/server/test/standby/planned-switch.slow.test.ts":
         "a deposed leader does not confirm a fence",
     },
   },
@@ -28,7 +28,8 @@ export const mutants = [
     find: "isMajority(holders.length + silent, count)",
     replace: "isMajority(holders.length, count)",
     tests: {
-      "packages/server/test/standby/promotion.test.ts": "a promotion that a silent node may share",
+      "packages/server/test/standby/promotion.slow.test.ts":
+        "a promotion that a silent node may share",
     },
   },
   {
@@ -38,7 +39,7 @@ export const mutants = [
     find: "if (sharedTs === undefined || this.#lastWriteTs > sharedTs) return;",
     replace: "if (sharedTs === undefined) return;",
     tests: {
-      "packages/server/test/standby/forced-promotion.test.ts":
+      "packages/server/test/standby/forced-promotion.slow.test.ts":
         "a primary that was cut off fences itself",
     },
   },
@@ -49,7 +50,7 @@ export const mutants = [
     find: "store.publishedTs === forkTs",
     replace: "store.publishedTs <= forkTs",
     tests: {
-      "packages/server/test/standby/planned-switch.test.ts":
+      "packages/server/test/standby/planned-switch.slow.test.ts":
         "nodes of both sites that were down during the switch",
     },
   },
@@ -59,7 +60,9 @@ export const mutants = [
     file: "packages/server/src/standby/promotion.ts",
     find: 'isMajority(grants.length, count) ? { type: "promoted"',
     replace: 'grants.length > 0 ? { type: "promoted"',
-    tests: { "packages/server/test/standby/promotion.test.ts": "three nodes decide a switch once" },
+    tests: {
+      "packages/server/test/standby/promotion.slow.test.ts": "three nodes decide a switch once",
+    },
   },
   {
     id: "server.standby-waits-for-laggard",
@@ -68,7 +71,7 @@ export const mutants = [
     find: 'if (!leadsTo(goal, { history: head.history, timestamp: head.newestTs })) return "useless";',
     replace: "",
     tests: {
-      "packages/server/test/standby/crashes.test.ts": "a forced promotion after a power cut",
+      "packages/server/test/standby/crashes.slow.test.ts": "a forced promotion after a power cut",
     },
   },
   {
@@ -78,7 +81,9 @@ export const mutants = [
     file: "packages/server/src/standby/promotion.ts",
     find: "const needsTrial = earlier === undefined && !isMajority(ready.length, count);",
     replace: "const needsTrial = false;",
-    tests: { "packages/server/test/standby/catch-up.test.ts": "a primary that returns during" },
+    tests: {
+      "packages/server/test/standby/catch-up.slow.test.ts": "a primary that returns during",
+    },
   },
   {
     id: "server.standby-replaces-nobody",
@@ -86,7 +91,7 @@ export const mutants = [
     file: "packages/server/src/timelines/history.ts",
     find: "...(replaces.length > 0 && { replaces })",
     replace: "",
-    tests: { "packages/server/test/standby/forced-promotion.test.ts": "has not yet replaced" },
+    tests: { "packages/server/test/standby/forced-promotion.slow.test.ts": "has not yet replaced" },
   },
   {
     id: "server.standby-deaf-to-promotion",
@@ -94,6 +99,8 @@ export const mutants = [
     file: "packages/server/src/standby/standby-site.ts",
     find: "if (role.site.promotion !== undefined) return this.#join(role);",
     replace: "",
-    tests: { "packages/server/test/standby/crashes.test.ts": "a forced promotion happens once" },
+    tests: {
+      "packages/server/test/standby/crashes.slow.test.ts": "a forced promotion happens once",
+    },
   },
 ];

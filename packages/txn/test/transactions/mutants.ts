@@ -7,7 +7,7 @@ export const mutants = [
     find: " || isSubmitted(write)) return undefined;",
     replace: ") return undefined;",
     tests: {
-      "packages/txn/test/transactions/rewrite-memory.test.ts":
+      "packages/txn/test/transactions/rewrite-memory.slow.test.ts":
         "a submitted write that reads its old value",
     },
   },
@@ -28,7 +28,8 @@ export const mutants = [
     find: "for (const lockKey of this.#points)\n      if (window.isWrittenAfter(lockKey, timestamp)) return lockKey;",
     replace: "",
     tests: {
-      "packages/txn/test/transactions/levels.test.ts": "serializable transactions show no anomaly",
+      "packages/txn/test/transactions/levels.slow.test.ts":
+        "serializable transactions show no anomaly",
     },
     seeds: { transactions: 1 },
     shows: /wrong-value|serializable shows|who read past it|write skew|ring|bank/,
@@ -39,7 +40,9 @@ export const mutants = [
     file: "packages/txn/src/transactions/filtered-reads.ts",
     find: "if (before !== undefined && test.matches(key, before)) return true;",
     replace: "",
-    tests: { "packages/txn/test/transactions/filtered-reads.test.ts": "is judged by the filter" },
+    tests: {
+      "packages/txn/test/transactions/filtered-reads.slow.test.ts": "is judged by the filter",
+    },
   },
   {
     id: "txn.filter-forgets-outdated",
@@ -47,7 +50,7 @@ export const mutants = [
     file: "packages/txn/src/transactions/filtered-reads.ts",
     find: "query.isOutdated ||=",
     replace: "query.isOutdated =",
-    tests: { "packages/txn/test/transactions/filtered-reads.test.ts": "enters the index" },
+    tests: { "packages/txn/test/transactions/filtered-reads.slow.test.ts": "enters the index" },
   },
   {
     id: "txn.skip-range-validation",
@@ -56,7 +59,8 @@ export const mutants = [
     find: "return changeIn(this.#ranges, window, timestamp) ?? changeIn(open, window, timestamp);",
     replace: "return undefined;",
     tests: {
-      "packages/txn/test/transactions/levels.test.ts": "serializable transactions show no anomaly",
+      "packages/txn/test/transactions/levels.slow.test.ts":
+        "serializable transactions show no anomaly",
     },
     seeds: { transactions: 1 },
     shows: /wrong-value|serializable shows|unique|phantom|first-committer/,
@@ -68,7 +72,7 @@ export const mutants = [
     find: "if (writes !== undefined) {",
     replace: "if (false) {",
     tests: {
-      "packages/txn/test/transactions/levels.test.ts": "snapshot transactions show write skew",
+      "packages/txn/test/transactions/levels.slow.test.ts": "snapshot transactions show write skew",
     },
     seeds: { transactions: 1 },
     shows: /bank|ring|first-committer|snapshot shows|wrong-value|counter|unique/,
@@ -80,7 +84,7 @@ export const mutants = [
     find: "if (snapshot === undefined || !isUntouched) {",
     replace: "if (snapshot === undefined) {",
     tests: {
-      "packages/txn/test/transactions/levels.test.ts": "snapshot transactions show write skew",
+      "packages/txn/test/transactions/levels.slow.test.ts": "snapshot transactions show write skew",
     },
     seeds: { transactions: 1 },
     shows: /bank|ring|shows|wrong-value|phantom/,
@@ -92,7 +96,8 @@ export const mutants = [
     find: "window.note(keys.lockKeys, keys.lockKeySet, batch);",
     replace: "window.note([]);",
     tests: {
-      "packages/txn/test/transactions/levels.test.ts": "serializable transactions show no anomaly",
+      "packages/txn/test/transactions/levels.slow.test.ts":
+        "serializable transactions show no anomaly",
     },
     seeds: { transactions: 1 },
     shows: /bank|ring|first-committer|shows|wrong-value|unique/,
@@ -252,7 +257,7 @@ export const mutants = [
     find: 'if (row.state !== "prepared") continue;',
     replace: 'if (row.state !== "nothing") continue;',
     tests: {
-      "packages/txn/test/transactions/prepared.test.ts": "what is prepared keeps its locks",
+      "packages/txn/test/transactions/prepared.slow.test.ts": "what is prepared keeps its locks",
     },
     seeds: { transactions: 1 },
     shows: /nothing is left of it/,
@@ -264,7 +269,7 @@ export const mutants = [
     find: "if (ranges.length === 0) return { points, covers: undefined };",
     replace: "if (ranges.length >= 0) return { points: [], covers: undefined };",
     tests: {
-      "packages/txn/test/transactions/prepared.test.ts":
+      "packages/txn/test/transactions/prepared.slow.test.ts":
         "what a prepared transaction has read stays so",
     },
     seeds: { transactions: 1 },
@@ -277,7 +282,8 @@ export const mutants = [
     find: 'held === undefined ? "barred" : "rolled-back"',
     replace: '"rolled-back"',
     tests: {
-      "packages/txn/test/transactions/prepared.test.ts": "a decision is forgotten after a week",
+      "packages/txn/test/transactions/prepared.slow.test.ts":
+        "a decision is forgotten after a week",
     },
   },
   {
@@ -287,7 +293,7 @@ export const mutants = [
     find: "      await written;\n",
     replace: "      written.catch(() => undefined);\n",
     tests: {
-      "packages/txn/test/transactions/two-phase-commit.test.ts":
+      "packages/txn/test/transactions/two-phase-commit.slow.test.ts":
         "a crash while one participant hears of the decision later",
     },
     seeds: { transactions: 39 },
@@ -318,7 +324,7 @@ export const mutants = [
     find: "const locking = write.lockSecondary(lockKey);",
     replace: "const locking = undefined;",
     tests: {
-      "packages/txn/test/transactions/derived-writes.test.ts":
+      "packages/txn/test/transactions/derived-writes.slow.test.ts":
         "of writes that find the same secondary key, one gets it",
     },
     seeds: { documents: 1 },
@@ -330,7 +336,7 @@ export const mutants = [
     find: " && encoded.catalog?.isCurrent !== false;",
     replace: ";",
     tests: {
-      "packages/txn/test/transactions/derived-writes.test.ts":
+      "packages/txn/test/transactions/derived-writes.slow.test.ts":
         "a write whose catalog changes while it waits for its turn",
     },
   },
@@ -396,8 +402,8 @@ export const mutants = [
     find: "if (inBatch ?? entry.timestamp > source.publishedTs) return lockKey;",
     replace: "",
     tests: {
-      "tools/simulator/test/cluster-scenario.test.ts": "read fields by projections",
-      "packages/txn/test/transactions/filtered-reads.test.ts": "is compared with both",
+      "tools/simulator/test/cluster-scenario.slow.test.ts": "read fields by projections",
+      "packages/txn/test/transactions/filtered-reads.slow.test.ts": "is compared with both",
     },
   },
   {
@@ -407,8 +413,8 @@ export const mutants = [
     find: "if (matters(test, key, before, published)) return lockKey;",
     replace: "",
     tests: {
-      "tools/simulator/test/cluster-scenario.test.ts": "read fields by projections",
-      "packages/txn/test/transactions/filtered-reads.test.ts": "is compared with the newest",
+      "tools/simulator/test/cluster-scenario.slow.test.ts": "read fields by projections",
+      "packages/txn/test/transactions/filtered-reads.slow.test.ts": "is compared with the newest",
     },
   },
   {
@@ -417,7 +423,7 @@ export const mutants = [
     file: "packages/txn/src/transactions/filtered-reads.ts",
     find: " || window.isWrittenAfter(lockKey, Infinity)",
     replace: "",
-    tests: { "packages/txn/test/transactions/filtered-reads.test.ts": "by a prepared write" },
+    tests: { "packages/txn/test/transactions/filtered-reads.slow.test.ts": "by a prepared write" },
   },
   {
     id: "txn.part-skips-forgotten",
@@ -425,7 +431,9 @@ export const mutants = [
     file: "packages/txn/src/transactions/filtered-reads.ts",
     find: "window.forgotten.covers(lockKey, this.#snapshot()!.timestamp)",
     replace: "false",
-    tests: { "packages/txn/test/transactions/filtered-reads.test.ts": "is changed by a batch" },
+    tests: {
+      "packages/txn/test/transactions/filtered-reads.slow.test.ts": "is changed by a batch",
+    },
   },
   {
     id: "txn.part-skips-large",
@@ -433,7 +441,9 @@ export const mutants = [
     file: "packages/txn/src/transactions/conflict-window.ts",
     find: "Math.max(sequence, large.sequence)",
     replace: "sequence",
-    tests: { "packages/txn/test/transactions/filtered-reads.test.ts": "is changed by a batch" },
+    tests: {
+      "packages/txn/test/transactions/filtered-reads.slow.test.ts": "is changed by a batch",
+    },
   },
   {
     id: "txn.part-unguarded",
@@ -441,7 +451,7 @@ export const mutants = [
     file: "packages/txn/src/transactions/filtered-reads.ts",
     find: "for (const { lockKey } of this.#points) reads.addPoint(lockKey);",
     replace: "",
-    tests: { "packages/txn/test/transactions/filtered-reads.test.ts": "is guarded once" },
+    tests: { "packages/txn/test/transactions/filtered-reads.slow.test.ts": "is guarded once" },
   },
   {
     id: "txn.part-holds-up-writers",

@@ -1,4 +1,4 @@
-const TESTS = "packages/query/test/engine/changes/change-log.test.ts";
+const TESTS = "packages/query/test/engine/changes/change-log.slow.test.ts";
 
 /** Deliberate bugs of the change log. How to add one: tools/mutants/README.md. */
 export const mutants = [

@@ -1,5 +1,5 @@
-const PACKER = "packages/query/test/engine/index-packer.test.ts";
-const VIEW = "packages/query/test/indexes/packed/packed-view.test.ts";
+const PACKER = "packages/query/test/engine/background/index-packer.slow.test.ts";
+const VIEW = "packages/query/test/indexes/packed/packed-view.slow.test.ts";
 
 /** Deliberate bugs of pending rows and of the packer, and the tests and seeds that notice them. */
 export const mutants = [

@@ -1,7 +1,7 @@
 const SOURCES = "packages/query/src/indexes/vector";
 const TESTS = "packages/query/test/indexes/vector";
 const MODEL = {
-  "tools/simulator/test/model.test.ts": "searches by words and vectors",
+  "tools/simulator/test/model.slow.test.ts": "searches by words and vectors",
 };
 
 /** Deliberate bugs of vector indexes, and the tests that notice them. */
@@ -28,7 +28,7 @@ export const mutants = [
     file: `${SOURCES}/list-changes.ts`,
     find: " && part === parts.at(-1)",
     replace: "",
-    tests: { [`${TESTS}/list-changes.test.ts`]: "a short block is kept" },
+    tests: { [`${TESTS}/list-changes.slow.test.ts`]: "a short block is kept" },
   },
   {
     id: "vector-index.unhidden",
@@ -36,7 +36,9 @@ export const mutants = [
     file: `${SOURCES}/nearest-search.ts`,
     find: "pending.has(labels.idKeyAt(at))",
     replace: "false",
-    tests: { [`${TESTS}/vector-search.test.ts`]: "a database finds its own transaction's vectors" },
+    tests: {
+      [`${TESTS}/vector-search.slow.test.ts`]: "a database finds its own transaction's vectors",
+    },
   },
   {
     id: "vector-index.short-reach",
@@ -44,6 +46,8 @@ export const mutants = [
     file: `${SOURCES}/vector-search.ts`,
     find: "<= distanceMax",
     replace: "< distanceMax",
-    tests: { [`${TESTS}/vector-search.test.ts`]: "whether a serializable search conflicts with" },
+    tests: {
+      [`${TESTS}/vector-search.slow.test.ts`]: "whether a serializable search conflicts with",
+    },
   },
 ];

@@ -1,4 +1,4 @@
-const PLANNER = "packages/query/test/indexes/wildcard/wildcard-planner.test.ts";
+const PLANNER = "packages/query/test/indexes/wildcard/wildcard-planner.slow.test.ts";
 
 /** Deliberate bugs of wildcard indexes, and the tests that notice them. */
 export const mutants = [

@@ -7,7 +7,8 @@ export const mutants = [
     find: "run.weigh(evaluator(run))",
     replace: "evaluator(run)",
     tests: {
-      "packages/query/test/language/expression/compile-expression.test.ts": "ends at the limit",
+      "packages/query/test/language/expression/compile-expression.slow.test.ts":
+        "ends at the limit",
     },
   },
   {

@@ -6,7 +6,7 @@ export const mutants = [
     file: "packages/query/src/indexes/collection-schema.ts",
     find: "await this.check(storedDocument(change.key, excusing), deps)",
     replace: "true",
-    tests: { "packages/query/test/indexes/collection-schema.test.ts": "the level moderate" },
+    tests: { "packages/query/test/indexes/collection-schema.slow.test.ts": "the level moderate" },
   },
   {
     id: "schema.report-skips-a-document",
@@ -14,7 +14,9 @@ export const mutants = [
     file: "packages/query/src/engine/catalog/schema-requests.ts",
     find: "keyOfRow(key).slice()",
     replace: "Uint8Array.of(...keyOfRow(key), 0)",
-    tests: { "packages/query/test/indexes/collection-schema.test.ts": "counts each document once" },
+    tests: {
+      "packages/query/test/indexes/collection-schema.slow.test.ts": "counts each document once",
+    },
   },
   {
     id: "schema.ignore-keywords",
@@ -23,7 +25,8 @@ export const mutants = [
     find: "    reader.refuseUnread();\n",
     replace: "",
     tests: {
-      "packages/query/test/language/schema/compile-schema.test.ts": "would be ignored is refused",
+      "packages/query/test/language/schema/compile-schema.slow.test.ts":
+        "would be ignored is refused",
     },
   },
 ];

@@ -42,7 +42,8 @@ export const mutants = [
     find: "return this.context.turns.wait();",
     replace: "return undefined;",
     tests: {
-      "packages/query/test/language/update/effort.test.ts": "is passed over and extended in turns",
+      "packages/query/test/language/update/effort.slow.test.ts":
+        "is passed over and extended in turns",
     },
   },
 ];

@@ -1,0 +1,69 @@
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { lockFile } from "../../src/disk/file-lock.ts";
+import { tempFolder } from "../temp-folder.ts";
+
+// macOS locks the file without SQLite.
+test.runIf(process.platform !== "darwin")(
+  "a held lock is DISK_LOCKED also where SQLite's error has no number",
+  async () => {
+    const ofDeno = Object.assign(new Error("database is locked"), { code: "ERR_SQLITE_ERROR" });
+    const exec = vi.spyOn(DatabaseSync.prototype, "exec").mockImplementation(() => {
+      throw ofDeno;
+    });
+    onTestFinished(() => exec.mockRestore());
+
+    const locking = lockFile(join(await tempFolder(), "lock"));
+
+    await expect(locking).rejects.toMatchObject({ code: "DISK_LOCKED" });
+  },
+);
+
+test.runIf(process.platform !== "darwin")(
+  "a runtime without SQLite, such as Bun 1.3, is told which runtimes can lock",
+  async () => {
+    const path = join(await tempFolder(), "lock");
+    const load = vi.spyOn(process, "getBuiltinModule").mockReturnValue(undefined);
+    onTestFinished(() => load.mockRestore());
+
+    await expect(lockFile(path)).rejects.toMatchObject({
+      code: "DISK_IO",
+      message: expect.stringMatching(/no node:sqlite.*Bun 1\.5/),
+    });
+  },
+);
+
+test.runIf(process.platform !== "darwin")(
+  "the warning of Node.js 22 about SQLite is left out, and no other",
+  async () => {
+    const path = join(await tempFolder(), "lock");
+    const ofSqlite = "SQLite is an experimental feature and might change at any time";
+    const sqlite = process.getBuiltinModule("node:sqlite");
+    const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+    vi.spyOn(process, "getBuiltinModule").mockImplementation(() => {
+      process.emitWarning(ofSqlite, "ExperimentalWarning");
+      process.emitWarning("another", "ExperimentalWarning");
+      return sqlite;
+    });
+    onTestFinished(() => void vi.restoreAllMocks());
+
+    await (await lockFile(path)).release();
+
+    expect(warn.mock.calls).toEqual([["another", "ExperimentalWarning"]]);
+    expect(Reflect.get(process, "emitWarning")).toBe(warn);
+  },
+);
+
+test("importing the package does not load SQLite, at which Node.js 22 would warn", () => {
+  const script = `await import(${JSON.stringify(new URL("../../src/index.ts", import.meta.url))});
+    const isLoaded = () => process.moduleLoadList.includes("NativeModule sqlite");
+    const before = isLoaded();
+    await import("node:sqlite");
+    console.log(JSON.stringify([before, isLoaded()]));`;
+
+  const printed = execFileSync(process.execPath, ["--input-type=module", "-e", script]);
+
+  expect(JSON.parse(String(printed))).toEqual([false, true]);
+});

@@ -1,0 +1,97 @@
+import { afterEach, expect, test, vi } from "vitest";
+import { type KeySource, keyProvider, newMasterKeyLine, parseKeySource } from "../../src/index.ts";
+
+const DATA_KEY = Uint8Array.from({ length: 32 }, (_, at) => at);
+const VAULT = "vault address=https://vault.test key=kvs";
+
+afterEach(() => void vi.unstubAllEnvs());
+
+/** A source with a fresh master key; without a name, one that cannot be read. */
+function variable(name: string, keyName?: string): KeySource {
+  vi.stubEnv(name, keyName === undefined ? undefined : newMasterKeyLine(keyName));
+  return { type: "variable", name };
+}
+
+test.each<[string, KeySource]>([
+  ["file 'my keys'", { type: "file", path: "/at/my keys" }],
+  [" variable MASTER\n", { type: "variable", name: "MASTER" }],
+  [
+    String.raw`command timeout_ms=5 C:\get.exe "it's" --id='a b' $HOME ""`,
+    { type: "command", timeoutMs: 5, command: ["C:\\get.exe", "it's", "--id=a b", "$HOME", ""] },
+  ],
+  [
+    `${VAULT}\n token_file=a=b authority=ca.pem`,
+    {
+      type: "vault",
+      address: "https://vault.test",
+      key: "kvs",
+      tokenFile: "/at/a=b",
+      authority: "/at/ca.pem",
+    },
+  ],
+  ["aws-kms key=alias/kvs sdk_dir=sdk", { type: "aws-kms", key: "alias/kvs", sdkDir: "/at/sdk" }],
+])("%j is read", (text, source) => {
+  expect(parseKeySource(text, (path) => `/at/${path}`)).toEqual(source);
+});
+
+test.each([
+  ["hidden", "is one of file, variable, command, vault, aws-kms"],
+  ["file", "needs a text as its path"],
+  ["file hidden keys", "put quotes around"],
+  ["command get 'hidden", "an open quote"],
+  ["command timeout_ms=5", "needs a program"],
+  ["command timeout_ms=hidden get", "needs 1 to 600000 as its timeout_ms"],
+  [`${VAULT} token=hidden`, "takes only address, key, mount, namespace, authority, token_file"],
+  [`${VAULT} hidden`, "takes only"],
+  [`${VAULT} type=hidden`, "takes only"],
+  [`${VAULT} key=hidden`, "names something twice"],
+  [VAULT, "name one of them"],
+  [`${VAULT} token_file=t mount=../hidden`, "are paths such as"],
+  ["vault address=https://vault.test key=a/hidden token_file=t", "1 to 48 letters"],
+  ["vault address=https://me:hidden@vault.test key=kvs token_file=t", "without a password"],
+  ["vault address=http://hidden.test key=kvs token_file=t", "http:// on this machine"],
+  ["aws-kms key=k endpoint=http://127.0.0.1.hidden.test", "http:// on this machine"],
+  ["aws-kms key='hidden key'", "its id, its ARN"],
+])("%j is refused without being repeated", (text, words) => {
+  expect(() => parseKeySource(text)).toThrow(words);
+  expect(() => parseKeySource(text)).not.toThrow("hidden");
+});
+
+test("a program's source is checked, too", () => {
+  const source = { type: "command", command: "get keys" } as unknown as KeySource;
+
+  expect(() => keyProvider(source)).toThrow("needs a program and its arguments");
+});
+
+test.each(["new", "old", undefined])(
+  "the other source opens what a first one with the key %s cannot",
+  async (keyName) => {
+    const old = variable("OLD_KEYS", "old");
+    const wrapped = await keyProvider(old).wrap(DATA_KEY);
+
+    const both = keyProvider(variable("NEW_KEYS", keyName), old);
+
+    expect(await both.unwrap(wrapped)).toEqual(DATA_KEY);
+  },
+);
+
+test("the other source never wraps", async () => {
+  const both = keyProvider(variable("NEW_KEYS"), variable("OLD_KEYS", "old"));
+
+  await expect(both.wrap(DATA_KEY)).rejects.toThrow("NEW_KEYS is not set");
+});
+
+test.each([
+  [undefined, "b", "KEY_UNAVAILABLE"],
+  ["a", undefined, "KEY_UNAVAILABLE"],
+  ["a", "lost", "KEY_REFUSED"],
+  ["lost", "b", "KEY_REFUSED"],
+  ["a", "b", "KEY_UNKNOWN_MASTER"],
+])("if sources with %s and %s both fail, %s tells both reasons", async (first, other, code) => {
+  const wrapped = await keyProvider(variable("LOST_KEYS", "lost")).wrap(DATA_KEY);
+
+  const opened = keyProvider(variable("ONE", first), variable("TWO", other)).unwrap(wrapped);
+
+  await expect(opened).rejects.toMatchObject({ code, retryable: code === "KEY_UNAVAILABLE" });
+  await expect(opened).rejects.toThrow(/variable ONE.*variable TWO/);
+});
