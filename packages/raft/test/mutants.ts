@@ -341,7 +341,7 @@ export const mutants = [
     find: "await this.#store(readys);",
     replace: "await Promise.resolve();",
     tests: {
-      "packages/raft/test/raft-node.test.ts": "power cuts of all hosts at once lose nothing",
+      "packages/raft/test/raft-node.slow.test.ts": "power cuts of all hosts at once lose nothing",
     },
     seeds: { raft: 1 },
   },
@@ -353,7 +353,8 @@ export const mutants = [
     replace:
       'const results = await this.#machine.apply(slice, point);\n      if (slice.kind === "command") await this.#machine.apply(slice, point);',
     tests: {
-      "packages/raft/test/raft-node.test.ts": "clusters of drivers keep all promises under crashes",
+      "packages/raft/test/raft-node.slow.test.ts":
+        "clusters of drivers keep all promises under crashes",
     },
     seeds: { raft: 1 },
   },
@@ -385,7 +386,7 @@ export const mutants = [
     find: "if (this.#ledTerm !== 0 && this.#ledTerm !== ledTerm) this.#onLeadershipLost(tick);",
     replace: "",
     tests: {
-      "packages/raft/test/raft-node.test.ts": "who waits for a change of members is told, too",
+      "packages/raft/test/raft-node.slow.test.ts": "who waits for a change of members is told, too",
     },
   },
   {

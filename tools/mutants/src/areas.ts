@@ -48,6 +48,7 @@ export const AREAS: readonly Area[] = [
       "tree-split",
       "vacuum.slow",
       "btree",
+      "btree.slow",
       "tree-fill.slow",
       "row-finder.slow",
       "tree-merge.slow",
