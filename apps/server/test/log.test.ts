@@ -12,13 +12,13 @@ function logFolder(): string {
 
 test("the log is kept in a folder, as JSON also for people who read text", () => {
   const folder = logFolder();
-  const log = createLog({ level: "error", format: "text", nodeId: "n1", folder });
+  const log = createLog({ level: "info", format: "text", nodeId: "n1", folder });
 
-  log.event("error", "test", "kept", { duration_ms: 2, size: 1 });
-  log.event("info", "test", "left out");
+  log.event("info", "test", "kept", { duration_ms: 2, size: 1 });
+  log.event("debug", "test", "left out");
 
   const line = JSON.parse(readFileSync(join(folder, "kvs.log"), "utf8"));
-  const fields = { level: "ERROR", component: "test", node_id: "n1", duration_ms: 2 };
+  const fields = { level: "INFO", component: "test", node_id: "n1", duration_ms: 2 };
   expect(line).toMatchObject({ ...fields, message: "kept", context: { size: 1 } });
 });
 
