@@ -2,9 +2,9 @@
  * The tests of all packages, apps and tools, with one project for each tier. The suffix of a file
  * decides its tier: docs/testing.md. `vitest run PATH` runs the matching files of every tier.
  */
-import { relative } from "node:path";
 import type { ViteUserConfig } from "vitest/config";
-import { BaseSequencer, type TestSpecification } from "vitest/node";
+import { PackagesLast } from "./tools/toolchain/packages-last.ts";
+import { recyclingPool } from "./tools/toolchain/recycling-pool.ts";
 import { TEST_OPTIONS } from "./tools/toolchain/test-options.ts";
 
 const TESTS = "{packages,apps,tools}/*/test/**";
@@ -29,25 +29,19 @@ const CORE_PACKAGES =
 
 /** On two cores, the third worker computes while another one waits for a disk or a server. */
 const WORKERS = 3;
-
-/**
- * Runs the tests of apps and tools first. Vitest starts with the largest files, but a tool's file of
- * a few lines may run a whole suite, which would keep one worker busy long after the others.
- */
-class PackagesLast extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rankOf = ({ moduleId }: TestSpecification): number =>
-      Number(relative(this.ctx.config.root, moduleId).startsWith("packages"));
-    // oxlint-disable-next-line unicorn/no-array-sort -- this is the method of the sequencer
-    return (await super.sort(files)).toSorted((a, b) => rankOf(a) - rankOf(b));
-  }
-}
+/** A new worker needs a few seconds to load and compile the sources again. */
+const WORKER_LIFETIME_MS = 150_000;
 
 export default {
   test: {
     projects: TIERS.map((tier) => ({
       extends: false,
-      test: { ...TEST_OPTIONS, ...tier, maxWorkers: WORKERS },
+      test: {
+        ...TEST_OPTIONS,
+        ...tier,
+        maxWorkers: WORKERS,
+        pool: recyclingPool(WORKER_LIFETIME_MS),
+      },
     })),
     globalSetup: ["tools/toolchain/test-variables.ts"],
     sequence: { sequencer: PackagesLast },

@@ -62,6 +62,28 @@ test("a tier does not count an earlier report when Vitest crashes", async () => 
   expect(lines.at(-1)).toBe("0 passed, 1 failed");
 });
 
+test.for([
+  [0, "3 passed, 0 failed"],
+  [Infinity, "2 passed, 1 failed"],
+] as const)(
+  "two workers with a lifetime of %s ms run three files that each need a new process: %s",
+  async ([lifetimeMs, counts]) => {
+    const file = `test("is first", () => expect(globalThis.files = (globalThis.files ?? 0) + 1).toBe(1));`;
+    const config = `import { recyclingPool } from "${import.meta.resolve("../../toolchain/recycling-pool.ts")}";
+    const pool = recyclingPool(${lifetimeMs});
+    export default { test: { name: "fast", globals: true, isolate: false, maxWorkers: 2, pool } };`;
+
+    const lines = await run([], {
+      "vitest.config.mjs": config,
+      "a.test.js": file,
+      "b.test.js": file,
+      "c.test.js": file,
+    });
+
+    expect(lines.at(-1)).toBe(counts);
+  },
+);
+
 test("plain vitest runs a file from the root, and hides the caller's variables from it", async () => {
   const variables = { KVS_URL: "kvs://127.0.0.1:1", HTTPS_PROXY: "http://127.0.0.1:1" };
   const words = ["run", "--no-cache", "tools/tidy/test/test-setup.test.ts"];
