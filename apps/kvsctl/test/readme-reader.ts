@@ -93,5 +93,7 @@ function openTerminal(folder: string): Shells {
   const path = folder === ROOT ? system : [dirname(process.execPath), ...system];
   terminal.remember(`export HOME="${homedir()}" PATH="${path.join(delimiter)}"`);
   terminal.remember("export npm_config_audit=false npm_config_update_notifier=false");
+  const authorities = process.env["NODE_EXTRA_CA_CERTS"];
+  if (authorities !== undefined) terminal.remember(`export NODE_EXTRA_CA_CERTS="${authorities}"`);
   return terminal;
 }
