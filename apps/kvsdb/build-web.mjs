@@ -18,9 +18,18 @@ export async function bundleWeb() {
       target: "es2024",
       define: { ...bundleOptions.transform.define, Buffer: "undefined" },
     },
-    // This is msgpackr's own build for pages whose Content Security Policy forbids compiling code.
-    resolve: { alias: { "msgpackr/pack": "msgpackr/index-no-eval" } },
-    plugins: [{ name: "workspace", resolveId: (specifier) => sources.get(specifier) }],
+    plugins: [
+      { name: "workspace", resolveId: (specifier) => sources.get(specifier) },
+      {
+        // A Content Security Policy may forbid compiling code. msgpackr's `index-no-eval` is built with this
+        // replacement, but it is CommonJS, so its unused exports would stay in the bundle.
+        name: "no-eval",
+        transform: {
+          filter: { id: /msgpackr[\\/]unpack\.js$/ },
+          handler: (code) => code.replaceAll("new Function(", "new BlockedFunction("),
+        },
+      },
+    ],
   });
   return (await build.generate({ minify: true, comments: false, codeSplitting: false })).output[0];
 }
