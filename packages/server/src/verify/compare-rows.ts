@@ -7,11 +7,13 @@
  *    a snapshot between steps, and a new leader can go on at any of them.
  * 2. A copy differs once it has lost two votes in a row, which are at two versions.
  * 3. A vote is won by a majority of the undamaged voters, and by at least two copies. Quarantined voters alone are no majority.
+ *    A fresh copy adds nothing to either count (fresh-copies.ts).
  * 4. Writes may remove a difference before it is named. The copy then keeps its `doubt`, and does not count as agreeing.
  * 5. Anybody with the role `backup` can report as a standby, so positions come from a node of the cluster if one takes part.
  */
 import { type RowDifference } from "@kvs/protocol";
 import { KEY_BYTES_MAX } from "@kvs/txn";
+import { confirmCopies, countIndependent, isFreshCopy } from "./fresh-copies.ts";
 import {
   type Outcome,
   type Part,
@@ -27,6 +29,10 @@ const VOTES_MAX = 32;
 /** Naming a row takes up to seven steps, but fast inserts just before that row can undo one narrowing after another. */
 const ODD_STEPS_MAX = 64;
 
+/** The reason of a fresh copy whose group would otherwise have won the vote. */
+export const FRESH_COPY_REASON =
+  "its data were copied from another node and have not been verified since, so it cannot confirm that node's rows";
+
 export interface CopyDigest {
   readonly copy: RunCopy;
   readonly outcome: Outcome & { readonly type: "rows" };
@@ -35,7 +41,8 @@ export interface CopyDigest {
 /** The copies that take the next step of rows. A copy that is wrong in one row can still vouch for another. */
 export function comparedCopies(pass: Pass): RunCopy[] {
   const sound = soundCopies(pass);
-  if (sound.length === 0 || (pass.narrowBytes !== 0 && isMajority(pass, sound))) return sound;
+  if (sound.length === 0 || (pass.narrowBytes !== 0 && isIndependentMajority(pass, sound)))
+    return sound;
   return [
     ...sound,
     ...pass.copies.filter(({ state, isAbsent }) => state === "differs" && !isAbsent),
@@ -81,9 +88,15 @@ export function compareRows(
   return false;
 }
 
+/** Confirms the copies that have agreed in all rows, unless a copy that was left out could still be right against them. */
+export function confirmSoundCopies(pass: Pass): void {
+  const sound = soundCopies(pass);
+  if (sound.length === pass.copies.length || canWinVote(pass, sound)) confirmCopies(pass, sound);
+}
+
 /** @returns The copies that depart from the majority, or all if there is none. */
 function castDoubt(pass: Pass, groups: readonly (readonly CopyDigest[])[]): RunCopy[] {
-  const hasMajority = isMajority(pass, copiesOf(groups[0]!));
+  const hasMajority = isIndependentMajority(pass, copiesOf(groups[0]!));
   const odd = copiesOf(groups.slice(hasMajority ? 1 : 0).flat());
   for (const copy of odd) {
     copy.doubt ??= "part";
@@ -119,9 +132,7 @@ function giveUp(pass: Pass, odd: readonly RunCopy[]): void {
 function vote(pass: Pass, groups: readonly (readonly CopyDigest[])[]): void {
   const all = groups.flat();
   const mayDecide = pass.voteCount < VOTES_MAX + pass.copies.length;
-  const winners = groups.find(
-    (group) => mayDecide && group.length > 1 && isMajority(pass, copiesOf(group)),
-  );
+  const winners = groups.find((group) => mayDecide && canWinVote(pass, copiesOf(group)));
   const losers = all.filter((each) => winners?.includes(each) !== true);
   if (losers.some(({ copy }) => copy.doubt !== "row")) {
     for (const { copy } of losers) copy.doubt = "row";
@@ -132,7 +143,7 @@ function vote(pass: Pass, groups: readonly (readonly CopyDigest[])[]): void {
     loser.copy.state = winners ? "differs" : "undecided";
     loser.copy.reason = winners
       ? "its rows differ from those of the majority"
-      : "the copies differ, and no majority agrees";
+      : undecidedReason(pass, groups, loser.copy);
     loser.copy.difference = differenceOf(others[0]!, loser);
   }
   clearDoubts(all, losers);
@@ -142,6 +153,19 @@ function vote(pass: Pass, groups: readonly (readonly CopyDigest[])[]): void {
   if (winners === undefined) pass.lacksMajority = true;
   else if (rowOf(winners[0]!) !== undefined) advance(pass, winners, winners[0]!.outcome.parts);
   else pass.after = rowOf(losers[0]!);
+}
+
+function undecidedReason(
+  pass: Pass,
+  groups: readonly (readonly CopyDigest[])[],
+  copy: RunCopy,
+): string {
+  const largest = copiesOf(groups[0]!);
+  const isDiscounted =
+    largest.length > 1 && isMajority(pass, largest) && !canWinVote(pass, largest);
+  return isDiscounted && largest.includes(copy) && isFreshCopy(pass, copy)
+    ? FRESH_COPY_REASON
+    : "the copies differ, and no majority agrees";
 }
 
 /** While wrong voters split the majority, right copies come into doubt too. Any other doubt outlasts the vote. */
@@ -175,6 +199,19 @@ function groupsOf(digests: readonly CopyDigest[]): CopyDigest[][] {
 
 function copiesOf(digests: readonly CopyDigest[]): RunCopy[] {
   return digests.map(({ copy }) => copy);
+}
+
+/** Rule 3. */
+function canWinVote(pass: Pass, group: readonly RunCopy[]): boolean {
+  return countIndependent(pass, group) > 1 && isIndependentMajority(pass, group);
+}
+
+/** Whether a group still outnumbers the other undamaged voters without its fresh copies. */
+function isIndependentMajority(pass: Pass, group: readonly RunCopy[]): boolean {
+  const others = votersAmong(pass.copies).filter(
+    (copy) => copy.state !== "damaged" && !group.includes(copy),
+  );
+  return isMajority(pass, group) && countIndependent(pass, votersAmong(group)) > others.length;
 }
 
 function isMajority({ copies }: Pass, some: readonly RunCopy[]): boolean {

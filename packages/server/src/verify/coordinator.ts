@@ -199,6 +199,7 @@ export class Coordinator {
     const { node, ledger } = this.#deps;
     const last = ledger.get("verifyLast");
     const pass = newPass(this.#known(), (this.#run?.pass ?? last)?.copies ?? []);
+    pass.confirmed = this.#run?.pass.confirmed ?? ledger.get("verifyConfirmed");
     const startedMs = node.environment.clock.wallMs();
     return {
       id: this.#draw(8),
@@ -331,6 +332,7 @@ export class Coordinator {
       verifyStep: undefined,
       verifyLast: report,
       verifySince: endedMs,
+      verifyConfirmed: run.pass.confirmed,
     });
     this.#run = undefined;
     this.#schedule.noteRun();

@@ -10,7 +10,14 @@
  */
 import { assert } from "@kvs/env";
 import { PAGE_BYTES } from "@kvs/txn";
-import { compareRows, comparedCopies, soundCopies, votersAmong } from "./compare-rows.ts";
+import {
+  compareRows,
+  comparedCopies,
+  confirmSoundCopies,
+  soundCopies,
+  votersAmong,
+} from "./compare-rows.ts";
+import { confirmCopies } from "./fresh-copies.ts";
 import { FORGOTTEN, type OpenStep, STANDBY_FACTOR } from "./open-step.ts";
 import { type KnownCopy } from "./verified-node.ts";
 import {
@@ -69,7 +76,7 @@ function nextPass(pass: Pass, known: readonly KnownCopy[]): Pass {
     (copy) => copy.kind === "read-replica" && isWrong(copy),
   );
   for (const copy of kept) copy.isAbsent = true;
-  return { ...next, copies: [...kept, ...next.copies] };
+  return { ...next, copies: [...kept, ...next.copies], confirmed: pass.confirmed };
 }
 
 /**
@@ -266,6 +273,7 @@ function noteReport(
   copy.isQuarantined = report.isQuarantined || undefined;
   copy.isStalled = report.isStalled || undefined;
   if (report.feedsStandby) pass.feedsStandby = true;
+  if (task.type === "repair") copy.store = report.store;
   const isDone = report.outcome?.type === task.type && task.type !== "repair";
   return isDone ? objectionTo(pass, copy, report, task) : undefined;
 }
@@ -304,7 +312,7 @@ function takeOutcomes(
   known: readonly KnownCopy[],
 ): void {
   const { pass } = run;
-  const { outcome } = taken[0]!;
+  const { copy: first, outcome } = taken[0]!;
   if (task.type === "pages") takePages(pass, taken as Taken<"pages">[], task.count);
   else if (task.type === "rows") {
     if (!compareRows(pass, taken as Taken<"rows">[], task.partBytes)) return;
@@ -313,6 +321,7 @@ function takeOutcomes(
       copy.state = "not-compared";
       copy.reason = "it differed in rows that were overwritten before they could be named";
     }
+    confirmSoundCopies(pass);
     enter(pass, isRepairDue(run) ? "end" : "indexes");
   } else if (outcome.type === "indexes") {
     pass.indexFindings = [...pass.indexFindings, ...outcome.findings].slice(0, LISTED_MAX);
@@ -321,8 +330,19 @@ function takeOutcomes(
     else pass.from = outcome.next;
   } else if (outcome.type === "repair") {
     run.repair = { ...run.repair!, isDone: true, oldFilesPath: outcome.oldFilesPath };
+    if (hasOnlyWrongPeers(pass, first)) confirmCopies(pass, [first]);
     run.pass = nextPass(pass, known);
   }
+}
+
+/**
+ * Whether there are voters besides a repaired node and its source, and all of them have lost a vote.
+ * The new store could then never be confirmed, nor those voters repaired. So it counts at once: a
+ * majority has vouched for each row of its source in this very pass.
+ */
+function hasOnlyWrongPeers({ copies }: Pass, repaired: RunCopy): boolean {
+  const others = votersAmong(copies).filter((copy) => copy !== repaired);
+  return others.length > 1 && others.filter(({ state }) => state !== "differs").length === 1;
 }
 
 function takePages(pass: Pass, taken: readonly Taken<"pages">[], count: number): void {

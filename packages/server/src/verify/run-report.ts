@@ -1,10 +1,11 @@
 /** Turns the state of a run into the report that people read. */
 import { type VerifiedCopy, type VerifyReport } from "@kvs/protocol";
 import { indexAdvice } from "@kvs/query/engine";
-import { soundCopies, votersAmong } from "./compare-rows.ts";
+import { FRESH_COPY_REASON, soundCopies, votersAmong } from "./compare-rows.ts";
+import { countIndependent } from "./fresh-copies.ts";
 import { departedCopies, isRepairDue, isWrong } from "./run-plan.ts";
 import { type KnownCopy } from "./verified-node.ts";
-import { type Run, type RunCopy } from "./verify-messages.ts";
+import { type Pass, type Run, type RunCopy } from "./verify-messages.ts";
 
 /** Stands for a standby whose nodes have never reported. */
 const UNKNOWN_STANDBY: RunCopy = {
@@ -132,8 +133,7 @@ function adviceOn(
   { pass, repair, wrongLeaders, doubted = [] }: Run,
   copies: readonly RunCopy[],
 ): string[] {
-  const voters = votersAmong(pass.copies);
-  const advice = copies.flatMap((copy) => adviceOnCopy(copy, voters) ?? []);
+  const advice = copies.flatMap((copy) => adviceOnCopy(copy, pass) ?? []);
   if (repair?.failure !== undefined) {
     const name = pass.copies.find(({ id }) => id === repair.id)?.name ?? "The node";
     advice.unshift(`${name} was not repaired: ${repair.failure}.`);
@@ -158,24 +158,41 @@ export function wrongLeadersIn({ copies }: VerifyReport): string[] {
     .map(({ name }) => name);
 }
 
-function adviceOnCopy(copy: RunCopy, voters: readonly RunCopy[]): string | undefined {
+function adviceOnCopy(copy: RunCopy, pass: Pass): string | undefined {
+  const voters = votersAmong(pass.copies);
   const { name, kind, state } = copy;
   if (state === undefined) return undefined;
   if (copy === UNKNOWN_STANDBY)
     return "Start or upgrade the standby, and verify again. If it is gone for good, start the primary's nodes without --standby-of.";
-  if (state === "undecided") {
-    const read = voters.some((voter) => voter.state === "not-compared")
-      ? "Bring back the voters that were not compared. Otherwise read"
-      : "Read";
-    return `No majority agrees, so no node can be repaired. ${read} the named row on each node, and replace the wrong nodes (kvsctl cluster remove, kvsctl cluster add), or restore a backup.`;
-  }
+  if (state === "undecided") return undecidedAdvice(pass);
   if (state === "not-compared") {
     if (!copy.isAbsent) return "Verify again when all nodes are at work.";
     return `Start or upgrade ${name}, and verify again. If ${kind === "standby" ? "its whole standby" : "it"} is gone for good, run: kvsctl cluster remove ${name}`;
   }
   if (voters.every((voter) => isWrong(voter) || voter.isQuarantined))
     return "No voter has a copy that is known to be sound. Check the disks, and restore a backup with kvsctl restore, or promote a sound standby.";
-  if (state === "damaged")
-    return `Check the disk of ${name}, and run: kvsctl cluster repair ${name}`;
+  if (state === "damaged") return damageAdvice(name, pass);
   return `${name} ${copy.isQuarantined ? "is quarantined" : "still serves its wrong data"}. Run: kvsctl cluster repair ${name}`;
+}
+
+function undecidedAdvice({ copies }: Pass): string {
+  const fresh = copies.filter(({ reason }) => reason === FRESH_COPY_REASON).map(({ name }) => name);
+  const cause =
+    fresh.length === 0
+      ? "No majority agrees, so no node can be repaired."
+      : `No majority agrees without the fresh copies (${fresh.join(", ")}), which may have inherited a wrong row from their source. The minority may be right, so no node can be repaired.`;
+  const read = votersAmong(copies).some(({ state }) => state === "not-compared")
+    ? "Bring back the voters that were not compared. Otherwise read"
+    : "Read";
+  return `${cause} ${read} the named row on each node before you change anything. If most voters are right, replace the wrong nodes (kvsctl cluster remove, kvsctl cluster add). If not, make a correct node a new cluster (kvsctl cluster recover), or restore a backup.`;
+}
+
+/** The rows of a damaged node are not compared, so it may have the only correct copy of one. */
+function damageAdvice(name: string, pass: Pass): string {
+  const sound = votersAmong(soundCopies(pass));
+  const warning =
+    sound.length > 1 && countIndependent(pass, sound) === 1
+      ? `The voters that agree may be copies of one node, so first copy the data directory of ${name} to a safe place. `
+      : "";
+  return `${warning}Check the disk of ${name}, and run: kvsctl cluster repair ${name}`;
 }

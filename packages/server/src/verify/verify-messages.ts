@@ -110,7 +110,7 @@ export interface NodeReport {
   /** Only from a standby node. */
   readonly site?: Site | undefined;
   readonly timeline?: string | undefined;
-  /** Changes when the node replaces its store. */
+  /** Changes when the node replaces its store. It ends with "-0" until the first replacement. */
   readonly store: string;
   readonly isQuarantined: boolean;
   readonly isStalled: boolean;
@@ -168,9 +168,17 @@ export interface RunCopy {
   isOutvoted?: true;
 }
 
+/** A store that is no longer a fresh copy: see fresh-copies.ts. */
+interface ConfirmedStore {
+  readonly id: string;
+  readonly store: string;
+}
+
 /** One pass over all copies. A repair has one before it and one after it. */
 export interface Pass {
   readonly copies: readonly RunCopy[];
+  /** Absent if a leader of an older release has stored the pass. */
+  confirmed?: readonly ConfirmedStore[] | undefined;
   phase: "pages" | "rows" | "indexes" | "end";
   doneBytes: number;
   /** The next page, or the next space whose indexes are checked. */
@@ -221,6 +229,7 @@ export interface VerifyRows {
   /** The wall-clock time from which the schedule counts. */
   readonly verifySince: number;
   readonly verifySites: readonly Site[];
+  readonly verifyConfirmed: readonly ConfirmedStore[];
 }
 
 /** A row with its origin. A restore, a recovery and a promotion hand rows to a cluster that they do not describe. */
@@ -330,6 +339,7 @@ const LEADER_REPLY = z.object({
   step: z.optional(STEP),
 });
 
+const CONFIRMED = z.array(z.object({ id: TEXT, store: TEXT }));
 const PASS = z.object({
   copies: z.array(
     z.object({
@@ -347,6 +357,7 @@ const PASS = z.object({
       doubt: z.optional(z.enum(["part", "row"])),
     }),
   ),
+  confirmed: z.optional(CONFIRMED),
   phase: z.enum(["pages", "rows", "indexes", "end"]),
   doneBytes: z.number(),
   from: COUNT,
@@ -366,6 +377,7 @@ const ROWS = {
   verifyStep: STEP,
   verifySince: z.number(),
   verifySites: z.array(SITE),
+  verifyConfirmed: CONFIRMED,
   verifyRun: z.object({
     ...RUN_HEAD,
     isHurried: z.boolean(),

@@ -250,11 +250,12 @@ export class Worker extends ManyFields {
   #describe(): NodeReport {
     const [node, job] = [this.#node, this.#job];
     const { integrity, file } = node;
+    const copiedAt = file.copiedAtMs === undefined ? "" : `@${file.copiedAtMs}`;
     return {
       name: node.name(),
       site: this.#site,
       timeline: node.history().at(-1)?.id,
-      store: `${file.identity?.nodeId ?? 0}-${file.stateNumber}`,
+      store: `${file.identity?.nodeId ?? 0}-${file.stateNumber}${copiedAt}`,
       isQuarantined: integrity.isQuarantined,
       isStalled: integrity.isStalled,
       damage: integrity.damage?.code,

@@ -52,6 +52,7 @@ const CONTENT = z.object({
   foundingFormat: z.optional(count),
   /** The directory of the store below the data directory; "" if it is the data directory itself. */
   state: z.string(),
+  copiedAtMs: z.optional(z.number()),
   /** Distinguishes this log's keys from those of other logs. */
   logId: z.readonly(z.tuple([count, count])),
   /** Absent unless the node has been a standby. */
@@ -366,9 +367,17 @@ export class NodeFile {
     return state === "" ? 0 : Number(state.slice(STATE_PREFIX.length));
   }
 
+  /**
+   * When the store was last replaced. A read replica or standby node that is rebuilt in an empty
+   * directory repeats its name and `stateNumber`, and only this time tells the two stores apart.
+   */
+  get copiedAtMs(): number | undefined {
+    return this.#content.copiedAtMs;
+  }
+
   /** Says where the store is from now on. Durable when this resolves. */
   async setState(state: string): Promise<void> {
-    await this.#save({ state });
+    await this.#save({ state, copiedAtMs: this.#environment.clock.wallMs() });
   }
 
   /**
