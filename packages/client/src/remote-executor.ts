@@ -22,7 +22,7 @@ import {
 import { type Channel } from "./channel.ts";
 import { type Dispatcher } from "./dispatcher.ts";
 import { type BegunTransaction, RemoteTransaction } from "./remote-transaction.ts";
-import { type RequestPath, ask, pathAs, pathAt, pathWithin } from "./request.ts";
+import { type RequestPath, ask, pathAs, pathAt, pathFenced, pathWithin } from "./request.ts";
 import { send } from "./send-request.ts";
 
 const BEGIN = requestKind(RequestCode.BEGIN)!;
@@ -41,12 +41,13 @@ export class RemoteExecutor implements DatabaseExecutor {
 
   execute<R extends DataRequest>(
     request: R,
-    { consistency, span, at, claims }: RequestContext,
+    { consistency, span, at, claims, lease }: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { scope, kind } = REQUEST_FORMATS[request.type];
     const isRead = scope === "data" && !kind.isWrite;
     const plain = isRead ? this.#dispatcher.readsAs(consistency) : this.#dispatcher;
-    const path = claims === undefined ? plain : pathAs(plain, claims);
+    const fenced = lease === undefined ? plain : pathFenced(plain, lease);
+    const path = claims === undefined ? fenced : pathAs(fenced, claims);
     if (at !== undefined) return send(pathWithin(pathAt(path, at), span), request);
     if (isLive(request)) return this.#poll(path, request) as Promise<AnswerTo<R>>;
     if (scope === "cluster" && VERIFYING.has(request.type)) return this.#verify(path, request);

@@ -3,6 +3,7 @@ import {
   type Claims,
   type FrameWriter,
   RequestCode,
+  type RequestContext,
   type RequestKind,
   type UuidSource,
   requestKind,
@@ -86,6 +87,24 @@ export function pathAs(path: RequestPath, claims: Claims): RequestPath {
       // A write stays one, so that it gets its number.
       const frame = path.begin({ ...kind, code: RequestCode.AS }, fields + 2);
       frame.document(claims);
+      frame.uint(kind.code);
+      return frame;
+    },
+  };
+}
+
+/** The same path, for writes under a lease. The fields form one array, because a request has room for only 12. */
+export function pathFenced(
+  path: RequestPath,
+  lease: NonNullable<RequestContext["lease"]>,
+): RequestPath {
+  return {
+    ...copyOf(path),
+    begin(kind, fields) {
+      const frame = path.begin({ ...kind, code: RequestCode.FENCED }, 1);
+      frame.array(fields + 3);
+      frame.text(lease.name);
+      frame.text(lease.holder);
       frame.uint(kind.code);
       return frame;
     },

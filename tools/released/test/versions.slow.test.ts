@@ -137,6 +137,26 @@ function testReadReplicas(): void {
 }
 
 function testSharedApplication(): void {
+  test("a current client migrates on a released server, which cannot fence its writes", async () => {
+    await using nodes = await RunningNodes.start(folder, ["n1"], releasedServer);
+    await using current = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+    const run = (step: protocol.MigrationStep): Promise<void> =>
+      step.alter((db) =>
+        db.collection("users").updateOne({}, { $inc: { runs: 1 } }, { upsert: true }),
+      );
+    const collections = { users: { indexes: [{ key: "runs" }] } };
+
+    await protocol.migrate(
+      current,
+      { collections, migrations: [{ name: "count", run }] },
+      { ttlMs: PATIENCE_MS },
+    );
+
+    expect(await current.collection("users").countDocuments({ runs: 1 }, { hint: "runs_1" })).toBe(
+      1,
+    );
+  });
+
   test.each(["released", "current"])(
     "clients of both releases share migrations, rules, jobs and leases on a %s server",
     async (server) => {

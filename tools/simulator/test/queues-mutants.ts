@@ -6,10 +6,10 @@ export const mutants = [
     id: "queues.lease-without-fence",
     breaks: "a holder that was frozen commits after its lease was taken over",
     file: "packages/protocol/src/api/leases/lease.ts",
-    find: "(await read(tx))?.holder !== this.#holder",
+    find: "(await this.#read(tx))?.holder !== this.holder",
     replace: "false",
     tests: {
-      "packages/query/test/engine/migrate.slow.test.ts": "has lost its lease alters nothing",
+      "packages/query/test/engine/lease-fence.test.ts": "does not commit after a takeover",
     },
   },
   {

@@ -224,6 +224,7 @@ const OF_CONNECTION: readonly Asked[] = [
   [RequestCode.RELAXED, null, 0, ...onWire("get")],
   [RequestCode.AT, 1, ...onWire("get")],
   [RequestCode.AS, encodeDocument({}), ...onWire("count")],
+  [RequestCode.FENCED, ["lease", "holder", ...onWire("put")]],
 ];
 
 function onWire(type: RequestType, transaction = 1): Asked {
@@ -371,6 +372,23 @@ test("with claims, not even an administrator gets an answer from a database with
     expect((await wire.ask([...as, ...as, ...onWire("count")])).code).toBe("PROTOCOL_BAD_REQUEST");
   }));
 
+test("FENCED refuses every request of a sender that does not hold the lease", () =>
+  withAccess({}, async (world) => {
+    const apiKey = await world.users.createApiKey("k", { roles: ["admin"] });
+    const wire = await world.loggedIn("n1", apiKey);
+    await using lease = await world.root.lease("billing");
+
+    for (const type of TYPES) {
+      const { kind, scope } = REQUEST_FORMATS[type];
+      const isFenced = kind.isWrite && (scope === "data" || scope === "database");
+      const { code } = await wire.ask([
+        RequestCode.FENCED,
+        [lease.name, "another", ...onWire(type)],
+      ]);
+      expect([type, code]).toEqual([type, isFenced ? "LEASE_LOST" : "PROTOCOL_BAD_REQUEST"]);
+    }
+  }));
+
 test("the access ruled allows nothing in a database without rules", () =>
   withAccess({}, async (world) => {
     const apiKey = await world.users.createApiKey("k", { roles: ["ruled"] });
@@ -440,7 +458,7 @@ test("an account without rights opens the default database alone, and begins not
     expect(await codeOf(world.connect({ apiKey }, "_cluster"))).toBe("FORBIDDEN");
     expect(opened.code).toBe("ok");
     expect(codes.join(" ")).toBe(
-      "ok CURSOR_EXPIRED ok CURSOR_EXPIRED FORBIDDEN FORBIDDEN TXN_ENDED TXN_ENDED ok FORBIDDEN SESSION_EXPIRED FORBIDDEN FORBIDDEN FORBIDDEN",
+      "ok CURSOR_EXPIRED ok CURSOR_EXPIRED FORBIDDEN FORBIDDEN TXN_ENDED TXN_ENDED ok FORBIDDEN SESSION_EXPIRED FORBIDDEN FORBIDDEN FORBIDDEN FORBIDDEN",
     );
   }));
 

@@ -29,6 +29,11 @@ export interface RequestContext {
   readonly claims?: Claims | undefined;
   /** Exempts a request from the claims of its transaction, because its caller's ordinary rights allow it. It has no form on the wire. */
   readonly skipsRules?: boolean | undefined;
+  /**
+   * A write outside a transaction takes effect only while this holder has the lease of this name in
+   * the same database. Otherwise it fails with `LEASE_LOST`.
+   */
+  readonly lease?: { readonly name: string; readonly holder: string } | undefined;
   /** When the caller stops waiting for the answer, by `Clock.monotonicMs`. */
   readonly deadlineMs?: number | undefined;
   /** The id of the transaction that a server executes the request in. */

@@ -37,6 +37,7 @@ export interface ConnectionCodes {
   readonly RELAXED: 53;
   readonly AT: 54;
   readonly AS: 77;
+  readonly FENCED: 78;
   readonly AT_COMMIT: 109;
 }
 
@@ -56,6 +57,7 @@ export const CONNECTION_KINDS: readonly RequestKind[] = [
   kind(53, "relaxed"),
   kind(54, "at"),
   kind(77, "as"),
+  kind(78, "fenced"),
   kind(109, "at-commit", "bound"),
 ];
 

@@ -33,6 +33,7 @@ import { type EngineParts, commitLogOfEngine } from "./engine-pipe.ts";
 import type { FolderVerifier } from "./inspect/folder-verifier.ts";
 import { IndexService } from "./catalog/index-service.ts";
 import { Expiry } from "../rows/expiry.ts";
+import { LeaseFence } from "./lease-fence.ts";
 import { LiveQueries } from "./live/live-queries.ts";
 import { LocalDatabase } from "./local-database.ts";
 import { Past } from "./past.ts";
@@ -104,6 +105,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
   readonly #watchers: Watchers;
   readonly #live: LiveQueries;
   readonly #queues: Queues;
+  #fence: LeaseFence | undefined;
 
   private constructor(
     environment: Environment,
@@ -251,6 +253,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       live: this.#live,
       queues: this.#queues,
       past: this.past,
+      fence: (this.#fence ??= new LeaseFence(this.#rows, this.#spaces)),
       closed,
     });
   }

@@ -32,6 +32,7 @@ import { describeIndexUsage, listSlowQueries } from "./inspect/query-statistics.
 import { validateCollection } from "./inspect/check-indexes.ts";
 import { impliedCollection } from "./catalog/implied-collection.ts";
 import { CollectionService } from "./catalog/collection-service.ts";
+import { type LeaseFence } from "./lease-fence.ts";
 import { LongWorkSteps } from "./long-work-steps.ts";
 import type { EngineDependencies } from "./database-engine.ts";
 import { Dump } from "./inspect/dump.ts";
@@ -68,6 +69,7 @@ export interface LocalDatabaseDependencies {
   readonly live: LiveQueries;
   readonly queues: Queues;
   readonly past: Past;
+  readonly fence: LeaseFence;
   /** What `close` does besides. */
   readonly closed: () => Promise<void>;
 }
@@ -136,6 +138,9 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     request: R,
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    // A retry of a write that took effect only fetches its response, which needs no lease.
+    if (context.lease !== undefined && context.executedAt === undefined)
+      return this.#underLease(request, context) as Promise<AnswerTo<R>>;
     if (context.claims !== undefined)
       return this.#underRules(request, context as RuledContext) as AnswerTo<R>;
     if (context.at !== undefined)
@@ -145,6 +150,15 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
       implied === undefined ? undefined : this.#collections.createImplied(implied, context);
     if (creating === undefined) return super.execute(request, context);
     return creating.then<AnswerTo<R>>(() => super.execute(request, context));
+  }
+
+  /** The write starts after a wait, when it is too late to `hold` the caller's later requests. */
+  #underLease(
+    request: DataRequest,
+    { lease, hold: _hold, ...context }: RequestContext,
+  ): Promise<unknown> {
+    const write = (): unknown => this.execute(request, context);
+    return this.#deps.fence.run(this.#name, lease!, context.memoryQuota?.shareOwner, write);
   }
 
   #underRules(request: DataRequest, context: RuledContext): unknown {

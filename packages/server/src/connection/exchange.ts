@@ -45,6 +45,7 @@ import { type FrameReservation } from "./frame-reservation.ts";
 import { type AnswerWriter, type HandledRequest, type Poll, handlerOf } from "./handlers.ts";
 import { type InFlight, InFlightList } from "./in-flight-list.ts";
 import { type Outbox } from "./outbox.ts";
+import { readFenced } from "./read-fenced.ts";
 import { TransactionTable } from "./transaction-table.ts";
 import { WriteFence } from "./write-fence.ts";
 
@@ -143,6 +144,7 @@ export class Exchange extends ManyFields implements HandledRequest {
   #consistency: ReadConsistency | undefined;
   #at: number | undefined;
   #claims: Claims | undefined;
+  #lease: RequestContext["lease"];
   #number: NumberedWrite | undefined;
   #traceparent: string | undefined;
   #arrivedMs = 0;
@@ -184,6 +186,7 @@ export class Exchange extends ManyFields implements HandledRequest {
       at: this.#at,
       afterWrites: this.afterWrites,
       claims: this.#claims,
+      lease: this.#lease,
       write: this.#number,
       memoryBytes: this.#deps.throttle?.queryMemoryBytes,
       hold: this.#hold,
@@ -495,6 +498,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     this.afterWrites = undefined;
     this.serial = undefined;
     this.#claims = undefined;
+    this.#lease = undefined;
     this.#number = undefined;
     this.#traceparent = this.#deps.traces?.take(reader.id);
     let kind = requestKind(reader.code);
@@ -519,11 +523,18 @@ export class Exchange extends ManyFields implements HandledRequest {
   #unwrap(kind: RequestKind, reader: FrameReader): RequestKind {
     if (kind.code === RequestCode.ONCE) return this.#readOnce(reader);
     if (kind.code === RequestCode.AS) return this.readAs(reader);
+    if (kind.code === RequestCode.FENCED) return this.#readFenced(reader);
     if (kind.code !== RequestCode.BEGIN_AHEAD) return kind;
     this.serial = reader.uint();
     const claims = reader.bytesIfAny();
     this.#claims = claims && decodeClaims(claims);
     return requestKind(RequestCode.BEGIN)!;
+  }
+
+  #readFenced(reader: FrameReader): RequestKind {
+    const { lease, kind } = readFenced(this, reader);
+    this.#lease = lease;
+    return kind;
   }
 
   #renew(reader: FrameReader): void {
@@ -555,6 +566,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     this.#number = readNumber(reader);
     if (this.replica === undefined) throw reader.badField("this server knows no numbers");
     const code = reader.uint();
+    if (code === RequestCode.FENCED) return this.#readFenced(reader);
     const kind = code === RequestCode.AS ? this.readAs(reader) : requestKind(code);
     if (kind?.isWrite === true && code !== RequestCode.ONCE) return kind;
     throw reader.badField(`a request with code ${kind?.code ?? code} is no write`);

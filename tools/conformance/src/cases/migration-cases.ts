@@ -1,6 +1,15 @@
 import assert from "node:assert/strict";
 import { Double, ObjectId } from "@kvs/codec";
-import { type DatabaseDefinition, type Migration, migrate, migrationStatus } from "@kvs/protocol";
+import {
+  type Database,
+  type DatabaseDefinition,
+  type DatabaseExecutor,
+  ExecutorDatabase,
+  type Migration,
+  type RequestType,
+  migrate,
+  migrationStatus,
+} from "@kvs/protocol";
 import { type ConformanceCase } from "../conformance-case.ts";
 import { expectError } from "../expect-error.ts";
 
@@ -13,7 +22,88 @@ function appOf(run: NonNullable<Migration["run"]>): DatabaseDefinition {
   return { collections: { things }, migrations: [{ name: "count", run }] };
 }
 
+/**
+ * Migrates to `app`, but delays its first request of one type until another caller has taken the
+ * lease and migrated to `successor`.
+ */
+async function migrateLate(
+  database: Database,
+  delayed: RequestType,
+  app: DatabaseDefinition,
+  successor: DatabaseDefinition,
+): Promise<void> {
+  const { name, environment, executor: inner } = database as ExecutorDatabase;
+  let takeover: Promise<unknown> | undefined;
+  const executor: DatabaseExecutor = {
+    begin: (options) => inner.begin(options),
+    execute(request, context) {
+      if (request.type !== delayed) return inner.execute(request, context);
+      takeover ??= database
+        .collection("_kvs.leases")
+        .deleteMany({})
+        .then(() => migrate(database, successor, LONG));
+      return takeover.then(() => inner.execute(request, context)) as never;
+    },
+  };
+  const { clock, random } = environment;
+  const late = new ExecutorDatabase(name, { clock, random, executor, close: async () => {} });
+  await migrate(late, app, LONG);
+  assert.ok(takeover, `the migration must send the request ${delayed}`);
+}
+
+const LATE_WRITES: readonly [RequestType, (database: Database) => Promise<unknown>][] = [
+  ["dropIndex", (db) => db.collection("things").dropIndex("email_1")],
+  ["renameCollection", (db) => db.renameCollection("things", "others")],
+  ["remove", (db) => db.collection("things").delete("a")],
+  ["createIndex", async () => {}], // `migrate` sends it for the declared index
+];
+
 export const MIGRATION_CASES: readonly ConformanceCase[] = [
+  ...LATE_WRITES.map(([type, write]): ConformanceCase => ({
+    name: `a migration's ${type} has no effect if it arrives after another process has taken over`,
+    async run(database) {
+      const things = database.collection("things");
+      await things.insert({ _id: "a", runs: 1 });
+      const successor = {
+        collections: { things: { indexes: [{ key: "email", unique: true }] } },
+        migrations: [{ name: "count" }, { name: "unique addresses" }],
+      };
+
+      await migrateLate(
+        database,
+        type,
+        appOf((step) => step.alter(write)),
+        successor,
+      );
+
+      assert.deepEqual(
+        (await things.indexes()).map(({ name }) => name),
+        ["_id_", "email_1"],
+      );
+      assert.equal(await things.count(), 1);
+    },
+  })),
+  {
+    name: "concurrent writes of a migration's step.alter keep their order, and obey db.as",
+    async run(database) {
+      await database.collection("notes").setRules({ write: { owner: "$$user.sub" } });
+      const alter = async (db: Database): Promise<void> => {
+        await Promise.all(Array.from({ length: 50 }, (_, n) => db.kv.put("last", n)));
+        const notes = db.as({ sub: "ada" }).collection("notes");
+        await notes.insertOne({ owner: "ada" });
+        await expectError("FORBIDDEN", () => notes.insert({ owner: "bob" }));
+      };
+
+      await migrate(
+        database,
+        appOf((step) => step.alter(alter)),
+        LONG,
+      );
+
+      assert.equal(await database.kv.get("last"), 49);
+      assert.equal(await database.collection("notes").count(), 1);
+    },
+  },
   {
     name: "a migration runs once among several callers, over ids of every type, beside a user's collection migrations",
     async run(database) {

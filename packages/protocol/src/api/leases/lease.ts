@@ -272,12 +272,12 @@ export class Leases {
   }
 }
 
-class HeldLease implements Lease {
+export class HeldLease implements Lease {
   readonly name: string;
   readonly token: number;
   readonly signal: PlatformSignal;
+  readonly holder: string;
   readonly #context: HolderContext;
-  readonly #holder: string;
   readonly #ttlMs: number;
   readonly #controller = newController();
   #renewal: Timer | undefined;
@@ -291,22 +291,25 @@ class HeldLease implements Lease {
     this.token = token;
     this.signal = this.#controller.signal;
     this.#context = context;
-    this.#holder = candidate.holder;
+    this.holder = candidate.holder;
     this.#ttlMs = candidate.ttlMs;
     context.closers.add(this.release);
     this.#extend(sentMs);
   }
 
   transaction<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R> {
-    const read = (tx: Transaction): Promise<Holder | undefined> =>
-      tx.collection<Holder>(LEASES).get(holderId(this.name));
-    const enter = async (tx: Transaction): Promise<void> => {
-      if ((await read(tx))?.holder !== this.#holder) void this.#end("was taken over");
-      throwIfCanceled(this.signal);
-    };
-    const fence = { ttlMs: this.#ttlMs, signal: this.signal, read, enter };
+    const fence = { ttlMs: this.#ttlMs, signal: this.signal, read: this.#read, enter: this.enter };
     return runFenced(this.#context, fence, body, options);
   }
+
+  /** Makes a serializable transaction conflict with a takeover. @throws {KvsError} `LEASE_LOST`. */
+  readonly enter = async (tx: Transaction): Promise<void> => {
+    if ((await this.#read(tx))?.holder !== this.holder) void this.#end("was taken over");
+    throwIfCanceled(this.signal);
+  };
+
+  readonly #read = (tx: Transaction): Promise<Holder | undefined> =>
+    tx.collection<Holder>(LEASES).get(holderId(this.name));
 
   readonly release = (): Promise<void> => this.#end("was released");
 
@@ -336,7 +339,7 @@ class HeldLease implements Lease {
       const { matchedCount } = await database
         .collection(LEASES)
         .updateOne(
-          { _id: heartbeatId(this.name), holder: this.#holder },
+          { _id: heartbeatId(this.name), holder: this.holder },
           { $inc: { beat: 1 }, $set: { renewedAtMs: clock.wallMs() } },
         );
       if (matchedCount === 0) void this.#end("was taken over");
@@ -356,7 +359,7 @@ class HeldLease implements Lease {
     const { database, closers } = this.#context;
     this.#renewal?.cancel();
     this.#expiry?.cancel();
-    const own = { _id: { $in: [holderId(name), heartbeatId(name)] }, holder: this.#holder };
+    const own = { _id: { $in: [holderId(name), heartbeatId(name)] }, holder: this.holder };
     const forget = (): void => void closers.delete(this.release);
     this.#ending = database.collection(LEASES).deleteMany(own).catch(ignoreFailure).then(forget);
     const message = `the lease ${quote(name)} ${how}; stop its work, or acquire it again`;

@@ -6,7 +6,7 @@
  *
  * 1. A program whose revision is completed only reads. So does an older one.
  * 2. Schemas come before the migrations, so that no document of the old shape appears behind a walk. Rules come after them.
- * 3. The lease fences documents and the record. The revision fences the catalog.
+ * 3. The lease fences documents, the record and the catalog (fenced-handle.ts).
  * 4. Every stage can be repeated. After a lost lease or an unknown outcome, all begins again under a new lease: a commit that
  *    was under way then comes before the new read of the record, or fails.
  */
@@ -39,6 +39,7 @@ import {
   declarationsOf,
 } from "../typed/definition.ts";
 import { checkedTtlMs, isOutage } from "../leases/holding.ts";
+import { fencedHandle } from "./fenced-handle.ts";
 import {
   type CheckedCollection,
   MIGRATIONS,
@@ -104,9 +105,9 @@ export async function undeclare(database: AnyDatabase): Promise<string[]> {
     const names = [...(await listCollections(plain)).values()]
       .filter(({ declared }) => declared)
       .map(({ name }) => name);
+    const { executor } = fencedHandle(plain, lease);
     for (const collection of names) {
-      writer.requireHeld();
-      await plain.executor.execute(
+      await executor.execute(
         {
           type: "declare",
           collection,
@@ -157,7 +158,7 @@ class Migrator {
   /** What is running, for the message of a failure. */
   #stage: { readonly place: string } = { place: "at its start" };
   #attempts = 0;
-  /** Its last request may then have come after all work of its successor, and have dropped an index. */
+  /** On a server that is too old to fence it, the last request may then have dropped an index of the successor. */
   #wasInterrupted = false;
 
   constructor(database: AnyDatabase, definition: DatabaseDefinition, options: MigrateOptions) {
@@ -181,7 +182,8 @@ class Migrator {
           clock,
           this.#options.signal,
         );
-        if (!(await this.#isApplied(writer.record))) await this.#attempt(writer);
+        if (!(await this.#isApplied(writer.record)))
+          await this.#attempt(fencedHandle(this.#database, lease, this.#options.signal), writer);
         [record, isDone] = [writer.record, true];
       } catch (error) {
         if (!this.#mayRepeat(error)) throw error;
@@ -217,12 +219,12 @@ class Migrator {
     );
   }
 
-  async #attempt(writer: RecordWriter): Promise<void> {
+  async #attempt(database: ExecutorDatabase, writer: RecordWriter): Promise<void> {
     const before = progressOf(writer.record);
     if (writer.record.state === "none") await this.#requireUndeclared(writer);
     await writer.commit(() => this.#begun(writer.record));
     try {
-      await this.#apply(writer);
+      await this.#apply(database, writer);
     } catch (error) {
       this.#wasInterrupted = true;
       if (progressOf(writer.record) !== before) this.#attempts = 0;
@@ -277,8 +279,8 @@ class Migrator {
     return { state: "started", revision, migrations, written, error: undefined };
   }
 
-  async #apply(writer: RecordWriter): Promise<void> {
-    const [database, revision] = [this.#database, this.#migrations.length];
+  async #apply(database: ExecutorDatabase, writer: RecordWriter): Promise<void> {
+    const revision = this.#migrations.length;
     const forEach = async (
       work: (collection: CollectionDeclaration, exists: boolean) => Promise<unknown>,
     ): Promise<void> => {
@@ -309,7 +311,7 @@ class Migrator {
     const collections: CheckedCollection[] = [];
     await forEach(prepare);
     await forEach(async (collection) =>
-      collections.push(await complete(database, collection, writer)),
+      collections.push(await complete(database, collection, writer.record)),
     );
     await forEach((collection) => declare(database, collection, { revision }));
     await writer.commit(() => ({ state: "done", completed: revision, collections, written: [] }));
@@ -334,9 +336,9 @@ async function declare(
 async function complete(
   database: ExecutorDatabase,
   collection: CollectionDeclaration,
-  writer: RecordWriter,
+  record: MigrationRecord,
 ): Promise<CheckedCollection> {
-  const [{ name, indexes }, { record }] = [collection, writer];
+  const { name, indexes } = collection;
   const found = (await listCollections(database, name)).get(name);
   if (found === undefined)
     throw protocolError(
@@ -344,10 +346,8 @@ async function complete(
       `${quote(name)} was dropped or renamed meanwhile; try again`,
     );
   const { capped, collation, timeseries } = found.options;
-  if (hasLayout(collection) || (capped ?? collation ?? timeseries) !== undefined) {
-    await writer.confirmHeld();
+  if (hasLayout(collection) || (capped ?? collation ?? timeseries) !== undefined)
     await applyLayout(database, collection, found);
-  }
   const { id } = found;
   const checked = { name, id, digest: digestOfDeclaration(collection) };
   const isSame = record.collections?.some(

@@ -30,12 +30,7 @@ import {
   type TransactionExecutor,
 } from "../../executors/executor.ts";
 import type { Modification, ModifyRequest } from "../../requests/modify.ts";
-import {
-  type AnswerTo,
-  type DataRequest,
-  REQUEST_FORMATS,
-  type RequestOf,
-} from "../../requests/requests.ts";
+import type { AnswerTo, DataRequest, RequestOf } from "../../requests/requests.ts";
 import { readAll } from "../collections/cursor.ts";
 import { type Database, type ExecutorDatabase, handleOver } from "../database.ts";
 import { isUpdate } from "../collections/document-input.ts";
@@ -71,7 +66,10 @@ export class MigrationSteps {
   #running: Promise<void> | undefined;
   #failure: { readonly error: unknown } | undefined;
 
-  /** @param at The place of the migration in the record. */
+  /**
+   * @param database A handle that the lease of `writer` fences.
+   * @param at The place of the migration in the record.
+   */
   constructor(database: ExecutorDatabase, writer: RecordWriter, at: number) {
     this.#database = database;
     this.#writer = writer;
@@ -95,7 +93,7 @@ export class MigrationSteps {
     const step: MigrationStep = {
       alter: (body) =>
         this.#take("an alteration", body, async () => {
-          await body(whileHeld(this.#database, writer));
+          await body(handleOver(this.#database, this.#database.executor));
           await this.#commit(async () => ({}));
         }),
       transaction: (body) =>
@@ -308,18 +306,6 @@ function withTypesOf(stored: DocumentValue | undefined, given: unknown): unknown
       : withTypesOf(memberOf(stored, name), value),
   ]);
   return Object.fromEntries(members);
-}
-
-/** A handle that confirms the lease before each write, since no transaction can fence the change of a catalog. */
-function whileHeld(database: ExecutorDatabase, writer: RecordWriter): Database {
-  const inner = database.executor;
-  return handleOver(database, {
-    begin: (options) => writer.confirmHeld().then(() => inner.begin(options)),
-    execute: <R extends DataRequest>(request: R, context: RequestContext) =>
-      REQUEST_FORMATS[request.type].kind.isWrite
-        ? writer.confirmHeld().then<AnswerTo<R>>(() => inner.execute(request, context))
-        : inner.execute(request, context),
-  });
 }
 
 function notAwaited(): Error {

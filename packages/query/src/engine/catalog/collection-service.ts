@@ -228,7 +228,7 @@ export class CollectionService {
     return whileMoved(() => this.#rewrite([collection], decide, origin));
   }
 
-  /** No lease fences a catalog. The revision does: a process that wakes from a pause cannot undo its successor's declaration. */
+  /** Older clients send no lease, so the revision keeps their late requests from undoing a successor's declaration. */
   async declare(
     { collection, declared, rules, validator, documentRules }: RequestOf<"declare">,
     origin: Origin,
