@@ -32,6 +32,7 @@ import { SlowQueryTable } from "../rows/slow-query-table.ts";
 import { type EngineParts, commitLogOfEngine } from "./engine-pipe.ts";
 import type { FolderVerifier } from "./inspect/folder-verifier.ts";
 import { IndexService } from "./catalog/index-service.ts";
+import { BackgroundTask } from "../rows/background-task.ts";
 import { Expiry } from "../rows/expiry.ts";
 import { LeaseFence } from "./lease-fence.ts";
 import { LiveQueries } from "./live/live-queries.ts";
@@ -48,6 +49,8 @@ import { thresholdsOf } from "../rows/thresholds.ts";
 
 /** What sorts may hold where the environment has no budget. */
 const MEMORY_BYTES: number = 64 << 20;
+/** How often a following engine frees dropped collections. A sweep reads at most one row for each name in use. */
+const NAME_SWEEP_MS = 30_000;
 
 /** What databases live in: a store of rows, and the commit log that changes it. */
 export interface EngineDependencies {
@@ -106,6 +109,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
   readonly #live: LiveQueries;
   readonly #queues: Queues;
   #fence: LeaseFence | undefined;
+  #nameSweep: BackgroundTask | undefined;
 
   private constructor(
     environment: Environment,
@@ -211,7 +215,10 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       ...prepared,
     });
     engine = new DatabaseEngine(environment, deps, transactions, { log, changes });
-    if (deps.isReadOnly === true) return engine;
+    if (deps.isReadOnly === true) {
+      if (source.isReadOnly !== true) engine.#startNameSweep();
+      return engine;
+    }
     try {
       for (const part of [engine.#keeper, engine.#expiry, engine.#answers, engine.#indexes])
         await part.start();
@@ -322,6 +329,12 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     return this.#spaces.databaseOf(row);
   }
 
+  #startNameSweep(): void {
+    const sweep = (): Promise<number> => this.#spaces.forgetDropped().then(() => NAME_SWEEP_MS);
+    this.#nameSweep = new BackgroundTask(this.#environment.clock, sweep);
+    this.#nameSweep.wake(NAME_SWEEP_MS);
+  }
+
   #describe(row: Uint8Array, tree: number): string | undefined {
     return tree === this.#deps.preparedTree ? undefined : this.#spaces.describe(row);
   }
@@ -342,6 +355,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     await this.#changes.idle(); // a transaction is in flight only until it is in that queue
     const tasks = [this.#expiry, this.#answers, this.#indexes, this.#keeper, this.#across];
     await Promise.all(tasks.map((each) => each.stop()));
+    await this.#nameSweep?.stop();
   }
 }
 

@@ -294,6 +294,11 @@ export class Catalogs extends ManyFields {
     this.#seen.delete(space);
   }
 
+  /** As `forgetSeen`, for all other spaces. A query at an old snapshot may have cached one again. */
+  retainSeen(spaces: ReadonlyMap<number, unknown>): void {
+    for (const space of this.#seen.keys()) if (!spaces.has(space)) this.#seen.delete(space);
+  }
+
   /** Frees what is kept of a space whose rows are gone. */
   forget(space: number): void {
     this.#seen.delete(space);

@@ -296,6 +296,19 @@ export class SpaceList {
     });
   }
 
+  /**
+   * Frees the names and catalogs of the collections that another engine has dropped or renamed.
+   * Rule 2 alone notices that only for a name that is used again.
+   */
+  async forgetDropped(): Promise<void> {
+    for (const named of Array.from(this.#known.values())) {
+      await this.#rows.budget.wait();
+      if (!this.#isFresh(named)) await this.#look(named);
+      if (named.isCurrent && named.listed.isDropped === true) this.#forget(named);
+    }
+    this.catalogs.retainSeen(this.#bySpace);
+  }
+
   /** The number of a space that is not listed here: a catalog names it. */
   async takeNumber(): Promise<number> {
     let space = FIRST_SPACE;

@@ -1,4 +1,4 @@
-import { KvsError } from "@kvs/env";
+import { KvsError, sleep } from "@kvs/env";
 import { InstantWorld } from "@kvs/sim";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
@@ -25,5 +25,36 @@ test("what transactions ask for after their engine was closed gets the reason, e
     await expect(second!.put("new", 1)).rejects.toStrictEqual(reason);
     await expect(third!.get("new")).rejects.toStrictEqual(reason);
     await expect(fourth!.collection("new").insert({})).rejects.toStrictEqual(reason);
+  });
+});
+
+test("a following engine frees dropped and renamed collections without being asked for them again", async () => {
+  await new InstantWorld(newStorage()).run(async (environment) => {
+    const store = await Store.open(environment, { path: "data", ...SMALL });
+    const parts = await engineDependenciesOf(environment, store, "data");
+    const leader = await DatabaseEngine.open(environment, parts);
+    const follower = await DatabaseEngine.open(environment, { ...parts, isReadOnly: true });
+    const names = [
+      ["app", "kept"],
+      ["app", "dropped"],
+      ["app", "renamed"],
+      ["other", "things"],
+    ] as const;
+    const cached = (): string[] =>
+      names
+        .filter(([database, name]) => follower.replica.knowsCollection(database, name))
+        .map(([, name]) => name);
+    for (const [database, name] of names) {
+      await leader.database(database).collection(name).createIndex({ n: 1 });
+      await follower.database(database).collection(name).count({ n: 1 });
+    }
+    expect(cached()).toHaveLength(4);
+
+    await leader.database("app").collection("dropped").drop();
+    await leader.database("app").renameCollection("renamed", "new");
+    await leader.database("other").dropDatabase();
+    await sleep(environment.clock, 31_000);
+
+    expect(cached()).toEqual(["kept"]);
   });
 });

@@ -66,3 +66,19 @@ test("a damaged list is a typed error", async () => {
     }
   });
 });
+
+test("forgetDropped frees the catalog of a space without a name, and keeps the others", async () => {
+  await withRows(newStorage(), async (rows) => {
+    const named = await new SpaceList(rows).ensure("app", "collection", "things");
+    const list = new SpaceList(rows, true);
+    await list.find("app", "collection", "things");
+    const view = rows.view();
+    const kept = await list.catalogs.seenBy(view, named);
+    const freed = await list.catalogs.seenBy(view, named + 1);
+
+    await list.forgetDropped();
+
+    expect(await list.catalogs.seenBy(view, named)).toBe(kept);
+    expect(await list.catalogs.seenBy(view, named + 1)).not.toBe(freed);
+  });
+});
