@@ -131,7 +131,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     super({ database: name, rows, spaces, keys, answers, queues, snapshot: () => rows.snapshot() });
     this.#name = name;
     this.#deps = deps;
-    this.#collections = new CollectionService(name, rows, spaces);
+    this.#collections = new CollectionService(name, rows, spaces, deps.indexes);
   }
 
   override execute<R extends DataRequest>(

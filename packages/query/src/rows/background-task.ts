@@ -11,6 +11,7 @@ export class BackgroundTask {
   #dueMs = Infinity;
   #running: Promise<void> | undefined;
   #isStopped = false;
+  #failedMs = -Infinity;
   /** Why the latest step failed, if it did. */
   failure: unknown;
 
@@ -18,6 +19,11 @@ export class BackgroundTask {
   constructor(clock: Clock, step: () => Promise<number | undefined>) {
     this.#clock = clock;
     this.#step = step;
+  }
+
+  /** False once the failed step is due for a retry, which may be succeeding although `failure` is still set. */
+  get hasJustFailed(): boolean {
+    return this.failure !== undefined && this.#clock.monotonicMs() <= this.#failedMs + RETRY_MS;
   }
 
   /** Has a step begin within so many milliseconds, or after the one that is under way and the pause that follows its failure. */
@@ -60,6 +66,7 @@ export class BackgroundTask {
     } catch (error) {
       if (!isKvsError(error)) throw error;
       this.failure = error;
+      this.#failedMs = this.#clock.monotonicMs();
       this.#dueMs = Infinity; // the step may have woken its own task, and would fail again at once
       return RETRY_MS;
     }

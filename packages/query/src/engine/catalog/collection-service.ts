@@ -48,7 +48,7 @@ import {
   storedListedOptions,
   withoutListedOptions,
 } from "./listed-options.ts";
-import { withChangedIndex } from "./index-service.ts";
+import { type IndexService, withChangedIndex } from "./index-service.ts";
 import { CompiledRules } from "../../language/rules/compiled-rules.ts";
 import { declaredRules } from "../rules/declared-rules.ts";
 import { collectionDeclared, withoutSchemas } from "./schema-requests.ts";
@@ -128,11 +128,13 @@ export class CollectionService {
   readonly #database: string;
   readonly #rows: RowStore;
   readonly #spaces: SpaceList;
+  readonly #indexes: IndexService;
 
-  constructor(database: string, rows: RowStore, spaces: SpaceList) {
+  constructor(database: string, rows: RowStore, spaces: SpaceList, indexes: IndexService) {
     this.#database = database;
     this.#rows = rows;
     this.#spaces = spaces;
+    this.#indexes = indexes;
   }
 
   async create(
@@ -346,9 +348,11 @@ export class CollectionService {
       if (space === undefined) return { indexes: [] };
       const { entry } = await this.#spaces.catalogs.current(space);
       if (entry.options?.viewOn !== undefined) throw isView(name);
-      if (!entry.indexes.some(({ state }) => state === "building")) return entry;
+      const building = entry.indexes.filter(({ state }) => state === "building");
+      if (building.length === 0) return entry;
       if (signal?.aborted === true) return entry; // `fill` fails at once
       requireOpen(this.#rows);
+      for (const index of building) this.#indexes.requireProgress(space, index);
       await sleep(this.#rows.clock, BUILD_LOOK_MS);
     }
   }

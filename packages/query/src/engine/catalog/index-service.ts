@@ -279,18 +279,17 @@ export class IndexService {
       });
     }
     if (this.#isStoreReadOnly) throw unfinished(index.definition);
-    this.#requireProgress(space, id);
+    this.requireProgress(space, index);
     return false;
   }
 
   /** A build goes on once there is room, or the disk works again; its caller is not left waiting for that. */
-  #requireProgress(space: number, id: number): void {
-    const stuck = this.#builderOf(space, id)?.failure;
-    if (
-      isKvsError(stuck) &&
-      (stuck.code === "DISK_FULL" || (!stuck.retryable && stuck.outcome === "none"))
-    )
-      throw stuck;
+  requireProgress(space: number, index: StoredIndex): void {
+    const builder = this.#builderOf(space, index.space);
+    const stuck = builder?.failure;
+    if (builder?.hasJustFailed === true && isKvsError(stuck, "DISK_FULL", "WAL_DISK_FULL"))
+      throw diskFullError(index.definition, stuck);
+    if (isKvsError(stuck) && !stuck.retryable && stuck.outcome === "none") throw stuck;
   }
 
   #builderOf(space: number, id: number): BackgroundTask | undefined {
@@ -517,6 +516,18 @@ function unfinished({ name }: NamedDefinition): Error {
     `the index ${showValue(name)} is unfinished, and the database was opened with readOnly; ` +
     "open it once without that option, and wait for createIndex";
   return new KvsError("TXN_READ_ONLY", message, { outcome: "none", details: { index: name } });
+}
+
+/** The outcome of `cause` is that of a batch of the build. The caller has only waited. */
+function diskFullError({ name }: NamedDefinition, cause: KvsError): Error {
+  const message = `the index ${showValue(name)} cannot be built because the disk is full; free some space, and its build resumes`;
+  const { version: _version, ...details } = cause.details;
+  return new KvsError(cause.code, message, {
+    outcome: "none",
+    retryable: cause.retryable,
+    details: { ...details, index: name },
+    cause,
+  });
 }
 
 function dropped(): Error {
