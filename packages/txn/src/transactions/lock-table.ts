@@ -16,8 +16,14 @@ import { Lock, type Wait, WaitSearch } from "./wait-graph.ts";
 /** Waits at the same time: beyond it new ones are refused. A wait takes some 300 bytes. */
 const LOCK_WAITS_MAX = 100_000;
 
-/** A waiter that holds more keys than this is looked for in the graph without a glance at them. */
+/** A waiter that holds or awaits more keys than this is looked for in the graph without a glance at them. */
 const GLANCE_KEYS_MAX = 64;
+
+/**
+ * After so many grants of one lock, the next holder resumes in a later turn. A waiter that fails, or has nothing to write,
+ * passes the lock on without any I/O, so a whole queue of them would otherwise run in one turn.
+ */
+const GRANTS_PER_TURN_MAX = 64;
 
 /** Only the first waits at a key note their call sites: each takes as long as ten writes. */
 const SITES_PER_KEY_MAX = 8;
@@ -257,8 +263,15 @@ export class LockTable {
     }
   }
 
-  /** Whether anybody waits for a lock of this one. Cost: looks at all who wait. */
+  /** Whether anybody waits for a lock of this one. Cost: its keys or all waits, whichever are fewer. */
   isAwaited(owner: LockOwner): boolean {
+    const held = owner.heldKeys ?? [];
+    if (held.length < this.waitCount) {
+      return held.some((key) => {
+        const lock = this.#locks.get(key);
+        return lock instanceof Lock && lock.holder === owner && lock.queue.length > 0;
+      });
+    }
     for (const waits of this.#waits.values()) {
       for (const { lock } of waits) if (lock.holder === owner) return true;
     }
@@ -460,7 +473,8 @@ export class LockTable {
 
   /** A guardian may ask for a key at which others wait for it: it goes first, unless another guards the key, too. */
   #askOwn(lock: LockOwner | Lock, request: LockRequest): Promise<void> | undefined {
-    if (!(lock instanceof Lock) || !lock.isGuarded) return undefined;
+    if (!(lock instanceof Lock)) return undefined;
+    if (!lock.isGuarded) return lock.resuming;
     const other = this.#guards.guardianOf(lock.key, request.owner);
     if (other === undefined) {
       lock.isGuarded = false;
@@ -484,7 +498,18 @@ export class LockTable {
     const waiting = new Promise<void>((resolve, reject) => {
       const [sinceMs, timer] = [this.#options.clock.monotonicMs(), undefined];
       const onKill = (): void => this.#fail(wait, kill!.reason as KvsError);
-      const wait: Wait = { owner, lock, site: site?.(), resolve, reject, sinceMs, onKill, timer };
+      const wait: Wait = {
+        owner,
+        lock,
+        site: site?.(),
+        resolve,
+        reject,
+        sinceMs,
+        onKill,
+        timer,
+        previous: undefined,
+        next: undefined,
+      };
       kill?.addEventListener("abort", onKill);
       lock.queue.push(wait);
       if (request.isAtOnce !== true) this.#stepwiseWaits.set(wait, true);
@@ -500,7 +525,8 @@ export class LockTable {
 
   /** Whether anybody may wait for one who has just begun to wait, at the end of a queue. */
   #mayBeWaitedFor(owner: LockOwner): boolean {
-    if ((this.#waits.get(owner)?.size ?? 0) > 1) return true;
+    if ((this.#waits.get(owner)?.size ?? 0) > GLANCE_KEYS_MAX) return true;
+    for (const { next } of this.#waitsOf(owner)) if (next !== undefined) return true;
     const held = owner.heldKeys;
     if (held === undefined) return false;
     if (held.length > GLANCE_KEYS_MAX) return true;
@@ -605,7 +631,7 @@ export class LockTable {
   }
 
   #passToNextWriter(lock: Lock): void {
-    const next = lock.queue[0]?.owner;
+    const next = lock.queue.first?.owner;
     if (next === undefined || !this.#mayFollow(next, lock.key, lock.holder)) return;
     next.follow!(lock.key, lock.holder);
     this.#give(lock, next);
@@ -628,7 +654,7 @@ export class LockTable {
       } else this.#locks.set(key, before);
       return;
     }
-    const next = lock instanceof Lock ? lock.queue[0] : undefined;
+    const next = lock instanceof Lock ? lock.queue.first : undefined;
     if (next === undefined) {
       this.#locks.delete(key);
       return;
@@ -638,7 +664,7 @@ export class LockTable {
       this.#give(next.lock, next.owner);
       return;
     }
-    const isAsking = next.lock.queue.some(({ owner }) => owner === guardian);
+    const isAsking = this.#waitsAt(next.lock, guardian).length > 0;
     const holder = isAsking ? this.#guards.guardianOf(key, guardian) : guardian;
     if (holder === undefined) {
       this.#give(next.lock, guardian);
@@ -653,20 +679,35 @@ export class LockTable {
     lock.isGuarded = false;
     lock.holder = next;
     this.#noteHeld(next, lock.key);
-    const { queue } = lock;
-    const own = this.#waits.get(next)!;
-    const shorter = own.size < queue.length ? [...own] : queue; // thousands may wait for one key
-    for (const wait of shorter.filter((each) => each.owner === next && each.lock === lock)) {
-      this.#endWait(wait); // it may have asked twice
-      wait.resolve();
-    }
+    const waits = this.#waitsAt(lock, next);
+    for (const wait of waits) this.#endWait(wait);
+    if (++lock.grantCount % GRANTS_PER_TURN_MAX === 0) this.#resumeLater(lock, waits);
+    else for (const wait of waits) wait.resolve();
+  }
+
+  #resumeLater(lock: Lock, waits: readonly Wait[]): void {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    lock.resuming = promise;
+    this.#options.clock.defer(() => {
+      if (lock.resuming === promise) lock.resuming = undefined;
+      for (const wait of waits) wait.resolve();
+      resolve();
+    });
+  }
+
+  /** The waits of one owner for one lock: it may have asked twice. */
+  #waitsAt(lock: Lock, owner: LockOwner): Wait[] {
+    const own = this.#waits.get(owner);
+    if (own === undefined) return [];
+    const shorter = own.size <= lock.queue.length ? own : lock.queue; // either may have thousands
+    return [...shorter].filter((wait) => wait.owner === owner && wait.lock === lock);
   }
 
   #endWait(wait: Wait): void {
     wait.timer?.cancel();
     wait.owner.requester?.kill?.removeEventListener("abort", wait.onKill);
     const { queue } = wait.lock;
-    queue.splice(queue.indexOf(wait), 1);
+    queue.remove(wait);
     const waits = this.#waits.get(wait.owner)!;
     waits.delete(wait);
     this.#stepwiseWaits.delete(wait);

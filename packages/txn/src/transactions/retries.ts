@@ -11,7 +11,7 @@
  *    one reservation go before the next, so a queue of retries does not starve them.
  * 4. A reservation expires, because its client may stall. It only spares conflicts: validation stays the same.
  */
-import { type Clock, type Timer, sleep } from "@kvs/env";
+import { type Clock, type Timer, assert, sleep } from "@kvs/env";
 import { type ConflictWindow } from "./conflict-window.ts";
 import { type LockKeyRange, isInRange } from "./lock-key.ts";
 import { type GuardedKeys } from "./lock-guards.ts";
@@ -58,6 +58,10 @@ interface Reservation {
   readonly admit: () => void;
   /** Ends that wait, and later the reservation. */
   timer: Timer;
+  /** While it waits: one reservation that it overlaps, and that goes first. */
+  blocker?: Reservation | undefined;
+  /** The reservations whose `blocker` it is. Only these are examined when it is released. */
+  readonly blocked: Set<Reservation>;
 }
 
 export interface RetriesDependencies {
@@ -77,7 +81,7 @@ export class Retries {
   #failedSize = 0;
   readonly #holding = new Map<Transaction, Reservation>();
   /** The oldest first. */
-  #waiting: Reservation[] = [];
+  readonly #waiting: Reservation[] = [];
 
   constructor(deps: RetriesDependencies) {
     this.#deps = deps;
@@ -143,11 +147,12 @@ export class Retries {
     const { promise: turn, resolve: admit } = Promise.withResolvers<void>();
     const waitMs = Math.min(TURN_WAIT_MS, transaction.options.timeoutMs / 2);
     const timer = clock.schedule(waitMs, () => this.#release(transaction));
-    const reservation = { transaction, points: new Set(points), ranges, admit, timer };
-    const place = this.#waiting.findLastIndex((each) => each.transaction.age < transaction.age) + 1;
-    this.#waiting.splice(place, 0, reservation);
-    this.#admitWaiting();
+    const blocked = new Set<Reservation>();
+    const reservation = { transaction, points: new Set(points), ranges, admit, timer, blocked };
+    this.#waiting.splice(this.#indexOf(transaction), 0, reservation);
+    this.#admitOrBlock(reservation);
     await turn;
+    if (!this.#holding.has(transaction)) return;
     const endMs = clock.monotonicMs() + WRITERS_WAIT_MS;
     const writers = locks.waitersAt((lockKey) => covers(reservation, lockKey));
     while (writers.some((writer) => locks.isWaiting(writer)) && clock.monotonicMs() < endMs)
@@ -169,33 +174,48 @@ export class Retries {
     });
   }
 
-  /** Rule 3. */
-  #admitWaiting(): void {
-    const waiting: Reservation[] = [];
-    for (const reservation of this.#waiting) {
-      const isInWay = (other: Reservation): boolean => overlaps(reservation, other);
-      if (waiting.some(isInWay) || [...this.#holding.values()].some(isInWay)) {
-        waiting.push(reservation);
-        continue;
-      }
-      this.#holding.set(reservation.transaction, reservation);
-      reservation.timer.cancel();
-      reservation.admit();
+  /** Rule 3. The blocker is the nearest older waiter if possible, so the waiters for one key form a chain. */
+  #admitOrBlock(reservation: Reservation): void {
+    const index = this.#indexOf(reservation.transaction);
+    assert(this.#waiting[index] === reservation, "waiting retries have distinct ages");
+    const isInWay = (other: Reservation): boolean => overlaps(reservation, other);
+    let older = index - 1;
+    while (older >= 0 && !isInWay(this.#waiting[older]!)) older--;
+    reservation.blocker =
+      older >= 0 ? this.#waiting[older] : [...this.#holding.values()].find(isInWay);
+    if (reservation.blocker !== undefined) {
+      reservation.blocker.blocked.add(reservation);
+      return;
     }
-    this.#waiting = waiting;
+    this.#waiting.splice(index, 1);
+    this.#holding.set(reservation.transaction, reservation);
+    reservation.timer.cancel();
+    reservation.admit();
+  }
+
+  /** The index that a transaction has, or would have, among those that wait. */
+  #indexOf({ age }: Transaction): number {
+    let low = 0;
+    let high = this.#waiting.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.#waiting[middle]!.transaction.age < age) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 
   /** Gives up the turn of a transaction, or its wait for one. */
   #release(transaction: Transaction): void {
-    const reservation =
-      this.#holding.get(transaction) ??
-      this.#waiting.find((each) => each.transaction === transaction);
-    if (reservation === undefined) return;
-    this.#holding.delete(transaction);
-    this.#waiting = this.#waiting.filter((each) => each !== reservation);
+    const index = this.#indexOf(transaction);
+    const reservation = this.#holding.get(transaction) ?? this.#waiting[index];
+    if (reservation?.transaction !== transaction) return;
+    if (!this.#holding.delete(transaction)) this.#waiting.splice(index, 1);
+    reservation.blocker?.blocked.delete(reservation);
     reservation.timer.cancel();
     reservation.admit();
-    this.#admitWaiting();
+    for (const next of reservation.blocked) this.#admitOrBlock(next);
+    reservation.blocked.clear();
   }
 
   #forgetOld(): void {

@@ -638,7 +638,9 @@ export class Transactions extends ManyFields {
   }
 
   #trimSometimes(): void {
-    if (++this.#endsSinceTrim < ENDS_PER_TRIM && this.#open.size > 0) return;
+    // A trim visits every open transaction, so it is less frequent while thousands are open.
+    const endsPerTrim = Math.max(ENDS_PER_TRIM, this.#open.size / ENDS_PER_TRIM);
+    if (++this.#endsSinceTrim < endsPerTrim && this.#open.size > 0) return;
     this.#endsSinceTrim = 0;
     let oldest = this.#options.source.publishedTs;
     for (const { readTimestamp } of this.#open.values()) {

@@ -1,5 +1,5 @@
 /** Who waits for whom in a `LockTable`. A wait is for the one who holds the lock, and for all who stand before it in the queue. */
-import { type KvsError, type Timer } from "@kvs/env";
+import { type KvsError, type Timer, assert } from "@kvs/env";
 import type { LockOwner } from "./lock-table.ts";
 import { type CallSite } from "./lock-wait.ts";
 
@@ -14,6 +14,39 @@ export interface Wait {
   /** Listens to the signal of the owner's requester. */
   readonly onKill: () => void;
   timer: Timer | undefined;
+  /** Its neighbors in the queue of its lock. Only `WaitQueue` sets them. */
+  previous: Wait | undefined;
+  next: Wait | undefined;
+}
+
+/** The waits for one key, oldest first. It is a linked list, so that any wait leaves in constant time. */
+class WaitQueue {
+  first: Wait | undefined = undefined;
+  length = 0;
+  #last: Wait | undefined = undefined;
+
+  push(wait: Wait): void {
+    wait.previous = this.#last;
+    if (this.#last === undefined) this.first = wait;
+    else this.#last.next = wait;
+    this.#last = wait;
+    this.length++;
+  }
+
+  remove(wait: Wait): void {
+    const { previous, next } = wait;
+    assert(previous !== undefined || this.first === wait, "a wait leaves its queue only once");
+    wait.previous = wait.next = undefined; // see `FreshMap`
+    if (previous === undefined) this.first = next;
+    else previous.next = next;
+    if (next === undefined) this.#last = previous;
+    else next.previous = previous;
+    this.length--;
+  }
+
+  *[Symbol.iterator](): Generator<Wait> {
+    for (let wait = this.first; wait !== undefined; wait = wait.next) yield wait;
+  }
 }
 
 /** A key that somebody holds and somebody waits for, or waited. */
@@ -22,7 +55,11 @@ export class Lock {
   holder: LockOwner;
   /** Its holder only guards the key: the lock is there for those who wait. */
   isGuarded = false;
-  readonly queue: Wait[] = [];
+  /** How often it has passed to a waiter. */
+  grantCount = 0;
+  /** Pending while its new holder waits for a later turn. A second request of that holder must not overtake the first. */
+  resuming: Promise<void> | undefined = undefined;
+  readonly queue: WaitQueue = new WaitQueue();
 
   constructor(key: string, holder: LockOwner) {
     this.key = key;
@@ -48,8 +85,8 @@ export class WaitSearch {
   readonly start: LockOwner;
   readonly #waitsOf: (owner: LockOwner) => Iterable<Wait>;
   readonly #cameFrom = new Map<LockOwner, WaitStep>();
-  /** The waits at the head of each queue whose owners have been reached. */
-  readonly #heads = new Map<Lock, Set<Wait>>();
+  /** The waits at the head of each queue whose owners have been reached, and the first wait behind them. */
+  readonly #heads = new Map<Lock, { readonly waits: Set<Wait>; next: Wait }>();
 
   constructor(start: LockOwner, waitsOf: (owner: LockOwner) => Iterable<Wait>) {
     this.start = start;
@@ -88,12 +125,16 @@ export class WaitSearch {
     const { lock, owner } = wait;
     yield lock.holder;
     // `start` does not wait for its own earlier wait, but those who stand behind that one do. So it leaves no memory.
-    const head = (owner === this.start ? undefined : this.#heads.get(lock)) ?? new Set<Wait>();
+    const head = (owner === this.start ? undefined : this.#heads.get(lock)) ?? {
+      waits: new Set<Wait>(),
+      next: lock.queue.first!,
+    };
     if (owner !== this.start) this.#heads.set(lock, head);
-    while (!head.has(wait)) {
-      const before = lock.queue[head.size]!;
+    while (!head.waits.has(wait)) {
+      const before = head.next;
       if (before === wait) return;
-      head.add(before);
+      head.waits.add(before);
+      head.next = before.next!;
       if (before.owner !== owner) yield before.owner;
     }
   }

@@ -1,8 +1,9 @@
-import { type KvsError, createRandom, isKvsError, pick } from "@kvs/env";
+import { FreshMap, type KvsError, createRandom, isKvsError, pick } from "@kvs/env";
 import { Simulation } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type LockOwner, LockTable } from "../../src/transactions/lock-table.ts";
+import { WaitSearch } from "../../src/transactions/wait-graph.ts";
 
 /** A transaction that gives up its locks when it is chosen. */
 class TestOwner implements LockOwner {
@@ -350,7 +351,9 @@ test("a deadlock is found if the owner that closes it holds a hundred keys", () 
 
 /** Random transactions that lock random keys; all of them must come to an end. */
 async function crowd(seed: number): Promise<{ deadlocks: number; done: number }> {
-  const [table, simulation] = makeTable();
+  const { clock } = new Simulation({ seed: 1 }).addHost("host").environment;
+  clock.defer = (action) => void setImmediate(action); // the workers use real turns
+  const table = new LockTable({ clock });
   const random = createRandom(seed);
   const keys = Array.from({ length: 2 + random.below(6) }, (_, at) => `k${at}`);
   let done = 0;
@@ -372,7 +375,6 @@ async function crowd(seed: number): Promise<{ deadlocks: number; done: number }>
     Promise.all(Array.from({ length: 8 }, worker)),
     settledTimes(4000), // a crowd that stands still is one that waits for ever
   ]);
-  expect(simulation).toBeDefined();
   return { deadlocks: table.deadlockCount, done };
 }
 
@@ -510,4 +512,46 @@ test("whether the last of a long queue is stuck takes one look at each who stand
   expect(table.isStuck(all.at(-1)!)).toBe(false);
 
   expect(looks).toBeLessThan(all.length);
+});
+
+test("transactions that queue for the same two keys start no search for a deadlock", () => {
+  const [table] = makeTable();
+  const search = vi.spyOn(WaitSearch.prototype, "findCycle");
+
+  for (const owner of owners(table, 50)) for (const key of ["a", "b"]) void owner.lock(key);
+  const searchCount = search.mock.calls.length;
+  search.mockRestore();
+
+  expect(searchCount).toBe(0);
+});
+
+test("isAwaited does not visit all waits for an owner with few keys", () => {
+  const [table] = makeTable();
+  const all = owners(table, 50);
+  for (const owner of all) for (const key of [owner.id, "hot"]) void owner.lock(key);
+  const values = vi.spyOn(FreshMap.prototype, "values");
+
+  const awaited = all.filter((owner) => table.isAwaited(owner));
+  const scanCount = values.mock.calls.length;
+  values.mockRestore();
+
+  expect(awaited.map(({ id }) => id)).toEqual(["T1"]);
+  expect(scanCount).toBe(0);
+});
+
+test("waiters that release a lock at once resume over several turns, in the order of their requests", async () => {
+  const [table, simulation] = makeTable();
+  const [first, ...others] = owners(table, 200);
+  const order: string[] = [];
+  await first!.lock("k");
+  for (const owner of others) void owner.lock("k").then(() => (order.push(owner.id), owner.end()));
+
+  first!.end();
+  await settled();
+  const firstTurnCount = order.length;
+  void others[firstTurnCount]?.lock("k").then(() => order.push("second request"));
+  await simulation.run({ untilMs: 500 });
+
+  expect(firstTurnCount).toBe(63);
+  expect(order).toEqual(others.map(({ id }) => id).toSpliced(64, 0, "second request"));
 });

@@ -9,9 +9,9 @@ test("a circle through the last of a long queue is found without reading the que
   const waits = new Map(all.map((owner) => [owner, [] as Wait[]]));
   let reads = 0;
   const enqueue = (owner: LockOwner, lock: Lock): Wait => {
-    const wait = { owner, lock } as Wait;
-    const get = (): Wait => (reads++, wait);
-    Object.defineProperty(lock.queue, lock.queue.length, { get });
+    const wait = { lock } as Wait;
+    Object.defineProperty(wait, "owner", { get: () => (reads++, owner) });
+    lock.queue.push(wait);
     waits.get(owner)!.push(wait);
     return wait;
   };
@@ -22,5 +22,5 @@ test("a circle through the last of a long queue is found without reading the que
   const cycle = new WaitSearch(closer!, (owner) => waits.get(owner)!).findCycle(closing);
 
   expect(cycle?.map(({ waitsFor }) => waitsFor.age)).toEqual([199, 1]);
-  expect(reads).toBeLessThan(4 * all.length);
+  expect(reads).toBeLessThan(8 * all.length);
 });
