@@ -168,6 +168,7 @@ export class Exchange extends ManyFields implements HandledRequest {
       newCharge: () => deps.idleCursors?.newCharge(deps.throttle?.owner?.name),
     });
     this.transactions = new TransactionTable({
+      clock: deps.clock,
       transactionsMax: limits.transactionsMax,
       prefix: deps.transactionPrefix,
       timeoutMsMax: limits.transactionTimeoutMsMax,

@@ -1,4 +1,4 @@
-import { FreshMap, KvsError } from "@kvs/env";
+import { type Clock, FreshMap, KvsError } from "@kvs/env";
 import {
   AHEAD_NUMBERS_FROM,
   type DatabaseExecutor,
@@ -9,6 +9,7 @@ import {
 import { ClientTransaction } from "./client-transaction.ts";
 
 export interface TransactionTableOptions {
+  readonly clock: Clock;
   readonly transactionsMax: number;
   /** The longest idle timeout that a client may ask for. */
   readonly timeoutMsMax: number;
@@ -34,6 +35,8 @@ export class TransactionTable {
   #lastNumber = 0;
   #lastSerial = 0;
   #isOver = false;
+  /** Set for the rest of a turn in which the table was full of open transactions, so that a burst of begins scans it once. */
+  #fullError: KvsError | undefined;
 
   constructor(options: TransactionTableOptions) {
     this.#options = options;
@@ -149,17 +152,20 @@ export class TransactionTable {
   }
 
   #ensureCapacity(): void {
-    const { transactionsMax } = this.#options;
+    const { transactionsMax, clock } = this.#options;
     if (this.#transactions.size + this.#beginning < transactionsMax) return;
+    if (this.#fullError !== undefined) throw this.#fullError;
     for (const [number, { isOpen }] of this.#transactions) {
       if (!isOpen) this.#transactions.delete(number);
     }
     if (this.#transactions.size + this.#beginning < transactionsMax) return;
-    throw protocolError(
+    this.#fullError = protocolError(
       "TOO_MANY_TRANSACTIONS",
       `${transactionsMax} transactions of this connection are open, as many as it may have; ` +
         "commit some, or roll them back",
       { details: { transactionsMax } },
     );
+    clock.defer(() => (this.#fullError = undefined));
+    throw this.#fullError;
   }
 }

@@ -61,7 +61,8 @@ interface Passed {
   heldSinceMs?: number;
 }
 
-type ByKey = Map<string, Set<Passed>>;
+/** Each list is sorted by sequence, so that a write need not visit the thousands of later writes of a hot key. */
+type ByKey = Map<string, Passed[]>;
 
 interface Session {
   /** In the order in which they have passed, which is nearly that of their numbers. */
@@ -156,7 +157,11 @@ export class PassedWrites {
     this.#sessions.set(write.session, session);
     session.bySequence.set(write.sequence, passed);
     const byKey = passed.isRefused ? session.refused : session.others;
-    for (const key of lockKeys) byKey.set(key, (byKey.get(key) ?? new Set()).add(passed));
+    for (const key of lockKeys) {
+      const ofKey = byKey.get(key);
+      if (ofKey === undefined) byKey.set(key, [passed]);
+      else ofKey.splice(countBefore(ofKey, write.sequence), 0, passed);
+    }
     const account = this.#accounts.get(write.owner) ?? { writes: new Set(), bytes: 0 };
     this.#accounts.set(write.owner, account);
     account.writes.add(passed);
@@ -194,8 +199,9 @@ export class PassedWrites {
     const byKey = passed.isRefused ? session.refused : session.others;
     for (const key of lockKeys) {
       const ofKey = byKey.get(key)!;
-      ofKey.delete(passed);
-      if (ofKey.size === 0) byKey.delete(key);
+      if (ofKey[0] === passed) ofKey.shift(); // unlike `splice`, it need not move the others
+      else ofKey.splice(countBefore(ofKey, write.sequence), 1);
+      if (ofKey.length === 0) byKey.delete(key);
     }
     const account = this.#accounts.get(write.owner)!;
     account.writes.delete(passed);
@@ -227,9 +233,23 @@ function* earlierWrites(
   lockKeys: readonly string[],
 ): Generator<Passed, void, undefined> {
   for (const keys of [ANY_KEYS, lockKeys]) {
-    for (const key of keys)
-      for (const passed of byKey.get(key) ?? []) if (passed.write.sequence < sequence) yield passed;
+    for (const key of keys) {
+      const ofKey = byKey.get(key) ?? [];
+      while (ofKey.length > 0 && ofKey[0]!.write.sequence < sequence) yield ofKey[0]!;
+    }
   }
+}
+
+/** The number of writes in a sorted list that have a lower sequence. */
+function countBefore(sorted: readonly Passed[], sequence: number): number {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (sorted[middle]!.write.sequence < sequence) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 /** Clients repeat the writes that get this code in the order of their calls. */

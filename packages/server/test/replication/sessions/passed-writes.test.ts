@@ -1,0 +1,30 @@
+import { type NumberedWrite } from "@kvs/protocol";
+import { Simulation } from "@kvs/sim";
+import { expect, test } from "vitest";
+import { PassedWrites } from "../../../src/replication/sessions/passed-writes.ts";
+
+test("refused writes of one key are admitted again in order, without each visiting all the others", () => {
+  const { clock } = new Simulation({ seed: 1 }).addHost("host").environment;
+  const passed = new PassedWrites(clock, {
+    isUndecided: () => true,
+    hasLater: () => false,
+    close() {},
+  });
+  let readCount = 0;
+  const writes = Array.from({ length: 500 }, (_, sequence) =>
+    Object.defineProperty({ session: 1, floor: 0 } as NumberedWrite, "sequence", {
+      get: () => (readCount++, sequence),
+    }),
+  );
+  for (const at of writes.keys()) passed.pass(writes[(at * 77) % writes.length]!, ["hot"], true);
+  passed.pass(writes[250]!, ["hot"], true);
+
+  expect(() => passed.admit(writes[1]!, ["hot"])).toThrow("has to come first");
+  for (const write of writes) {
+    passed.admit(write, ["hot"]);
+    passed.overtake(write, ["hot"]);
+  }
+
+  expect(passed.has(writes[0]!)).toBe(false);
+  expect(readCount).toBeLessThan(40 * writes.length);
+});
