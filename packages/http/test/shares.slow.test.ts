@@ -4,6 +4,7 @@ import { createNodeEnvironment } from "@kvs/node";
 import { once } from "node:events";
 import { type Socket, connect } from "node:net";
 import { text as readText } from "node:stream/consumers";
+import { setImmediate as yieldTurn } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type Call } from "../src/call.ts";
 import { Cursors } from "../src/cursors.ts";
@@ -70,6 +71,24 @@ test("an evicted account loses its unread answers and its unfinished uploads", a
   await until(() => (memory.onExhausted?.(), memory.heldBy(LOUD) === 0 && lost.destroyed));
 
   expect(String(await once(kept.end('"'), "data"))).toMatch(/^HTTP\/1.1 200/);
+});
+
+test("an evicted account learns why it is locked out, and for how long", async () => {
+  const memory = new MemoryBudget(16 << 20);
+  await using world = await startWorld(WITH_ROOT, { memory });
+  const loud = await keyFor(world, "loud");
+  memory.charge(3 << 20, LOUD);
+
+  // On a busy machine, a lockout may be over before the next request.
+  let answer = await world.ask(`GET ${SHOP}/keys/k`, undefined, loud);
+  for (let tries = 0; tries < 6 && answer.status !== 429; tries++) {
+    memory.onExhausted!();
+    await yieldTurn();
+    answer = await world.ask(`GET ${SHOP}/keys/k`, undefined, loud);
+  }
+
+  expect(answer.body.error.message).toMatch(/out of memory.*may connect again in \d+ ms/);
+  expect(Number(answer.headers["retry-after"])).toBeGreaterThan(0);
 });
 
 test("a server that has closed does not listen to its memory", async () => {

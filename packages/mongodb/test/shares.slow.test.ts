@@ -104,3 +104,22 @@ test("a driver whose connection is ended while it sends a long message gets an e
 
   expect(await inserting).toBeInstanceOf(Error);
 });
+
+test("an evicted account learns why it is locked out, and for how long", async () => {
+  const memory = new MemoryBudget(64 << 20);
+  await using world = await startWithAccounts({ environment: { ...memoryEnvironment(), memory } });
+  await world.addUser("loud", ["read"]);
+  memory.charge(10 << 20, 'the user "loud"');
+
+  // On a busy machine, a lockout may be over before the next login.
+  let reply = await (await RawClient.at(world)).logIn("loud", PASSWORD);
+  for (let tries = 0; tries < 4 && reply["ok"] === 1; tries++) {
+    memory.onExhausted!();
+    reply = await (await RawClient.at(world)).logIn("loud", PASSWORD);
+  }
+
+  expect(reply).toMatchObject({
+    codeName: "IngressRequestRateLimitExceeded",
+    errmsg: expect.stringMatching(/out of memory.*may connect again in \d+ ms/),
+  });
+});

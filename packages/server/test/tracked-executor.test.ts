@@ -34,7 +34,7 @@ test.each([
     const write = { session: 1, sequence: 1, floor: 0, isRepeated: copy === "repeated" };
     const answer = executor.execute({ type: "delete", key: "k" }, { write });
 
-    for (const operation of registry.snapshot().keys()) registry.kill(operation, ANN);
+    for (const operation of registry.snapshot().keys()) registry.kill([operation], ANN);
     reject(notLeader(undefined)); // it speaks of this copy alone, and an earlier one may be committed
 
     await expect(answer).rejects.toMatchObject({ code, outcome: "none" });

@@ -10,6 +10,8 @@
  * 3. A server with one account or none has no owners, and evicts nobody.
  * 4. An eviction comes at the end of the turn in which the memory was found exhausted. A timer would be too late: each turn of
  *    such a server can read 30 MB more. For the same reason the owner's uploads over HTTP are cut at once.
+ * 5. Clients reconnect and repeat their load, and all owners wait while the memory is nearly full. So each further eviction
+ *    locks the owner out for longer, until it has gone without one for a while.
  */
 import { type Environment } from "@kvs/env";
 import { type Principal, protocolError } from "@kvs/protocol";
@@ -22,6 +24,17 @@ import { type Refusals } from "./refusals.ts";
 const HELD_PART_MIN = 1 / 8;
 /** Rule 2. */
 const SETTLING_MS = 5000;
+/** Rule 5: the length of an owner's first lockout, of its second, and so on. The last one repeats. */
+const LOCKOUTS_MS: readonly number[] = [SETTLING_MS, 20_000, 80_000, 300_000];
+/** An owner's evictions are forgotten this long after its lockout has ended. */
+const FORGIVEN_AFTER_MS = 600_000;
+
+interface Lockout {
+  /** The owner's lockouts since it was last forgiven, including this one. */
+  readonly count: number;
+  /** When it ends, on the monotonic clock. */
+  readonly untilMs: number;
+}
 
 export interface EvictionDependencies {
   readonly environment: Environment;
@@ -36,6 +49,8 @@ export class Eviction {
   readonly #deps: EvictionDependencies;
   readonly #count: Counter;
   #last: { readonly owner: string; readonly atMs: number } | undefined;
+  /** By owner. Rule 2 allows one new entry in `SETTLING_MS`, so there are fewer than 200. */
+  readonly #lockouts = new Map<string, Lockout>();
   #isDue = false;
   /** What closes the sockets of the callers that an eviction has ended. They have until the next sweep or eviction to read why. */
   readonly #cuts: (() => void)[] = [];
@@ -46,23 +61,35 @@ export class Eviction {
       "kvs_memory_evictions_total",
       "Times that a tenant or account lost its connections, because the process was about to run out of memory.",
     );
-    const { memory } = deps.environment;
+    const { memory, clock } = deps.environment;
+    deps.metrics.gauge(
+      "kvs_memory_lockouts",
+      "Tenants and accounts that cannot connect at present, because they were evicted.",
+      () =>
+        [...this.#lockouts.values()].filter(({ untilMs }) => untilMs > clock.monotonicMs()).length,
+    );
     if (memory !== undefined) memory.onExhausted = this.#onExhausted;
   }
 
-  /** Closes the sockets of evicted callers. Called a few times a second. */
+  /** Closes the sockets of evicted callers, and forgets old evictions. Called a few times a second. */
   sweep(): void {
     for (const cut of this.#cuts.splice(0)) cut();
+    const nowMs = this.#deps.environment.clock.monotonicMs();
+    for (const [owner, { untilMs }] of this.#lockouts) {
+      if (nowMs >= untilMs + FORGIVEN_AFTER_MS) this.#lockouts.delete(owner);
+    }
   }
 
-  /** Rule 2. @throws {KvsError} `RATE_LIMITED`, after which clients wait by themselves, if a new caller's owner is kept out. */
+  /** Rules 2 and 5. @throws {KvsError} `RATE_LIMITED`, after which clients wait by themselves, if a new caller's owner is kept out. */
   requireAdmitted(principal: Principal, refusals: Refusals): void {
     const { environment, owners } = this.#deps;
-    if (this.#last === undefined) return;
-    const { owner, atMs } = this.#last;
-    const retryAfterMs = Math.ceil(atMs + SETTLING_MS - environment.clock.monotonicMs());
-    if (retryAfterMs <= 0 || owners.labelOf(principal) !== owner) return;
-    const message = `${causeFor(owner)}; it may connect again in ${retryAfterMs} ms`;
+    const owner = this.#lockouts.size === 0 ? undefined : owners.labelOf(principal);
+    if (owner === undefined) return;
+    const lockout = this.#lockouts.get(owner);
+    if (lockout === undefined) return;
+    const retryAfterMs = Math.ceil(lockout.untilMs - environment.clock.monotonicMs());
+    if (retryAfterMs <= 0) return;
+    const message = describeEviction(owner, lockout.count, retryAfterMs);
     const scope = owners.isOfTenant(principal) ? "tenant" : "caller";
     const details = { retryAfterMs, scope, limit: "connections", max: 0 } as const;
     refusals.count(details);
@@ -91,23 +118,42 @@ export class Eviction {
     if (last !== undefined && last.owner !== largest.owner && nowMs - last.atMs < SETTLING_MS)
       return;
     this.#last = { owner: largest.owner, atMs: nowMs };
-    this.#evict(largest);
+    this.#evict(largest, nowMs);
   }
 
-  #evict({ owner, bytes }: Holding): void {
+  /** An eviction during a lockout is not counted: the owner has had no chance to repeat its load. */
+  #lockOut(owner: string, nowMs: number): { readonly count: number; readonly lockoutMs: number } {
+    const previous = this.#lockouts.get(owner) ?? { count: 0, untilMs: nowMs };
+    const remainingMs = Math.ceil(previous.untilMs - nowMs);
+    const isLockedOut = remainingMs > 0;
+    const count = isLockedOut ? previous.count : previous.count + 1;
+    const lockoutMs = isLockedOut
+      ? Math.max(remainingMs, SETTLING_MS)
+      : (LOCKOUTS_MS[count - 1] ?? LOCKOUTS_MS.at(-1)!);
+    this.#lockouts.set(owner, { count, untilMs: nowMs + lockoutMs });
+    return { count, lockoutMs };
+  }
+
+  #evict({ owner, bytes }: Holding, nowMs: number): void {
     const { environment, owners, operations } = this.#deps;
+    const { count, lockoutMs } = this.#lockOut(owner, nowMs);
     const message =
       "the process is about to run out of memory, so the owner that holds most is disconnected";
-    environment.trace.event("warn", "server.memory", message, { owner, held_bytes: bytes });
+    environment.trace.event("warn", "server.memory", message, {
+      owner,
+      held_bytes: bytes,
+      lockout_ms: lockoutMs,
+      lockout_count: count,
+    });
     this.#count.add();
-    const cause = causeFor(owner);
-    for (const operation of operations.snapshot().keys()) {
-      const isOwn = owners.labelOf(operation.asker.principal) === owner;
-      // A build holds little, and killing it would drop its index.
-      if (!isOwn || operation.type === "indexBuild") continue;
-      const details = { operation: operation.id };
-      operations.killFor(operation, protocolError("OPERATION_KILLED", cause, { details }));
-    }
+    const cause = describeEviction(owner, count, lockoutMs);
+    // A build holds little, and killing it would drop its index.
+    const own = [...operations.snapshot().keys()].filter(
+      ({ asker, type }) => owners.labelOf(asker.principal) === owner && type !== "indexBuild",
+    );
+    operations.killFor(own, ({ id }) =>
+      protocolError("OPERATION_KILLED", cause, { details: { operation: id } }),
+    );
     const goodbye = protocolError("OVERLOADED", cause);
     for (const { caller } of operations.connections()) {
       if (owners.labelOf(caller.principal) !== owner) continue;
@@ -121,9 +167,10 @@ export class Eviction {
   }
 }
 
-function causeFor(owner: string): string {
+function describeEviction(owner: string, count: number, remainingMs: number): string {
+  const reason = count > 1 ? `this has happened ${count} times in a row, so ` : "";
   return (
     `the server was about to run out of memory, and ${owner} held most of it, so its connections, cursors and transactions ` +
-    "were ended; keep less open at once, or give the server more memory"
+    `were ended; ${reason}it may connect again in ${remainingMs} ms; keep less open at once, or give the server more memory`
   );
 }

@@ -96,23 +96,34 @@ export class OperationRegistry {
     return new Map(oldestFirst.map((each) => [each, blockages.get(each.transactionId ?? each)]));
   }
 
-  /** Signals an operation, and those that rule 3 adds. They end when their work notices it. */
-  kill(operation: Operation, by: Principal): void {
-    this.killFor(operation, killedError(operation, by));
+  /** Signals operations, and those that rule 3 adds. They end when their work notices it. */
+  kill(operations: readonly Operation[], by: Principal): void {
+    this.killFor(operations, (operation) => killedError(operation, by));
   }
 
-  /** As `kill`, with the error that their callers get. */
-  killFor(operation: Operation, reason: KvsError): void {
-    const transaction = operation.transactionId;
-    const doomed = [...this.#listed].filter(
-      (each) => transaction !== undefined && each.transactionId === transaction,
+  /** As `kill`, with the errors that their callers get. Each call visits all operations and lock waits, so pass many at once. */
+  killFor(operations: readonly Operation[], reasonFor: (operation: Operation) => KvsError): void {
+    if (operations.length === 0) return;
+    // By the id of the transaction, or else by the operation.
+    const reasons = new Map<Operation | string | undefined, KvsError>();
+    for (const operation of operations) {
+      const key = operation.transactionId ?? operation;
+      if (!reasons.has(key)) reasons.set(key, reasonFor(operation));
+    }
+    // A killed transaction loses its id, so all reasons are looked up first.
+    const doomed = [...operations, ...this.#listed].map(
+      (each) => [each, reasons.get(each.transactionId ?? each)] as const,
     );
-    for (const each of [operation, ...doomed]) each.kill(reason);
-    // A put has no signal, and a commit is beyond its transaction's rollback.
+    for (const [each, reason] of doomed) if (reason !== undefined) each.kill(reason);
+    this.#endWaits(reasons);
+  }
+
+  /** Signals do not end all lock waits: a put has no signal, and a commit is beyond its transaction's rollback. */
+  #endWaits(reasons: ReadonlyMap<Operation | string | undefined, KvsError>): void {
     for (const wait of this.#provider.lockWaits?.() ?? []) {
-      const { waiter } = wait;
-      const put = waiter.requester && this.#puts.get(waiter.requester);
-      if (put === operation || waiter.id === transaction) wait.end(reason);
+      const { id, requester } = wait.waiter;
+      const reason = reasons.get(id) ?? reasons.get(requester && this.#puts.get(requester));
+      if (reason !== undefined) wait.end(reason);
     }
   }
 

@@ -139,7 +139,7 @@ export class OperationRequests {
     if (operation === undefined) return false;
     const isOwn = isSameAccount(operation.asker.principal, principal);
     if (!isOwn && !this.#access.authorise(principal, need)) throw forbidden(caller, need);
-    this.#registry.kill(operation, principal);
+    this.#registry.kill([operation], principal);
     return true;
   }
 

@@ -281,14 +281,15 @@ export class TenantService implements Service {
     const { accounts, operations } = this.#deps;
     if (this.#revision === accounts.revision) return;
     this.#revision = accounts.revision;
-    for (const operation of operations.snapshot().keys()) {
+    const halted = [...operations.snapshot().keys()].filter((operation) => {
       const { state: own } = accounts.tenantOf(operation.asker.principal) ?? {};
       const { state } = accounts.tenants.get(operation.database ?? "") ?? {};
       const isHalted = own === "suspended" || own === "moved" || state === "dropping";
       const isOrphan =
         operation.type === "cursor" && isRemoved(accounts, operation.asker.principal);
-      if ((isHalted && this.meters.size > 0) || isOrphan) operations.kill(operation, SERVER);
-    }
+      return (isHalted && this.meters.size > 0) || isOrphan;
+    });
+    operations.kill(halted, SERVER);
   }
 }
 
