@@ -17,6 +17,7 @@ import type {
   StreamConnectOptions,
   StreamListenOptions,
 } from "./byte-stream.ts";
+import type { CancelSignal } from "./cancel-signal.ts";
 
 export interface Network {
   /**
@@ -165,6 +166,8 @@ export interface ConnectOptions {
   readonly maxFrameBytes?: number;
   /** Until the connection is open. Default 5,000. */
   readonly timeoutMs?: number;
+  /** Ends the attempt early, as its timeout would. It has no effect on an open connection. */
+  readonly signal?: CancelSignal | undefined;
 }
 
 /** PEM texts. TLS 1.2 is the least that is spoken. */

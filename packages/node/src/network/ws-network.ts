@@ -125,17 +125,20 @@ function openWebSocket(
       request.end();
     },
   });
-  const fail = (error: unknown): void => {
-    if (isSettled) return;
+  const settle = (): void => {
     isSettled = true;
     clearTimeout(timer);
+    options.signal?.removeEventListener("abort", timeOut);
+  };
+  const fail = (error: unknown): void => {
+    if (isSettled) return;
+    settle();
     attempt.failed(error);
     webSocket.terminate(); // its error, if it has one, finds the attempt settled
   };
-  const timer = setTimeout(
-    () => fail(networkError("NET_TIMEOUT", fault)),
-    options.timeoutMs ?? CONNECT_TIMEOUT_MS,
-  );
+  const timeOut = (): void => fail(networkError("NET_TIMEOUT", fault));
+  const timer = setTimeout(timeOut, options.timeoutMs ?? CONNECT_TIMEOUT_MS);
+  options.signal?.addEventListener("abort", timeOut);
   webSocket.on("error", (error) => {
     const known = fromSocketError(error, fault);
     // In TLS 1.3 the client's part of the handshake ends first: a server that refuses the client's
@@ -159,11 +162,11 @@ function openWebSocket(
   });
   webSocket.on("open", () => {
     if (isSettled) return;
-    isSettled = true;
-    clearTimeout(timer);
+    settle();
     assert(socket !== undefined, "a WebSocket opens after its handshake was answered");
     attempt.opened(webSocket, socket);
   });
+  if (options.signal?.aborted === true) timeOut();
 }
 
 function parseUrl(url: string): URL {

@@ -1,4 +1,4 @@
-import { SEND_BUFFER_BYTES, SEND_BUFFER_MAX_BYTES, sleep } from "@kvs/env";
+import { CancelSource, SEND_BUFFER_BYTES, SEND_BUFFER_MAX_BYTES, sleep } from "@kvs/env";
 import { check, checkFails, checkSoon } from "./check.ts";
 import { httpCases } from "./network-http.ts";
 import {
@@ -341,6 +341,22 @@ function pressureCases(): NetworkCase[] {
 
 function listenCases(): NetworkCase[] {
   return [
+    {
+      name: "a signal ends an attempt to connect, whether it is set before or during the attempt",
+      run: async (subject) => {
+        const listener = await listenAt(subject);
+        const source = new CancelSource();
+        const connect = (): Promise<unknown> =>
+          subject.client.connect(`ws://${subject.host}:${listener.port}/`, {
+            signal: source.signal,
+          });
+        const attempt = connect();
+        source.cancel();
+        await checkFails({ code: "NET_TIMEOUT" }, () => attempt);
+        await checkFails({ code: "NET_TIMEOUT" }, connect);
+        await listener.close();
+      },
+    },
     {
       name: "a port has one listener, is free after close, and then refuses",
       run: async (subject) => {

@@ -1,4 +1,4 @@
-import { type KvsError } from "@kvs/env";
+import { type CancelSignal, type KvsError } from "@kvs/env";
 import { EVENT_INTERNAL, type SimEvent } from "../event-queue.ts";
 import { type Incarnation } from "../incarnation.ts";
 import { Scheduler } from "../scheduler.ts";
@@ -40,6 +40,7 @@ export class Attempt<T> {
   readonly host: string;
   readonly promise: Promise<T>;
   readonly #network: AttemptNetwork;
+  readonly #timedOut: () => KvsError;
   #resolve!: (value: T) => void;
   #reject!: (error: KvsError) => void;
   #isOver = false;
@@ -55,6 +56,7 @@ export class Attempt<T> {
     timedOut: () => KvsError;
   }) {
     this.#network = options.network;
+    this.#timedOut = options.timedOut;
     this.incarnation = options.incarnation;
     this.url = options.url;
     this.host = options.host;
@@ -107,6 +109,13 @@ export class Attempt<T> {
   fail(error: KvsError): void {
     if (!this.#end()) return;
     this.incarnation.after(0, KIND_SETTLE, () => this.#reject(error));
+  }
+
+  /** Makes the attempt time out as soon as the signal is set. */
+  timeOutOn(signal: CancelSignal): void {
+    const timeOut = (): void => this.fail(this.#timedOut());
+    if (signal.aborted) timeOut();
+    else signal.addEventListener("abort", timeOut);
   }
 
   #ends(): { readonly from: string; readonly to: string } {

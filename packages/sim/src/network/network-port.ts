@@ -81,6 +81,7 @@ export class NetworkPort implements Network {
     const target = this.#resolve(address, ["ws", "wss"]);
     if (!("url" in target)) return this.#reject(target);
     const attempt = this.#attempt<Connection>(target, options.timeoutMs, "none");
+    if (options.signal !== undefined) attempt.timeOutOn(options.signal);
     attempt.reach(HANDSHAKE_BYTES, (listener) => {
       const release = this.#admit(attempt, listener);
       if (release === undefined) return;
