@@ -8,6 +8,7 @@
  * `openChannel` goes through the first two states, and returns the `Channel` once it is open.
  */
 import {
+  type CancelSignal,
   type ClientTls,
   type CloseReason,
   CompressedConnection,
@@ -53,6 +54,10 @@ const BYTES_PER_MS_UNTOLD = 50;
 /** A longer round trip comes from a busy node, not from its distance. */
 const DISTANCE_MS_MAX = 700;
 
+/** The patience of a `HostRace` with a socket, and with a handshake. The latter is longer, because a second login is expensive. */
+const SOCKET_PATIENCE_MS = 250;
+const HANDSHAKE_PATIENCE_MS = 1000;
+
 /** The shortest pause between two attempts to renew a login. */
 const RENEWAL_PAUSE_MS = 1000;
 
@@ -76,6 +81,15 @@ export interface ChannelTarget {
   readonly replaces: readonly string[];
   /** Ids of connections that may be dead. */
   readonly suspects: readonly string[];
+  readonly race?: HostRace | undefined;
+}
+
+/** Coordinates overlapping attempts to connect to several hosts. */
+export interface HostRace {
+  /** Ends the attempts that are still under way. */
+  readonly signal: CancelSignal;
+  /** Called when an attempt begins to wait for its host. The next host is tried if the wait lasts this long. */
+  readonly onWait: (patienceMs: number) => void;
 }
 
 export interface ChannelHandlers {
@@ -102,17 +116,23 @@ export async function openChannel(
   handlers: ChannelHandlers,
 ): Promise<Channel> {
   const address = describeHost(target.address);
+  const { timeoutMs, race } = target;
+  const signal = race?.signal;
   let connection: Connection;
   try {
-    const { timeoutMs } = target;
     const tls = target.tls();
     const url = wireUrl(target.address, tls !== undefined);
-    connection = await environment.network.connect(url, { timeoutMs, ...(tls && { tls }) });
+    race?.onWait(SOCKET_PATIENCE_MS);
+    connection = await environment.network.connect(url, { timeoutMs, signal, ...(tls && { tls }) });
   } catch (cause) {
     throw connectionFailed(address, cause, target.explainFailure);
   }
+  race?.onWait(HANDSHAKE_PATIENCE_MS);
   return new Promise((resolve, reject) => {
     const channel = new Channel(environment, target.address, connection, handlers);
+    const giveUp = (): void => {
+      if (!channel.isAlive) connection.close("discard");
+    };
     channel.greet(target, {
       welcomed: () => resolve(channel),
       refused: (error) =>
@@ -120,6 +140,8 @@ export async function openChannel(
           isOfNetwork(error) ? connectionFailed(address, error, target.explainFailure) : error,
         ),
     });
+    if (signal?.aborted === true) giveUp();
+    signal?.addEventListener("abort", giveUp);
   });
 }
 

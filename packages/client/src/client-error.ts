@@ -77,12 +77,14 @@ function rankOf({ details }: KvsError): number {
   return ABSENCES.indexOf(details["reported"]);
 }
 
-/** The most telling error of those that the hosts gave, with the names of the other hosts. */
+/** The most telling error of those that the hosts gave, with the causes of the other hosts. */
 export function everyHostFailed(failures: ReadonlyMap<string, KvsError>): KvsError {
   const [address, error] = [...failures].reduce((best, next) =>
     rankOf(next[1]) <= rankOf(best[1]) ? next : best,
   );
-  const others = [...failures.keys()].filter((each) => each !== address);
+  const others = [...failures]
+    .filter(([each]) => each !== address)
+    .map(([each, { code, details }]) => `${each} with ${details["reported"] ?? code}`);
   if (others.length === 0) return error;
   const message = `${withoutCode(error)} (also tried: ${others.join(", ")})`;
   return new KvsError(error.code, message, error);

@@ -22,7 +22,7 @@ export interface ClientOptions extends ReadOptions, CredentialOptions {
   readonly onEvent?: (event: ClientEvent) => void;
   /** The timeout of a request, including connecting and retries: 1 to 2^31 - 1 milliseconds. Default: 10,000. */
   readonly timeoutMs?: number;
-  /** The timeout of one attempt to connect, in milliseconds. Default: 5000. */
+  /** How long `connect` waits for any host to respond, and the timeout of a later attempt, in milliseconds. Default: 5000. */
   readonly connectTimeoutMs?: number;
   /** Connections to the server, 1 to 16. Concurrent requests keep their order only with a single connection. Default: 1. */
   readonly connections?: number;

@@ -20,7 +20,8 @@ import { RemoteExecutor } from "./remote-executor.ts";
 /**
  * Connects to the database that a URL names: `kvs://host:port,host:port/database`, or `kvss://…` for TLS.
  *
- * The client tries each host once, in order. Later it reopens lost connections, and requests wait for that until their
+ * The client tries each host once, in order, and does not wait for a silent one before it tries the next.
+ * Later it reopens lost connections, and requests wait for that until their
  * deadline. In a cluster, requests go to the leader. The nodes report the leader and the members, so one reachable host
  * in the URL is enough. If the URL also names hosts of a standby, the client uses the primary, and follows a promotion.
  *

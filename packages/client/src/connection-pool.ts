@@ -1,4 +1,5 @@
 import {
+  CancelSource,
   type Environment,
   type KvsError,
   type Timer,
@@ -7,7 +8,7 @@ import {
   scheduleUpkeep,
 } from "@kvs/env";
 import { CURSOR_IDLE_MS, leaderAddressOf, retryAfterMsOf } from "@kvs/protocol";
-import { type Channel, type ChannelHandlers } from "./channel.ts";
+import { type Channel, type ChannelHandlers, type HostRace } from "./channel.ts";
 import { everyHostFailed, isUnanswered, notPrimary, primaryMissing } from "./client-error.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { type ClientNotifier } from "./client-status.ts";
@@ -49,6 +50,8 @@ interface Slot {
 const SHORT_ATTEMPTS = 2;
 /** Redirects to a leader that `open` follows, beyond one attempt for each host. */
 const REDIRECTS_MAX = 3;
+/** A node may lock a client out for minutes. Meanwhile it may restart, or another node may take the lead. */
+const RETRY_AFTER_MS_MAX = 5000;
 
 /**
  * Keeps a number of connections open, all to one node: the leader, if one is known. It reopens a lost connection to the
@@ -95,9 +98,8 @@ export class ConnectionPool {
   }
 
   /**
-   * Opens the first connection, trying each host and following redirects. Hosts that missed a short timeout get a second,
-   * longer attempt. The other connections open in the background. A standby is used only if the URL names no host that may be
-   * of a primary.
+   * Opens the first connection, trying each host and following redirects. The other connections open in the background.
+   * A standby is used only if the URL names no host that may be of a primary.
    *
    * @throws {KvsError} the first error that is not retryable, or one that names all hosts.
    */
@@ -112,37 +114,69 @@ export class ConnectionPool {
     for (const slot of this.#slots) this.#openSoon(slot, 0);
   }
 
+  /**
+   * Tries the next host when an attempt has failed or is slow. Slow attempts continue, and the first usable channel wins.
+   * All hosts are tried in the first half of `connectTimeoutMs`, and silent ones time out together at its end.
+   */
   async #openFirst(): Promise<void> {
     const { clock } = this.#environment;
-    const { connectTimeoutMs, timeoutMs } = this.#options.settings;
-    const endMs = clock.monotonicMs() + timeoutMs;
+    const { connectTimeoutMs } = this.#options.settings;
+    const slot = this.#slots[0]!;
+    const hostCount = this.#topology.addresses.length;
+    const endMs = clock.monotonicMs() + connectTimeoutMs;
     const failures = new Map<string, KvsError>();
-    const late: HostAddress[] = [];
-    let triesLeft = this.#topology.addresses.length;
+    const pending = new Set<string>();
+    const source = new CancelSource();
+    const { signal } = source;
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    let triesLeft = hostCount;
     let redirects = 0;
-    const opens = async (address: HostAddress, patienceMs: number): Promise<boolean> => {
+    let timer: Timer | undefined;
+    const onWait = (patienceMs: number): void => {
+      timer?.cancel();
+      timer = scheduleUpkeep(
+        clock,
+        Math.min(patienceMs, connectTimeoutMs / 2 / hostCount),
+        tryNext,
+      );
+    };
+    const attempt = async (address: HostAddress, name: string): Promise<void> => {
+      const timeoutMs = Math.ceil(Math.max(endMs - clock.monotonicMs(), connectTimeoutMs / 2));
+      pending.add(name);
       try {
-        await this.#openOnce(this.#slots[0]!, address, patienceMs);
-        return true;
+        await this.#openOnce(slot, address, Math.min(timeoutMs, connectTimeoutMs), {
+          signal,
+          onWait,
+        });
+        resolve();
       } catch (error) {
-        if (!isKvsError(error) || !error.retryable) throw error;
-        failures.set(describeHost(address), error);
-        if (isUnanswered(error) && patienceMs < connectTimeoutMs) late.push(address);
+        if (!isKvsError(error) || !error.retryable || signal.aborted) throw error;
+        pending.delete(name);
+        failures.set(name, error);
         if (this.#turnFrom(address, error) && redirects++ < REDIRECTS_MAX) triesLeft++;
-        return false;
+        tryNext();
       }
     };
-    while (triesLeft-- > 0) {
-      const address = this.#topology.next();
-      if (await opens(address, this.#timeoutFor(address))) return;
-    }
-    for (const address of late) {
-      if (clock.monotonicMs() >= endMs) break;
-      const name = describeHost(address);
-      const isOfStandby = this.#standbys.some(({ standbyNodes }) => standbyNodes.includes(name));
-      if (!isOfStandby && (await opens(address, connectTimeoutMs))) return;
-    }
-    throw everyHostFailed(failures);
+    const tryNext = (): void => {
+      if (signal.aborted) return;
+      while (triesLeft > 0) {
+        const address = this.#topology.next();
+        const name = describeHost(address);
+        // A redirect may have named a silent leader, which `next` would return again and again.
+        if (pending.has(name) && this.#topology.leader) this.#topology.doubt(address);
+        else triesLeft--;
+        if (!pending.has(name)) return void attempt(address, name).catch(reject);
+      }
+      // The silent nodes of a standby are not worth the wait.
+      const standbyNodes = this.#standbys.flatMap((standby) => standby.standbyNodes);
+      if ([...pending].every((name) => standbyNodes.includes(name)))
+        reject(everyHostFailed(failures));
+    };
+    tryNext();
+    await promise.finally(() => {
+      timer?.cancel();
+      source.cancel();
+    });
   }
 
   /** While two sites change their roles, both answer as standbys. So the hosts must be of the same one. */
@@ -230,22 +264,27 @@ export class ConnectionPool {
     return isAlone || isSlow ? settings.connectTimeoutMs : dialer.shortTimeoutMs;
   }
 
-  async #openOnce(slot: Slot, address: HostAddress, timeoutMs: number): Promise<void> {
-    slot.opening = address;
+  async #openOnce(
+    slot: Slot,
+    address: HostAddress,
+    timeoutMs: number,
+    race?: HostRace,
+  ): Promise<void> {
+    if (!race) slot.opening = address;
     try {
-      const channel = await this.#options.dialer.dial(address, timeoutMs, {
-        answered: this.#handlers.answered,
-        drained: this.#handlers.drained,
+      const handlers: ChannelHandlers = {
+        ...this.#handlers,
         draining: (drained) => this.#drain(slot, drained),
-        isBusy: this.#handlers.isBusy,
         lost: (lost, cause) => this.#lost(slot, lost, cause),
-      });
+      };
+      const channel = await this.#options.dialer.dial(address, timeoutMs, handlers, { race });
       if (!channel.isAlive) return; // lost in the same turn; `#lost` has handled it
-      if (slot.opening !== address || this.#isClosed) channel.close(); // it is not wanted any more
+      const isWanted = race ? !race.signal.aborted && !this.#hasOpened : slot.opening === address;
+      if (!isWanted || this.#isClosed) channel.close();
       else if (this.#topology.isUsable(channel, address)) this.#opened(slot, channel);
       else throw this.#refuse(channel);
     } finally {
-      if (slot.opening === address) slot.opening = undefined;
+      if (!race && slot.opening === address) slot.opening = undefined;
     }
   }
 
@@ -293,7 +332,8 @@ export class ConnectionPool {
     this.#options.notify("disconnected", address, error.message);
     slot.attempts++;
     if (this.#topology.isRight(address)) this.#turnFrom(address, error);
-    this.#openSoon(slot, this.#pauseMs(slot, false) + (retryAfterMsOf(error) ?? 0));
+    const retryAfterMs = Math.min(retryAfterMsOf(error) ?? 0, RETRY_AFTER_MS_MAX);
+    this.#openSoon(slot, this.#pauseMs(slot, false) + retryAfterMs);
     if (this.pick() === undefined && !this.#isClosed) this.#handlers.failed(error);
   }
 

@@ -60,17 +60,14 @@ export class Dialer {
     };
   }
 
-  /**
-   * @param suspects Ids of connections to this node that may be dead.
-   * @throws {KvsError} as `openChannel` and `ClientLogin.attempt`.
-   */
+  /** @throws {KvsError} as `openChannel` and `ClientLogin.attempt`. */
   async dial(
     address: HostAddress,
     patienceMs: number,
     handlers: ChannelHandlers,
-    suspects: readonly string[] = [],
+    { suspects = [], race }: Partial<Pick<ChannelTarget, "suspects" | "race">> = {},
   ): Promise<Channel> {
-    const timeoutMs = Math.max(patienceMs, this.#timeoutMinMs);
+    const timeoutMs = race ? patienceMs : Math.max(patienceMs, this.#timeoutMinMs);
     const name = describeHost(address);
     const replaces = this.#broken.get(name) ?? [];
     const [database, clientName] = [this.#database, this.#clientName];
@@ -78,7 +75,7 @@ export class Dialer {
     const open = (login: LoginSteps): Promise<Channel> =>
       openChannel(
         this.#environment,
-        { ...target, login, ...this.#transport },
+        { ...target, login, race, ...this.#transport },
         {
           ...handlers,
           lost: (lost, cause) => {

@@ -108,7 +108,8 @@ export class LeaderScout {
     // The handshakes of TCP, TLS, WebSocket and the login take four round trips.
     const dial = { address, sinceMs: this.#environment.clock.monotonicMs() + 2 * distanceMs };
     // The client may be unable to reach the reported addresses, and must not be sent there from one that it does reach.
-    if (!this.#isClosed && this.#options.topology.members.some((each) => isSame(each, address))) {
+    const { members, areMembersInUrl } = this.#options.topology;
+    if (!this.#isClosed && (areMembersInUrl || members.some((each) => isSame(each, address)))) {
       this.#dials.add(dial);
       this.#lookSoon();
     }
@@ -239,7 +240,9 @@ export class LeaderScout {
       isBusy: () => false, // no caller awaits the answer
       lost: () => undefined,
     };
-    const channel = await this.#options.dialer.dial(address, ANSWER_MS, handlers, ids);
+    const channel = await this.#options.dialer.dial(address, ANSWER_MS, handlers, {
+      suspects: ids,
+    });
     if (channel.isAlive) channel.send(statusRequest());
     scheduleUpkeep(clock, ANSWER_MS, () => channel.close());
   }

@@ -63,6 +63,11 @@ export class Topology {
     return this.#members;
   }
 
+  /** Whether members were reported, and the URL names all of them by their reported addresses. */
+  get areMembersInUrl(): boolean {
+    return this.#members.length > 0 && this.#addresses.length === this.#seeds.length;
+  }
+
   /** All addresses: the members first, then the remaining hosts of the URL. */
   get addresses(): readonly HostAddress[] {
     return this.#addresses;

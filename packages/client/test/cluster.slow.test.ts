@@ -2,7 +2,7 @@ import { KvsError, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
 import { connectionFailed, everyHostFailed } from "../src/client-error.ts";
 import { type ClientEvent } from "../src/client-status.ts";
-import { type NodeName, withCluster } from "./cluster-world.ts";
+import { type ClusterWorld, type NodeName, withCluster } from "./cluster-world.ts";
 import { Ledger } from "./ledger.ts";
 import { failureOf } from "./world.ts";
 
@@ -67,12 +67,74 @@ test.each([1, 4])(
     }),
 );
 
+function addSilentHosts({ simulation }: ClusterWorld): void {
+  for (const name of ["x1", "x2", "x3"]) {
+    simulation.addHost(name);
+    simulation.network.clogHost(name);
+  }
+}
+
+async function simulatedMsOf(world: ClusterWorld, work: () => Promise<unknown>): Promise<number> {
+  const startMs = world.environment.clock.monotonicMs();
+  await work();
+  return world.environment.clock.monotonicMs() - startMs;
+}
+
+test.each([300, 5000])(
+  "connect to three silent hosts fails after connectTimeoutMs = %i, with each cause",
+  (connectTimeoutMs) =>
+    withCluster({}, async (world) => {
+      addSilentHosts(world);
+
+      const elapsedMs = await simulatedMsOf(world, () =>
+        expect(world.connect("kvs://x1,x2,x3/app", { connectTimeoutMs })).rejects.toThrow(
+          /did not answer in time.*with NET_TIMEOUT, .*with NET_TIMEOUT/,
+        ),
+      );
+
+      expect(elapsedMs).toBeCloseTo(connectTimeoutMs, -2);
+    }),
+);
+
+test("three silent hosts delay connect by less than a second", () =>
+  withCluster({}, async (world) => {
+    addSilentHosts(world);
+
+    const elapsedMs = await simulatedMsOf(world, () => world.connect("kvs://x1,x2,x3,n1/app"));
+
+    expect(elapsedMs).toBeLessThan(1000);
+  }));
+
+test("connect tries the other hosts after a redirect to a silent leader", () =>
+  withCluster({ refusesHello: true }, async (world) => {
+    world.simulation.network.clogHost("n2");
+    world.believe("n1", "n2");
+    world.lead("n3");
+
+    expect(await simulatedMsOf(world, () => world.connect())).toBeLessThan(500);
+  }));
+
+test.each(["dead", "frozen"])(
+  "silent hosts do not delay the reconnection after a %s leader",
+  (fault) =>
+    withCluster({}, async (world) => {
+      addSilentHosts(world);
+      await using db = await world.connect("kvs://n1,n2,n3,x1,x2,x3/app");
+      await db.kv.put("a", 1);
+      await world.sleep(1500);
+
+      if (fault === "dead") world.simulation.host("n1").kill();
+      else world.simulation.network.clogHost("n1");
+      world.lead(undefined);
+      void world.sleep(300).then(() => world.lead("n2"));
+
+      expect(await simulatedMsOf(world, () => db.kv.get("a"))).toBeLessThan(1000);
+    }),
+);
+
 test("hosts of the URL that stay silent make no call fail during one election after another", async () => {
   await withCluster({}, async (world) => {
-    for (const name of ["x1", "x2", "x3"]) {
-      world.simulation.addHost(name);
-      world.simulation.network.clogHost(name);
-    }
+    addSilentHosts(world);
     const db = await world.connect("kvs://x1,x2,x3,n1,n2,n3/app", { timeoutMs: 4500 });
 
     for (const next of ["n2", "n3", "n1", "n2"] as const) {
@@ -104,7 +166,9 @@ test("if no host can be reached, the error has the most telling cause and names 
     const error = await failureOf(world.connect(undefined, { connectTimeoutMs: 500 }));
 
     expect(error).toMatchObject({ code: "CONNECTION_FAILED", details: { address: "n1:5000" } });
-    expect(String(error)).toMatch(/n1:5000 did not answer .*\(also tried: n2:5000, n3:5000\)/);
+    expect(String(error)).toMatch(
+      /n1:5000 did not answer .*\(also tried: n2:5000 with NET_REFUSED, n3:5000 with NET_REFUSED\)/,
+    );
   });
 });
 

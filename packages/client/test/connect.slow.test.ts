@@ -39,6 +39,29 @@ test("over real sockets: keys, documents, scans, errors", async () => {
   await db.close();
 });
 
+test("connect passes silent hosts, and closes its sockets to them", async () => {
+  const closings: Promise<unknown>[] = [];
+  const silent = createServer((socket) => closings.push(once(socket.resume(), "close")));
+  await once(silent.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void silent.close());
+  // This one accepts the WebSocket, and ignores the HELLO.
+  const mute = await createNodeEnvironment().network.listen({
+    host: "127.0.0.1",
+    port: 0,
+    connection: (connection) =>
+      void closings.push(
+        new Promise((closed) => connection.start({ frame() {}, drained() {}, closed })),
+      ),
+  });
+  onTestFinished(() => mute.close());
+  const hosts = `127.0.0.1:${(silent.address() as AddressInfo).port},127.0.0.1:${mute.port}`;
+
+  await using db = await connect((await startServer()).replace("//", `//${hosts},`), PATIENCE);
+
+  expect(await db.kv.get("a")).toBeUndefined();
+  expect(await Promise.all(closings)).toHaveLength(2);
+});
+
 test("over real sockets: a value of 16 MiB there and back", async () => {
   const db = await connect(await startServer(), PATIENCE);
   const large = new Uint8Array((16 << 20) - 10).fill(7);
