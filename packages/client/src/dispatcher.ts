@@ -548,7 +548,9 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 
   #repeatLater(request: PendingRequest, error: KvsError, redirected: PendingRequest[]): void {
-    const pauseMs = backoffMs(request.attempts, this.#environment.random);
+    // Random pauses would shuffle the writes that waited for one lock, and the server accepts them only in order.
+    const hasWaited = error.code === "TXN_LOCK_TIMEOUT";
+    const pauseMs = hasWaited ? 0 : backoffMs(request.attempts, this.#environment.random);
     if (isPaced(request, error)) this.#paceRefused(request, error, pauseMs, redirected);
     else if (request.isNumbered && SHARED_CODES.has(error.code)) {
       this.#repeater.sendInOrder([request], pauseMs);

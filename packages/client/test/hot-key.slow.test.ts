@@ -88,3 +88,19 @@ test.each(["kill", "stop"] as const)(
       await ended;
     }),
 );
+
+test.each([0, 20])(
+  "writes that are called %i ms apart, and whose lock waits time out, all succeed in order",
+  (gapMs) =>
+    withSlowCluster(10_000, async (db, world) => {
+      const holder = await db.begin({ mode: "pessimistic" });
+      await holder.put("hot", 0);
+      const puts = NUMBERS.map((n) => world.sleep(n * gapMs).then(() => db.kv.put("hot", n)));
+
+      await world.sleep(6000);
+      await holder.commit();
+      await Promise.all(puts);
+
+      expect(await db.kv.get("hot")).toBe(COUNT);
+    }),
+);
