@@ -168,6 +168,8 @@ export class Scan extends ManyFields {
     const found = this.#found;
     const { owner } = this.#budget;
     while (found.count === 0 && !this.#isDone && this.#left > 0) {
+      // The count spans page misses, or a step on a cold cache would never end, and its query could not be stopped.
+      if (this.#filter !== undefined) this.#filter.testedBytes = 0;
       await this.#attempt(() => this.#gather());
       if (found.count === 0 && !this.#isDone) await this.#budget.wait();
     }
@@ -234,7 +236,6 @@ export class Scan extends ManyFields {
 
   /** Adds to `#found` until it is enough; may be left by a page miss, and goes on. */
   #gather(): void {
-    if (this.#filter !== undefined) this.#filter.testedBytes = 0;
     if (this.#range.reverse === true) this.#gatherReverse();
     else this.#gatherForward();
   }
