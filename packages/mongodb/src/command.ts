@@ -35,6 +35,8 @@ export interface Command {
   readonly signal: CancelSignal;
   /** As `RequestContext.kill`. Absent for a command that reaches no data. */
   readonly kill?: CancelSignal | undefined;
+  /** When its `maxTimeMS` ends, on the monotonic clock. */
+  readonly deadlineMs?: number;
   /** The database behind all guards of the server. @throws {KvsError} if the caller may not use it. */
   open(database: string): Soon<DatabaseUse>;
 }

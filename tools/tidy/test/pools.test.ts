@@ -190,6 +190,11 @@ const SHARED: readonly SharedPool[] = [
     ],
   },
   {
+    what: "the slots of scans, which each owner has for itself",
+    at: ["server/src/operations/scan-queue.ts ScanQueues"],
+    tests: ["server/test/operations/scan-queue.test.ts the scans of another owner"],
+  },
+  {
     what: "the memory of long values, in turns",
     at: ["txn/src/value-memory.ts MemoryBudget"],
     tests: ["txn/test/value-memory.test.ts different owners take turns"],

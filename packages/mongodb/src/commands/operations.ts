@@ -97,6 +97,7 @@ export function opOf(name: string | undefined): string {
 export function asKilled({ kill }: Command, error: KvsError): KvsError {
   const isOfStop = isKvsError(error, "CANCELED", "MONGODB_REFUSED", "DEADLINE_EXCEEDED");
   if (kill?.aborted !== true || !isOfStop) return error;
+  if (isKvsError(kill.reason, "DEADLINE_EXCEEDED")) return error; // its maxTimeMS is over
   if (error.outcome === "none") return kill.reason as KvsError;
   return protocolError("OPERATION_KILLED", "the operation was killed", { outcome: error.outcome });
 }

@@ -159,6 +159,7 @@ export class Sessions {
       context: {
         signal: command.signal,
         kill: command.kill,
+        deadlineMs: access === "write" ? command.deadlineMs : undefined,
         consistency,
         retryable,
         insertionOrder: this.#insertionOrder,
@@ -269,7 +270,7 @@ export class Sessions {
     return {};
   }
 
-  /** Cancels a command when its time is over. A write that has its locks goes on, so its answer stays true. */
+  /** Cancels a command when its time is over. A write that is proposed goes on, so its answer stays true. */
   async #withinTime(
     command: Command,
     limitMs: number,
@@ -280,7 +281,8 @@ export class Sessions {
     const timer = this.#environment.clock.schedule(limitMs, cancel);
     command.signal.addEventListener("abort", cancel);
     try {
-      return await run({ ...command, signal: source.signal });
+      const deadlineMs = this.#environment.clock.monotonicMs() + limitMs;
+      return await run({ ...command, signal: source.signal, deadlineMs });
     } catch (error) {
       const isStopped = isKvsError(error, "CANCELED", "TXN_LOCK_TIMEOUT", "MONGODB_REFUSED");
       if (!isStopped || !source.signal.aborted) throw error;

@@ -439,6 +439,35 @@ test("a node that has refused the start of a transaction does not deny its commi
     });
   }));
 
+test("a write that waits for a lock stops at its maxTimeMS, and does not commit when the lock is free", () =>
+  withNode(async (ask, cluster) => {
+    const session = cluster.session();
+    const update = { update: "things", updates: [{ q: { _id: 1 }, u: { $inc: { n: 1 } } }] };
+    await ask(insert(1));
+    await ask({ ...update, ...session.start(1) });
+
+    const waiting = ask({ ...update, maxTimeMS: 100 });
+    await cluster.sleep(1000);
+    await ask(session.commit(1));
+
+    expect(await waiting).toMatchObject({ codeName: "MaxTimeMSExpired" });
+    expect(await ask(FIND)).toMatchObject({ cursor: { firstBatch: [{ n: 1 }] } });
+  }));
+
+test("an update of many documents that has committed a part continues past its maxTimeMS", () =>
+  withNode(async (ask, cluster) => {
+    const session = cluster.session();
+    const u = { $inc: { n: 1 } };
+    await ask({ insert: "things", documents: Array.from({ length: 1001 }, (_, _id) => ({ _id })) });
+    await ask({ update: "things", updates: [{ q: { _id: 1000 }, u }], ...session.start(1) });
+
+    const waiting = ask({ update: "things", updates: [{ q: {}, u, multi: true }], maxTimeMS: 500 });
+    await cluster.sleep(2000);
+    await ask(session.commit(1));
+
+    expect(await waiting).toMatchObject({ nModified: 1001 });
+  }));
+
 test("a list whose time is over after its first commit says that it has taken effect", () =>
   withNode(async (ask, cluster) => {
     await ask({ ...insert(1000), ...cluster.session().start(1) });

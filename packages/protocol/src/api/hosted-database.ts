@@ -176,7 +176,7 @@ export interface HostedLockWait {
 
 interface HostedLockParty {
   readonly id: string;
-  readonly requester?: Pick<RequestContext, "kill" | "principal"> | undefined;
+  readonly requester?: Pick<RequestContext, "kill" | "principal" | "deadlineMs"> | undefined;
 }
 
 /** A node's copy of all databases, as far as a gateway may know it without any right. */

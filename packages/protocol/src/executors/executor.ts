@@ -34,7 +34,7 @@ export interface RequestContext {
    * the same database. Otherwise it fails with `LEASE_LOST`.
    */
   readonly lease?: { readonly name: string; readonly holder: string } | undefined;
-  /** When the caller stops waiting for the answer, by `Clock.monotonicMs`. */
+  /** When the request times out, by `Clock.monotonicMs`. A server then stops a write that has proposed nothing. */
   readonly deadlineMs?: number | undefined;
   /** The id of the transaction that a server executes the request in. */
   readonly transaction?: string | undefined;
@@ -86,6 +86,10 @@ export interface RequestContext {
   readonly onCommit?: ((version: number) => void) | undefined;
   /** Is told of the queries that the request runs, for a profiler. It has no form on the wire. */
   readonly queries?: QueryObserver | undefined;
+  /** Makes the request's scan wait while its owner runs many others. It has no form on the wire. */
+  readonly scans?: ScanAdmission | undefined;
+  /** Called before a write of several commits begins one, so that its deadline does not stop it half way. */
+  readonly onPart?: (() => void) | undefined;
   /** Called when a read begins that has waited for the cluster, so that its caller can name the owner of the turn again. */
   readonly onResume?: (() => void) | undefined;
   /** What a remote caller says about its trace, as `Tracer.sample` takes it. */
@@ -168,6 +172,18 @@ export interface StorageQuota {
 
 /** The members of a context that bound the memory of a query. */
 export type MemoryLimits = Pick<RequestContext, "memoryBytes" | "memoryQuota">;
+
+interface ScanAdmission {
+  /** Called between the steps of a query. Returns a promise if the query must wait. */
+  admit(query: AdmittedQuery): Promise<void> | undefined;
+  /** Called when a query has finished reading. */
+  release(query: AdmittedQuery): void;
+}
+
+interface AdmittedQuery extends Pick<ObservedQuery, "examined"> {
+  /** Whether the query was canceled or has timed out, and will fail when it resumes. */
+  isStopped(): boolean;
+}
 
 export interface QueryObserver {
   /** A query has chosen its plan. */

@@ -160,6 +160,7 @@ export class AggregateInto {
     const { kill, span, onCommit } = this.#context;
     let writtenCount = 0;
     const write = async (results: Results, part: readonly StoredDocument[]): Promise<void> => {
+      this.#context.onPart?.();
       const space = (await documents.space(this.#request.into, true))!;
       const isPart = part.length > 1;
       const count = await rows.atomically(

@@ -110,11 +110,12 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
       methods[request.type];
     if (method !== undefined) return method.call(this, request as never, context) as AnswerTo<R>;
     if (!("query" in request) || request.type === "live") throw misplaced(request.type);
-    const { memoryBytes, memoryQuota, queries, span } = context;
+    const { memoryBytes, memoryQuota, queries, scans, span } = context;
     const source = this.documents.source(request.collection, {
       memoryBytes,
       memoryQuota,
       queries,
+      scans,
       span,
     });
     return QUERIES[request.type](request as never, source, context) as AnswerTo<R>;
@@ -127,8 +128,8 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   /** A long value is checked over several turns if the caller's later requests can be held back. Otherwise they could overtake it. */
   put(request: PutRequest, context: RequestContext): number | Promise<number> {
     const { value, ifVersion, ttlMs } = request;
-    const { write, principal, span, witness } = context;
-    const options = { ifVersion, ttlMs, write, principal, span, witness };
+    const { write, principal, deadlineMs, span, witness } = context;
+    const options = { ifVersion, ttlMs, write, principal, deadlineMs, span, witness };
     if (!(value instanceof Encoded)) {
       const encoded = encodeDocument(value as DocumentValue);
       return this.keys.put(keyBytes(request.key), encoded, options);

@@ -24,7 +24,7 @@ import type { RuledCollection } from "./ruled-collection.ts";
 /** What a query takes from the context of its request. */
 export type SourceContext = Pick<
   RequestContext,
-  "memoryBytes" | "memoryQuota" | "kill" | "queries" | "span"
+  "memoryBytes" | "memoryQuota" | "kill" | "queries" | "scans" | "span"
 >;
 
 /** Where a query finds the documents of a collection. @throws {KvsError} `QUERY_BAD_NAME`. */
@@ -35,7 +35,7 @@ export function sourceOf(
 ): DocumentSource {
   checkCollectionName(collection);
   const { database, rows, spaces } = resolver;
-  const { kill, queries: observer, span } = context;
+  const { kill, queries: observer, scans, span } = context;
   const { budget: turns, sortSpace, clock, slowQueries, shortcuts } = rows;
   return {
     database,
@@ -46,6 +46,7 @@ export function sourceOf(
     transactionId: slowQueries && rows.type === "transaction" ? rows.transactionId : undefined,
     traceId: span?.traceId,
     kill,
+    scans,
     clock,
     turns,
     sortSpace: limitedSpace(sortSpace, context),

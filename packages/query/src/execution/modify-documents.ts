@@ -252,8 +252,10 @@ export class ModifyDocuments implements NamedWrite<ModifyAnswer> {
   async #writeParts(modifier: Modifier, operation: WriteOperation): Promise<ModifyAnswer> {
     const { documents, context } = this.#call;
     const total = new Total();
-    const write = async (part: readonly Uint8Array[]): Promise<void> =>
+    const write = async (part: readonly Uint8Array[]): Promise<void> => {
+      context.onPart?.();
       total.add(await modifier.writePart(operation, part), 0);
+    };
     const means = { rows: documents.rows, context };
     const execution = new QueryExecution(operation.plan, this.#call.source(documents), false);
     const locators: Uint8Array[] = [];

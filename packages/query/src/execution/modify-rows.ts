@@ -1,6 +1,6 @@
 import { type DocumentValue, isShortDocument } from "@kvs/codec";
 import { type Soon, type Steps, andThen, awaited, finish, throwIfCanceled } from "@kvs/env";
-import { type ModifyAnswer } from "@kvs/protocol";
+import { type ModifyAnswer, protocolError } from "@kvs/protocol";
 import {
   BATCH_BYTES_MAX,
   type Evaluation,
@@ -39,6 +39,8 @@ import type { WriteOperation } from "./write-operation.ts";
 const WITHOUT_ID_BYTES_MAX: number = 1 << 20;
 /** About what a transaction holds for a key beside its bytes: its lock, and its entry among the writes. */
 const KEY_BYTES = 200;
+/** From this many changed documents on, a commit takes a noticeable part of a timeout. */
+const LONG_COMMIT_DOCUMENTS = 10_000;
 
 /** Documents of one operation that are written together. */
 interface Batch {
@@ -83,13 +85,33 @@ export class ModifyRows implements Modifier {
     const total = new Total();
     for (let isSettled = false; !isSettled;) {
       isSettled = true;
-      for (const keys of await this.findKeys(documents, operation)) {
+      const chunks = await this.findKeys(documents, operation);
+      const foundMs = documents.rows.clock.monotonicMs();
+      for (const keys of chunks) {
         total.add(await this.#write({ ...batch, keys, isOnlyKey: false }), 0);
+        if (total.writtenCount >= LONG_COMMIT_DOCUMENTS) this.#requireTimeToCommit(foundMs);
         // At `read-committed`, another transaction may have changed the one document meanwhile.
         isSettled = operation.given.isMany === true || total.matched > 0;
       }
     }
     return total.answer;
+  }
+
+  /**
+   * A commit cannot be stopped, so one that outlasts the deadline leaves its caller with an unknown outcome. A cluster needs
+   * about as long to commit many changes as the leader needed to compute them.
+   *
+   * @param foundMs When the write began to compute its changes.
+   */
+  #requireTimeToCommit(foundMs: number): void {
+    const { context, documents } = this.#call;
+    if (documents.rows.type !== "store") return; // the caller's commit has its own timeout
+    const nowMs = documents.rows.clock.monotonicMs();
+    if (nowMs + (nowMs - foundMs) <= (context.deadlineMs ?? Infinity)) return;
+    const message =
+      "the write changes too many documents to commit within its timeout, and nothing was changed; " +
+      "raise the timeout (`timeoutMs` of `connect`), narrow the filter, or allow several commits with {atomic: false}";
+    throw protocolError("DEADLINE_EXCEEDED", message);
   }
 
   locatorOf(document: StoredDocument): Uint8Array {

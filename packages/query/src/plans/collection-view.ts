@@ -1,6 +1,6 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
 import { type CancelSignal, type Clock, type Shortcuts, type Soon } from "@kvs/env";
-import { type QueryObserver } from "@kvs/protocol";
+import { type QueryObserver, type RequestContext } from "@kvs/protocol";
 import { type RowTest } from "@kvs/txn";
 import { type ExpressionScope } from "../language/expression/compile-expression.ts";
 import { type Catalog, type Catalogs, newCatalogsOf } from "../indexes/catalog.ts";
@@ -29,6 +29,7 @@ export interface DocumentSource {
   readonly observer?: QueryObserver | undefined;
   /** As `RequestContext.kill`: the query fails with its reason at the next pause. */
   readonly kill?: CancelSignal | undefined;
+  readonly scans?: RequestContext["scans"];
   readonly clock: Clock;
   readonly turns: Turns;
   readonly sortSpace: SortSpace;

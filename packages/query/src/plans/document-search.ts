@@ -1,5 +1,5 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
-import { ManyFields, type Soon, andThen } from "@kvs/env";
+import { ManyFields, type Soon, andThen, isKvsError } from "@kvs/env";
 import { type IndexAdvice, type ObservedQuery, type PlanDescription } from "@kvs/protocol";
 import {
   type AccessPath,
@@ -235,13 +235,30 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
     if (this.#held !== undefined) return this.#takeHeld();
     if (reader !== undefined) {
       if (reader.isAtEnd) return undefined;
-      const waiting = this.#steps++ > 0 ? this.#deps.turns.wait() : undefined;
+      const waiting = this.#steps++ > 0 ? this.#pause() : undefined;
       return waiting === undefined ? reader.next() : waiting.then(() => reader.next());
     }
     const only = this.#only;
     this.#only = undefined;
     // A filter of one field is the equality of `_id`, which the key has decided.
     return only && { documents: [only], isDecided: this.#query.filter.type === "field" };
+  }
+
+  #pause(): Promise<void> | undefined {
+    const { source, turns } = this.#deps;
+    const admitted = source.scans?.admit(this);
+    return admitted === undefined ? turns.wait() : admitted.then(() => turns.wait());
+  }
+
+  /** Whether the next pause fails. That covers the cancellation and time limit of an enclosing pipeline too. */
+  isStopped(): boolean {
+    try {
+      void this.#deps.turns.wait();
+      return false;
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      return true;
+    }
   }
 
   #takeHeld(): Step | undefined {
@@ -264,6 +281,7 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
     const view = this.#view;
     this.#view = undefined;
     if (view === undefined) return undefined;
+    this.#deps.source.scans?.release(this);
     // An entry that moves within its index could be counted twice, but only while the count runs.
     if (this.#need === "count" && this.#query.hint === undefined) this.#fields?.dependOn([]);
     const closing = this.#reader?.close();

@@ -18,7 +18,9 @@ import {
 } from "@kvs/protocol";
 import { type Caller } from "../base/guard.ts";
 import { Operation, type OperationFacts } from "./operation.ts";
+import { ScanQueues } from "./scan-queue.ts";
 import { UsageTable } from "./usage-table.ts";
+import { WriteDeadlines } from "./write-deadlines.ts";
 
 /** MongoDB's tools take an id for a 32-bit integer. */
 const ID_MAX: number = 2 ** 31 - 1;
@@ -38,6 +40,8 @@ export interface Blockage {
 
 export class OperationRegistry {
   readonly clock: Clock;
+  readonly deadlines: WriteDeadlines;
+  readonly scans: ScanQueues;
   readonly usage: UsageTable = new UsageTable();
   /** The index builds among the operations, by database, the id of the index and the account that waits. */
   readonly builds: Map<string, Operation> = new Map();
@@ -51,6 +55,12 @@ export class OperationRegistry {
   constructor(clock: Clock, nodeId: string, provider: Pick<DatabaseProvider, "lockWaits">) {
     this.clock = clock;
     this.#provider = provider;
+    this.scans = new ScanQueues(clock);
+    this.deadlines = new WriteDeadlines(clock, {
+      operations: this.#listed,
+      lockWaits: () => provider.lockWaits?.() ?? [],
+      onStopped: (nowMs) => this.scans.sweep(nowMs),
+    });
     this.#lastId = firstId(`${nodeId} ${clock.wallMs()}`);
   }
 
@@ -74,7 +84,7 @@ export class OperationRegistry {
 
   /** All operations, the oldest first, each with the lock that it waits for. */
   snapshot(): Map<Operation, Blockage | undefined> {
-    this.sweep(this.clock.monotonicMs());
+    this.#forgetEnded(this.clock.monotonicMs());
     const all = new Set(this.#listed);
     const transactions = new Map<string | undefined, Operation>();
     for (const each of all)
@@ -136,8 +146,15 @@ export class OperationRegistry {
     }
   }
 
-  /** Forgets what ends without a request: transactions that timed out or lost a conflict, and builds that nobody awaits. */
+  /** Called a few times a second. */
   sweep(nowMs: number): void {
+    this.deadlines.sweep(nowMs);
+    this.scans.sweep(nowMs);
+    this.#forgetEnded(nowMs);
+  }
+
+  /** Forgets what ends without a request: transactions that timed out or lost a conflict, and builds that nobody awaits. */
+  #forgetEnded(nowMs: number): void {
     for (const operation of this.#listed) {
       const { subject, idleSinceMs } = operation;
       if (subject?.type === "transaction" && idleSinceMs !== undefined && !subject.executor.isOpen)

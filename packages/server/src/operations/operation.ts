@@ -43,6 +43,8 @@ export class Operation implements CancelSignal, GatewayOperation {
   command: Operation | undefined = undefined;
   /** Since when a cursor or an index build waits for its client; `undefined` while it works. */
   idleSinceMs: number | undefined = undefined;
+  /** When `WriteDeadlines` stops its write. */
+  deadlineMs: number | undefined = undefined;
   reason: KvsError | undefined = undefined;
   readonly #listed: Pick<Set<Operation>, "delete">;
   /** Made for the first listener. Most operations have none. */

@@ -13,6 +13,7 @@ import {
   REQUEST_FORMATS,
   type RequestContext,
   type RequestOf,
+  type RequestType,
   type TransactionExecutor,
   type UsageKind,
   isPoll,
@@ -21,10 +22,23 @@ import { type Caller } from "../base/guard.ts";
 import { Operation, type OperationFacts, type Subject } from "./operation.ts";
 import { type OperationRegistry } from "./operation-registry.ts";
 import { textOfRequest } from "./request-text.ts";
+import { ScanTicket } from "./scan-queue.ts";
 import { usageKindOf } from "./usage-table.ts";
 
 /** Answers a request about the node's operations; `undefined` for any other request. */
 export type OwnRequests = (request: DataRequest, caller: Caller) => unknown;
+
+/** The requests whose scans wait for admission. Live queries and feeds outlast their requests, and are exempt. */
+const SCANNING: ReadonlySet<RequestType> = new Set([
+  "find",
+  "page",
+  "count",
+  "distinct",
+  "explain",
+  "aggregate",
+  "aggregateInto",
+  "modify",
+]);
 
 /** A request on its way to the database or to a transaction. */
 interface Passing {
@@ -55,6 +69,7 @@ export class TrackedExecutor implements DatabaseExecutor {
   execute(request: DataRequest, context: RequestContext): never {
     const executor = this.#inner;
     const { type } = request;
+    if (type === "put") this.#registry.deadlines.sweepBy(context.deadlineMs);
     if (type === "get" || type === "put") return executor.execute(request, context) as never;
     // The members of a cluster and its followers have a status of their own.
     if (REQUEST_FORMATS[type].scope === "cluster" || type === "follow" || type === "followHead")
@@ -122,9 +137,12 @@ export class TrackedExecutor implements DatabaseExecutor {
   #run(passing: Passing, operation: Operation | undefined, isOwn: boolean): unknown {
     const { executor, request, context } = passing;
     const beganMs = isOwn ? operation!.beganMs : this.#registry.clock.monotonicMs();
+    const scans = this.#ticketFor(passing);
+    if (operation !== undefined && passing.transaction === undefined)
+      this.#registry.deadlines.watch(operation, request, context.deadlineMs);
     let answer: unknown;
     try {
-      answer = executor.execute(request, contextFor(request, context, operation));
+      answer = executor.execute(request, contextFor(passing, operation, scans));
     } finally {
       if (!(answer instanceof Promise))
         this.#leave(request, beganMs, isOwn ? operation : undefined);
@@ -132,6 +150,7 @@ export class TrackedExecutor implements DatabaseExecutor {
     if (!(answer instanceof Promise)) return answer;
     return answer.then(
       (value: unknown) => {
+        scans?.settle();
         this.#leave(request, beganMs, isOwn ? operation : undefined);
         // A watch, or a part of a check, answers in spite of the signal, and its client would ask for the next.
         const { scope, kind } = REQUEST_FORMATS[request.type];
@@ -139,12 +158,19 @@ export class TrackedExecutor implements DatabaseExecutor {
         return value;
       },
       (error: unknown) => {
+        scans?.settle(error);
         this.#leave(request, beganMs, isOwn ? operation : undefined);
         // An error that only asks for another try says nothing of the earlier copies, and a kill is final.
         if (context.write?.isRepeated === true) throw error;
         return fail(operation, error);
       },
     );
+  }
+
+  /** The scans of an open transaction never wait, because others may wait for its locks. */
+  #ticketFor({ request, context, transaction }: Passing): ScanTicket | undefined {
+    if (transaction !== undefined || !SCANNING.has(request.type)) return undefined;
+    return new ScanTicket(this.#registry.scans, context);
   }
 
   #leave(request: DataRequest, beganMs: number, ended: Operation | undefined): void {
@@ -184,7 +210,10 @@ export class TrackedExecutor implements DatabaseExecutor {
 
   #open(passing: Passing, command: Operation | undefined): Batches<unknown> {
     const { executor, request, context, transaction } = passing;
-    const batches = new OpenBatches(executor.execute(request, context) as Batches<unknown>);
+    const scans = this.#ticketFor(passing);
+    const batches = new OpenBatches(
+      executor.execute(request, { ...context, scans }) as Batches<unknown>,
+    );
     const cursor = this.#begin("cursor", { type: "request", request });
     cursor.transaction = transaction;
     cursor.command = command;
@@ -194,6 +223,7 @@ export class TrackedExecutor implements DatabaseExecutor {
     return new TrackedCursor(this.#registry, {
       batches,
       cursor,
+      scans,
       kind: usageKindOf(request),
       count,
       onClosed: context.onCursorClosed,
@@ -211,6 +241,7 @@ export class TrackedExecutor implements DatabaseExecutor {
 interface CursorParts {
   readonly batches: Batches<unknown>;
   readonly cursor: Operation;
+  readonly scans: ScanTicket | undefined;
   /** What its first step counts as. */
   readonly kind: UsageKind;
   readonly count: (kind: UsageKind, beganMs: number) => void;
@@ -234,7 +265,7 @@ class TrackedCursor implements Batches<unknown> {
   }
 
   async next(itemsMax: number, bytesMax: number): Promise<Batch<unknown>> {
-    const { batches, cursor, count, keepsLastStep } = this.#parts;
+    const { batches, cursor, scans, count, keepsLastStep } = this.#parts;
     const { clock } = this.#registry;
     throwIfCanceled(cursor);
     const beganMs = clock.monotonicMs();
@@ -242,11 +273,13 @@ class TrackedCursor implements Batches<unknown> {
     try {
       const batch = await batches.next(itemsMax, bytesMax);
       throwIfCanceled(cursor); // a closed cursor says that it is at its end
+      scans?.settle(); // a slow reader holds no slot
       this.#isRead = batch.isEnd;
       if (batch.isEnd && keepsLastStep?.(batch, () => cursor.end()) !== true) cursor.end();
       else this.#rest();
       return batch;
     } catch (error) {
+      scans?.settle(error);
       cursor.end();
       return fail(cursor, error);
     } finally {
@@ -256,7 +289,8 @@ class TrackedCursor implements Batches<unknown> {
   }
 
   close(): Promise<void> {
-    const { cursor, batches, onClosed } = this.#parts;
+    const { cursor, batches, scans, onClosed } = this.#parts;
+    scans?.cancel();
     const wasOpen = !cursor.hasEnded && (!this.#isRead || cursor.aborted);
     cursor.end();
     if (wasOpen) onClosed?.(cursor.reason);
@@ -281,14 +315,15 @@ class TrackedCursor implements Batches<unknown> {
 
 /** A read of one value is over before anybody could kill it, and keeps its context. */
 function contextFor(
-  request: DataRequest,
-  context: RequestContext,
+  { request, context }: Passing,
   kill: Operation | undefined,
+  scans: ScanTicket | undefined,
 ): RequestContext {
   const { kind, isOneValue } = REQUEST_FORMATS[request.type];
-  if (kill === undefined || kill === context.kill || isOneValue === true) return context;
-  if (kind.isWrite) return { ...context, kill };
-  return { ...context, kill, signal: eitherSignal(kill, context.signal) };
+  if (kill === undefined || isOneValue === true) return context;
+  if (kind.isWrite) return { ...context, kill, scans, onPart: () => (kill.deadlineMs = undefined) };
+  const signal = kill === context.kill ? context.signal : eitherSignal(kill, context.signal);
+  return { ...context, kill, scans, signal };
 }
 
 function collectionOf(request: DataRequest): string | undefined {

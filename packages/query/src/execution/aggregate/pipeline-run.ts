@@ -57,7 +57,7 @@ export class PipelineRun extends ManyFields implements Turns {
   /** The own collation of the first collection that `open` was given. */
   firstCollation: object | undefined;
   readonly #documents: DocumentRows;
-  readonly #context: Pick<RequestContext, keyof MemoryLimits | "queries" | "span">;
+  readonly #context: Pick<RequestContext, keyof MemoryLimits | "queries" | "scans" | "span">;
   readonly #space: SortSpace;
   readonly #decoding: Decoding;
   readonly #sources = new Map<string, DocumentSource>();
@@ -72,13 +72,13 @@ export class PipelineRun extends ManyFields implements Turns {
   constructor(
     documents: DocumentRows,
     { memoryBytes, memoryQuota }: MemoryLimits,
-    { queries, span }: Pick<RequestContext, "queries" | "span"> = {},
+    { queries, scans, span }: Pick<RequestContext, "queries" | "scans" | "span"> = {},
   ) {
     super();
     const { rows } = documents;
     const { random, timeZones } = rows;
     this.#documents = documents;
-    this.#context = { memoryBytes, memoryQuota, queries, span };
+    this.#context = { memoryBytes, memoryQuota, queries, scans, span };
     this.#space = limitedSpace(rows.sortSpace, this.#context);
     this.#decoding = { turns: this, decoding: this.#space.decoding };
     this.shortDocument = rows.budget.shortDocument;
