@@ -29,8 +29,8 @@ const ONCE = requestKind(RequestCode.ONCE)!;
 const OUTCOME = requestKind(RequestCode.OUTCOME)!;
 
 /**
- * The unanswered AT_COMMITs of a channel beyond which each transaction sends one at a time. A server stops reading a connection
- * at 4096 requests. If they all waited for a lock, it would never read the commit that releases the lock.
+ * The unanswered AT_COMMITs of a channel beyond which each transaction sends one at a time. Older servers stop reading a connection
+ * at 4096 requests. If they all waited for a lock, the server would never read the commit that releases the lock.
  */
 const AT_COMMITS_MAX = 1024;
 

@@ -333,19 +333,32 @@ test.each([
   { name: "rollback", code: ROLLBACK, ...LATE },
   { name: "prepare", code: RequestCode.PREPARE, error: "OVERLOADED", limits: { requestsMax: 1 } },
 ])("a $name that is refused with $error rolls back", async ({ code, error, limits }) => {
-  await withServer({ server: { limits }, memory: { commitMs: 500 } }, async ({ peer, metric }) => {
-    const client = await peer();
-    const number = await begin(client);
-    await put(client, number, "a", 1);
+  // A full connection does not delay these requests, so the put before them takes CPU time instead.
+  let workedMs = 0;
+  const authorize = (): boolean => {
+    if (error === LATE.error) workedMs += 200;
+    return true;
+  };
+  const change: WorldOptions["change"] = (_database, { clock }) => {
+    const nowMs = clock.monotonicMs.bind(clock);
+    vi.spyOn(clock, "monotonicMs").mockImplementation(() => nowMs() + workedMs);
+  };
+  await withServer(
+    { server: { limits, authorize }, change, memory: { commitMs: 500 } },
+    async ({ peer, metric }) => {
+      const client = await peer();
+      const number = await begin(client);
+      await put(client, number, "a", 1);
 
-    client.send(
-      [1, PUT, 60_000, keyOf("slow"), encodeDocument(1)],
-      [2, code, 100, number, "id", "me"],
-    );
-    await client.answerTo(1);
+      client.send(
+        [1, PUT, 60_000, keyOf("slow"), encodeDocument(1)],
+        [2, code, 100, number, "id", "me"],
+      );
+      await client.answerTo(1);
 
-    expect(codeOf(await client.answerTo(2))).toBe(error);
-    expect([metric("kvs_client_transactions"), metric("kvs_locks")]).toEqual([0, 0]);
-    expect(await read(client, "a")).toBeUndefined();
-  });
+      expect(codeOf(await client.answerTo(2))).toBe(error);
+      expect([metric("kvs_client_transactions"), metric("kvs_locks")]).toEqual([0, 0]);
+      expect(await read(client, "a")).toBeUndefined();
+    },
+  );
 });

@@ -33,6 +33,7 @@ import { type Features, checkFeatures, useFeatures, writeWithFeatures } from "..
 import { type RunningNode, startNode } from "../src/make-data.ts";
 import { RELEASES, type Release, ReleasedProgram, whyAbsent } from "../src/released-program.ts";
 import { upgradeWithFallbacks } from "./fallback-forms.ts";
+import { commitBehindBurst } from "./full-connection.ts";
 import { useReleasedServer, workWhileHalfUpgraded } from "./leases-and-queues.ts";
 import { writeAtCommitWhileHalfUpgraded } from "./round-trips.ts";
 import { askReleasedUnderRules, setRulesWhileHalfUpgraded } from "./ruled-callers.ts";
@@ -87,6 +88,8 @@ for (const release of RELEASES) {
       testClusters(release);
       testNewerFormats();
       testReadReplicas();
+      test("a released client commits through a full connection, and its burst keeps its order", () =>
+        commitBehindBurst(folder, connectReleased));
       if (release.format < 22) {
         test("leases and queues work on a released server, or say that it is too old", () =>
           useReleasedServer(folder, releasedServer, release.format));

@@ -15,7 +15,7 @@ export interface ServerLimits {
   readonly databasesMax: number;
   /** Bytes of one frame. Default: 64 MiB + 64 KiB, one largest batch. */
   readonly frameBytesMax: number;
-  /** Requests of one connection that wait for the database; beyond it the server stops reading. Default: 4096. */
+  /** Requests of one connection that wait for the database; beyond it only urgent ones begin. Default: 4096. */
   readonly connectionRequestsMax: number;
   /** Bytes of such requests of one connection. Default: 64 MiB. */
   readonly connectionBytesMax: number;

@@ -7,11 +7,11 @@
  *     └────────(no HELLO, or a bad one)──────────────────────────────▲    ▲
  *                            (the connection closes, at any moment) ──────┘
  *
- * 1. One frame at a time: while one is held because nothing may begin, or while the client does not
- *    read its answers, or the database is being opened, the connection is paused.
+ * 1. Frames wait in the inbox. The connection is paused while the inbox has no room, the client does not read its
+ *    answers, or the database is being opened.
  * 2. No request of a frame is executed unless the whole frame is well-formed.
  * 3. Before a long frame is read, it reserves memory for itself and its requests. While it waits, the connection holds
- *    no other memory, except for a frame that arrived slowly. If others wait for locks of its transactions, the frame
+ *    no other memory, except for its inbox. If others wait for locks of its transactions, the frame
  *    is read beyond the budget, because they may be the ones that hold the memory.
  * 4. The database is released when the connection is closed and no request is in flight.
  * 5. Before its login a client opens no database, and none of its long frames is read.
@@ -65,6 +65,7 @@ import { AnswerCompression } from "./answer-compression.ts";
 import { CallerTraces } from "./caller-traces.ts";
 import { Exchange, shuttingDown } from "./exchange.ts";
 import { FrameReservation, reservedBytesFor, tooLong } from "./frame-reservation.ts";
+import { Inbox } from "./inbox.ts";
 import { type DatabaseLease, type OpenDatabases } from "./open-databases.ts";
 import { type AnswerFlusher, Outbox } from "./outbox.ts";
 
@@ -119,15 +120,14 @@ export class ClientConnection extends ManyFields {
   #lease: DatabaseLease | undefined;
   /** What guards release when the connection is over. */
   readonly #releases: (() => void)[] = [];
-  /** A frame that is not read to its end, and when it came. */
-  #held: FrameReader | undefined;
-  #heldSinceMs = 0;
-  #heldReservation: FrameReservation | undefined;
+  readonly #inbox: Inbox;
+  /** Whether the client resends refused writes in their order. */
+  #repeatsInOrder = false;
   /** The reservations of long frames that are still arriving, in order. */
   readonly #reservations: FrameReservation[] = [];
   /** The number of long frames that wait for memory. `#waiting` cancels their wait. */
   #awaitedFrames = 0;
-  /** Whether the frame that is held came slowly, and waits for the rest of its memory. */
+  /** Whether the newest frame came slowly, and waits for the rest of its memory. */
   #isMemoryMissing = false;
   #waiting = new CancelSource();
   #isPaused = false;
@@ -165,6 +165,7 @@ export class ClientConnection extends ManyFields {
     const sendsSingly = environment.hooks.buggify("server.single-answers");
     const { clock } = environment;
     const { memory } = environment;
+    this.#inbox = new Inbox(memory);
     this.#outbox = new Outbox({
       connection,
       clock,
@@ -197,8 +198,7 @@ export class ClientConnection extends ManyFields {
 
   /** Whether a long frame holds memory that will be freed once the client finishes what it has begun. */
   get hasLongFrame(): boolean {
-    const isHeld =
-      this.#heldReservation !== undefined && !this.#outbox.isBlocked && !this.#isMemoryMissing;
+    const isHeld = this.#inbox.hasLongFrame && !this.#outbox.isBlocked && !this.#isMemoryMissing;
     return isHeld || this.#reservations.length > 0 || this.#exchange?.hasLongInFlight === true;
   }
 
@@ -217,7 +217,7 @@ export class ClientConnection extends ManyFields {
   end(error: KvsError): void {
     if (this.#state === "ending" || this.#state === "closed") return;
     this.#state = "ending";
-    this.#dropHeld();
+    this.#inbox.clear();
     this.#host.metrics.error(error.code);
     writeGoodbye(this.#outbox.writer(), error);
     this.#outbox.flushAll();
@@ -233,7 +233,7 @@ export class ClientConnection extends ManyFields {
   get isHolding(): boolean {
     if (this.#awaitedFrames > 0) return true;
     const partMs = this.#host.environment.clock.monotonicMs() - this.#partCameMs;
-    return partMs < PART_MS || (this.#held !== undefined && !this.#outbox.isBlocked);
+    return partMs < PART_MS || (!this.#inbox.isEmpty && !this.#outbox.isBlocked);
   }
 
   /** Whether answers are still being compressed. Closing the listener would drop them. */
@@ -265,6 +265,16 @@ export class ClientConnection extends ManyFields {
       this.#hangUp(tooSilent("no HELLO", limits.handshakeTimeoutMs));
     } else if (this.#state === "open") this.#sweepOpen(nowMs, silentMs);
     this.#retryShare();
+    if (this.#state === "open") this.#sweepInbox(nowMs);
+  }
+
+  #sweepInbox(nowMs: number): void {
+    const exchange = this.#exchange!;
+    const isUnread = this.#awaitedFrames > 0 || (exchange.isFull && !this.#inbox.hasRoom);
+    if (this.#repeatsInOrder && isUnread) exchange.shedIfStuck(nowMs);
+    if (this.#inbox.isEmpty) return;
+    this.#inbox.recheck();
+    this.#continue();
   }
 
   /** Goes on with what has waited for other connections of its owner to read their answers. */
@@ -285,7 +295,7 @@ export class ClientConnection extends ManyFields {
       waiting.cancel();
     }
     const isReading = this.#awaitedFrames > 0 || this.#reservations.length > 0; // heartbeats come after the long frame
-    const isIdle = this.inFlightCount === 0 && !this.#isPaused && !isReading;
+    const isIdle = this.inFlightCount === 0 && !this.#isPaused && this.#inbox.isEmpty && !isReading;
     const expiry = this.#login.expiry();
     if (expiry !== undefined) this.#hangUp(expiry);
     else if (this.#isHalfSent(nowMs)) {
@@ -332,6 +342,10 @@ export class ClientConnection extends ManyFields {
   #takeMemory(bytes: number, owner?: string): Promise<boolean> | undefined {
     const memory = this.#host.environment.memory!;
     if (memory.tryTake(bytes, owner)) return undefined;
+    if (this.#exchange?.isShedding === true) {
+      memory.charge(bytes, owner); // the frame's requests are urgent, or refused at once
+      return undefined;
+    }
     this.#awaitedFrames++;
     this.#host.metrics.framesAwaited.add();
     const overdraw = (): boolean => {
@@ -372,7 +386,7 @@ export class ClientConnection extends ManyFields {
     void waiting.then((isTaken) => {
       if (isTaken) reservation.complete();
       this.#isMemoryMissing = false;
-      if (this.#held !== undefined) this.#continue();
+      if (!this.#inbox.isEmpty) this.#continue();
     });
   }
 
@@ -387,26 +401,19 @@ export class ClientConnection extends ManyFields {
     return nowMs - this.#progressMs >= this.#host.limits.frameTimeoutMs;
   }
 
-  #dropHeld(): void {
-    this.#held = undefined;
-    this.#heldReservation?.release();
-    this.#heldReservation = undefined;
+  #receive(bytes: Uint8Array): void {
+    const reservation = bytes.length > LONG_FRAME_BYTES ? this.#reservations.shift() : undefined;
+    if (this.#state !== "ending" && this.#state !== "closed") this.#accept(bytes, reservation);
+    reservation?.release();
   }
 
-  #receive(bytes: Uint8Array): void {
+  #accept(bytes: Uint8Array, reservation: FrameReservation | undefined): void {
     const { metrics, environment } = this.#host;
-    const reservation = bytes.length > LONG_FRAME_BYTES ? this.#reservations.shift() : undefined;
-    if (this.#state === "ending" || this.#state === "closed") {
-      reservation?.release();
-      return;
-    }
-    assert(this.#held === undefined, "a connection is paused while a frame is held");
     this.#lastHeardMs = environment.clock.monotonicMs();
     this.#frameEndBytes = this.#connection.receivedBytes ?? 0;
     this.#partCameMs = -Infinity;
     metrics.framesReceived.add();
     metrics.bytesReceived.add(bytes.length);
-    this.#heldReservation = reservation;
     // The budget counts from its first use, which would be after the check of the frame and its first request.
     if (bytes.length > TIMED_FRAME_BYTES) this.#host.budget.isSpent();
     try {
@@ -414,8 +421,7 @@ export class ClientConnection extends ManyFields {
       if (expiry !== undefined) throw expiry;
       const reader = new FrameReader(bytes);
       if (this.#state === "hello") this.#greet(reader, bytes.length);
-      this.#held = reader;
-      this.#heldSinceMs = this.#lastHeardMs;
+      this.#inbox.add(bytes, { reader, arrivedMs: this.#lastHeardMs, reservation });
       if (reservation !== undefined) this.#completeReservation(reservation);
       this.#proceed();
     } catch (error) {
@@ -424,16 +430,18 @@ export class ClientConnection extends ManyFields {
     }
   }
 
-  /** Continues with the held frame if possible, then pauses or resumes reading. */
+  /** Continues with the inbox if possible, then pauses or resumes reading. */
   #proceed(): void {
     const exchange = this.#exchange;
-    if (this.#state === "open" && this.#held !== undefined && !this.#isMemoryMissing) {
+    if (this.#state === "open" && !this.#isContinuing) {
       assert(exchange !== undefined, "an open connection has a database");
-      if (exchange.handle(this.#held, this.#heldSinceMs, this.#heldReservation)) this.#dropHeld();
-      else if (exchange.canBegin) this.#continueSoon();
+      if (this.#inbox.feed(exchange)) this.#continueSoon();
     }
     const mustPause =
-      this.#held !== undefined || this.#outbox.isBlocked || this.#state === "opening";
+      this.#isMemoryMissing ||
+      !this.#inbox.hasRoom ||
+      this.#outbox.isBlocked ||
+      this.#state === "opening";
     if (mustPause === this.#isPaused) return;
     this.#isPaused = mustPause;
     if (mustPause) this.#host.metrics.pauses.add();
@@ -473,12 +481,12 @@ export class ClientConnection extends ManyFields {
   }
 
   #challenge(id: number, answer: Welcome): void {
-    if (this.#held!.remaining > 0) {
+    if (this.#inbox.hasUnread) {
       throw protocolError("PROTOCOL_HANDSHAKE", "requests must wait for the end of a login");
     }
     this.#answerHello(id, answer);
     this.#state = "hello";
-    this.#dropHeld();
+    this.#inbox.clear();
     this.#proceed();
   }
 
@@ -579,7 +587,8 @@ export class ClientConnection extends ManyFields {
 
   /** @throws {KvsError} `RATE_LIMITED`. */
   #enterLimits(caller: Caller, { repeatsInOrder }: Hello): Throttle | undefined {
-    const throttle = this.#host.limiter?.enter(caller, repeatsInOrder === true);
+    this.#repeatsInOrder = repeatsInOrder === true;
+    const throttle = this.#host.limiter?.enter(caller, this.#repeatsInOrder);
     this.#outbox.owner = throttle?.owner;
     return throttle;
   }
@@ -628,7 +637,7 @@ export class ClientConnection extends ManyFields {
 
   #settled(isOneOfMany = false): void {
     if (this.#state === "closed") this.#release();
-    else if (this.#held !== undefined) this.#continue();
+    else if (!this.#inbox.isEmpty) this.#continue();
     // No other answer is under way, and the end of the turn would come after a poll and Raft's next step.
     else if (this.#host.admission.requests === 0 && !isOneOfMany) this.#outbox.flush();
   }
@@ -652,7 +661,7 @@ export class ClientConnection extends ManyFields {
   #closed(reason: CloseReason): void {
     this.#state = "closed";
     this.#login.close();
-    this.#dropHeld();
+    this.#inbox.clear();
     for (const reservation of this.#reservations.splice(0)) reservation.release();
     this.#waiting.cancel();
     this.#outbox.close();

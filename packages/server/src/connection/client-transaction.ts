@@ -53,6 +53,11 @@ export class ClientTransaction implements Executor {
     return this.#inner.isOpen;
   }
 
+  /** Whether none of its calls is running or queued. */
+  get isIdle(): boolean {
+    return this.#pending === 0;
+  }
+
   /** Whether others wait for its locks. */
   get isAwaited(): boolean {
     return this.#inner.isAwaited;

@@ -46,7 +46,15 @@ import { type AnswerWriter, type HandledRequest, type Poll, handlerOf } from "./
 import { type InFlight, InFlightList } from "./in-flight-list.ts";
 import { type Outbox } from "./outbox.ts";
 import { readFenced } from "./read-fenced.ts";
+import {
+  ENDS_SOON,
+  ENDS_TRANSACTION,
+  FREES_CAPACITY,
+  NEVER_LIMITED,
+  isAutocommitWrite,
+} from "./request-classes.ts";
 import { TransactionTable } from "./transaction-table.ts";
+import { type Lane } from "./urgent-lane.ts";
 import { WriteFence } from "./write-fence.ts";
 
 /** Requests begun in one turn, a few milliseconds of work. The rest of the frame follows in the next turn. */
@@ -61,6 +69,22 @@ export const FREE_BYTES = 1024;
 export const DRAIN_POLL_MS = 5;
 /** A closing port waits for a client that steps its cursor, unless it pauses for this long. */
 export const CURSOR_PAUSE_MS = 500;
+/** A write stops this much before its client's timeout, so that the client learns its outcome in time. */
+const RESPONSE_MARGIN = { share: 0.1, maxMs: 1000 } as const;
+/** The writes of a connection count as stuck if none has ended for this long. */
+const STUCK_MS = 500;
+
+export interface ReceivedFrame {
+  readonly reader: FrameReader;
+  /** Deadlines count from this time. */
+  readonly arrivedMs: number;
+  /** The memory that was taken for the frame, if it is long. */
+  readonly reservation?: FrameReservation | undefined;
+  /** Whether its request overtakes others on a full connection. */
+  readonly isUrgent?: boolean;
+  /** The requests that have already begun, by their value of `FrameReader.remaining`. */
+  readonly overtaken?: ReadonlySet<number> | undefined;
+}
 
 /** A read of one value, which can be repeated in place of keeping its answer. */
 interface Repeatable<T> {
@@ -101,7 +125,7 @@ export interface ExchangeDependencies {
  * The requests of one connection, from the wire to the database and back.
  *
  * 1. Every request gets exactly one answer, unless its connection closes first.
- * 2. A request begins only after the one before it began; those that wait may end in any order.
+ * 2. A request begins only after the one before it began, unless it is urgent (inbox.ts). They may end in any order.
  * 3. An error with outcome `none` means that the database was not asked, or said so itself.
  * 4. Thousands of reads may begin before the first long value shows that the client does not keep up. Their answers
  *    would fill the memory budget, and the long reads of all other clients would wait. They are dropped instead, and read
@@ -129,7 +153,12 @@ export class Exchange extends ManyFields implements HandledRequest {
   #throttle: Throttle | undefined;
   /** The request being handled, if it waits for its rate in a transaction or a cursor. */
   #asked: Asked | undefined;
+  #isShedding = false;
+  /** When a write outside a transaction last ended. */
+  #writeEndedMs = -Infinity;
   #writeCount = 0;
+  /** Shared by the requests that expire before they begin, because a stack trace costs more than a put. */
+  #lateError: KvsError | undefined;
   /** Reads whose answers were dropped, and whether one of them is being repeated. */
   readonly #putOff: Repeatable<unknown>[] = [];
   #isRepeating = false;
@@ -148,7 +177,10 @@ export class Exchange extends ManyFields implements HandledRequest {
   #number: NumberedWrite | undefined;
   #traceparent: string | undefined;
   #arrivedMs = 0;
+  #isUrgent = false;
+  /** When the client gives up, and when the work stops. */
   #deadlineMs = 0;
+  #stopMs = 0;
   /** Requests of this frame, and those of them answered in their turn, by code. */
   readonly #begun: number[] = countsByCode();
   readonly #answeredAtOnce: number[] = countsByCode();
@@ -182,7 +214,7 @@ export class Exchange extends ManyFields implements HandledRequest {
   get context(): RequestContext {
     return {
       principal: this.#deps.principal,
-      deadlineMs: this.#deadlineMs,
+      deadlineMs: this.#stopMs,
       consistency: this.#consistency,
       at: this.#at,
       afterWrites: this.afterWrites,
@@ -253,24 +285,68 @@ export class Exchange extends ManyFields implements HandledRequest {
     return false;
   }
 
-  /** Whether another request may begin; if not, the connection waits for `settled` or for drainage. */
-  get canBegin(): boolean {
-    const { limits, outbox } = this.#deps;
-    if (this.#isHeld || outbox.isBlocked || outbox.isBeyondShare()) return false;
-    if (this.#inFlight.size - this.#pollCount >= limits.connectionRequestsMax) return false;
-    if (this.#isRepeating || this.#putOff.length > 0) return false;
-    return this.#inFlightBytes < limits.connectionBytesMax;
+  /** Whether no request at all may begin. The connection then waits for `settled` or for drainage. */
+  get isBlocked(): boolean {
+    const { outbox } = this.#deps;
+    if (this.#isHeld || outbox.isBlocked || outbox.isBeyondShare()) return true;
+    return this.#isRepeating || this.#putOff.length > 0;
+  }
+
+  /** Whether the connection has reached its limit of requests in flight, or of their bytes. */
+  get isFull(): boolean {
+    return this.#isShedding || this.#hasReached(1);
+  }
+
+  /** Whether requests that are not urgent are refused with `OVERLOADED`, instead of waiting. */
+  get isShedding(): boolean {
+    return this.#isShedding;
+  }
+
+  /**
+   * Call it while the connection cannot be read. Its writes may wait for one of its own transactions, whose commit is
+   * then behind unread requests. Those are refused until a write ends, so that the server reaches the commit.
+   */
+  shedIfStuck(nowMs: number): void {
+    if (this.#resume !== undefined || !this.transactions.isAwaited) return;
+    const oldest = this.#inFlight.toArray().find(({ kind }) => isAutocommitWrite(kind));
+    if (oldest === undefined) return;
+    this.#isShedding = nowMs - Math.max(oldest.arrivedMs, this.#writeEndedMs) >= STUCK_MS;
+  }
+
+  #hasReached(limitsFactor: number): boolean {
+    const { connectionRequestsMax, connectionBytesMax } = this.#deps.limits;
+    if (this.#inFlight.size - this.#pollCount >= limitsFactor * connectionRequestsMax) return true;
+    return this.#inFlightBytes >= limitsFactor * connectionBytesMax;
+  }
+
+  canBegin({ isUrgent }: ReceivedFrame): boolean {
+    return !this.isBlocked && (!this.isFull || isUrgent === true || this.isShedding);
+  }
+
+  /**
+   * Whether the first request of a lane may begin on a full connection. Urgent requests have a reserve as large as the
+   * limits. Beyond it, each open transaction may still have one request, because the reserve may wait for its locks.
+   */
+  mayOvertake(lane: Lane, code: number): boolean {
+    if (lane === "control") return !this.#hasReached(2) || code === RequestCode.PING;
+    const transaction = this.transactions.find(lane);
+    if (transaction === undefined) return false; // its BEGIN_AHEAD may still be queued
+    return !this.#hasReached(2) || transaction.isIdle || code === RequestCode.ROLLBACK;
+  }
+
+  isTurnSpent(): boolean {
+    return this.#deps.budget.isSpent();
   }
 
   /**
    * Handles the messages of a frame for as long as `canBegin`, and as many as one turn may take.
    *
-   * @param arrivedMs When the frame came: deadlines count from there.
-   * @param reservation Memory that was taken for the frame, if it is long.
    * @returns Whether it is read to its end.
    * @throws {KvsError} `PROTOCOL_MALFORMED` for an id that no answer could have.
    */
-  handle(reader: FrameReader, arrivedMs: number, reservation?: FrameReservation): boolean {
+  handle(frame: ReceivedFrame): boolean {
+    const { reader, arrivedMs, reservation } = frame;
+    this.#isUrgent = frame.isUrgent === true;
     this.#reader = reader;
     this.#reservation = reservation;
     this.#arrivedMs = arrivedMs;
@@ -281,8 +357,8 @@ export class Exchange extends ManyFields implements HandledRequest {
     let isEnd = false;
     let bytes = 0;
     for (let left = SLICE_REQUESTS; left > 0 && bytes < SLICE_BYTES && !isEnd; left--) {
-      if (!this.canBegin || (bytes > 0 && this.#isTurnSpent(left))) break;
-      isEnd = !this.#step(reader);
+      if (!this.canBegin(frame) || (bytes > 0 && this.#endsSlice(left))) break;
+      isEnd = !this.#step(frame);
       if (this.#resume !== undefined) break;
       bytes += reader.messageBytes;
     }
@@ -293,9 +369,10 @@ export class Exchange extends ManyFields implements HandledRequest {
   }
 
   /** Continues the paused request, or begins the next. False at the end of the frame. */
-  #step(reader: FrameReader): boolean {
+  #step({ reader, overtaken }: ReceivedFrame): boolean {
     const resume = this.#resume;
     if (resume === undefined && !reader.next()) return false;
+    if (overtaken?.has(reader.remaining) === true) return true;
     if (!isRequestId(reader.id)) {
       if (reader.id !== NO_REQUEST || this.#deps.traces === undefined) throw badId(reader.id);
       this.#deps.traces.read(reader);
@@ -318,14 +395,14 @@ export class Exchange extends ManyFields implements HandledRequest {
 
   /** As `InFlight.sequence`, of the request being handled. */
   get #sequence(): number {
-    return this.#number === undefined || this.#kind.isBound ? 0 : this.#number.sequence;
+    return this.#kind.isBound || this.#isUrgent ? 0 : (this.#number?.sequence ?? 0);
   }
 
   pause(resume: () => void): void {
     this.#resume = resume;
   }
 
-  #isTurnSpent(requestsLeft: number): boolean {
+  #endsSlice(requestsLeft: number): boolean {
     const isDue = this.#kind.code !== RequestCode.GET || requestsLeft % UNTIMED_GETS === 0;
     return isDue && this.#deps.budget.isSpent();
   }
@@ -471,6 +548,7 @@ export class Exchange extends ManyFields implements HandledRequest {
   /** Closes idle cursors, and answers requests whose deadline has passed. */
   sweep(nowMs: number): void {
     this.#deps.metrics.expiredCursors.add(this.cursors.expire(nowMs));
+    this.#fence.sweep(nowMs);
     for (const request of this.#inFlight.toArray()) {
       if (request.isAnswered || nowMs < request.deadlineMs) continue;
       request.isAnswered = true;
@@ -508,16 +586,24 @@ export class Exchange extends ManyFields implements HandledRequest {
     kind = this.#unwrap(kind, reader);
     this.#kind = kind;
     this.#deadlineMs = this.#arrivedMs + remainingMs;
+    this.#stopMs = this.#deadlineMs - this.#marginMs(remainingMs);
     this.#asked = undefined;
     if (this.#throttle !== undefined) this.#checkRates(this.#throttle, kind, reader);
     if (this.#sequence !== 0) this.#fence.admit(this.#number!);
     this.#checkAdmission(kind, reader);
+    if (this.#sequence !== 0) this.#fence.closeExpired(this.#number!, this.replica!);
     if (kind.isWrite) this.#writeCount++;
     this.#reservation?.requireFit(reader);
     this.#begun[kind.code]!++;
     const handler = handlerOf(kind.code);
     if (handler === undefined) this.#renew(reader);
     else handler(this, reader);
+  }
+
+  /** A resent write has no margin: stopping this copy says nothing about the earlier ones. */
+  #marginMs(remainingMs: number): number {
+    if (!isAutocommitWrite(this.#kind) || this.#number?.isRepeated === true) return 0;
+    return Math.min(remainingMs * RESPONSE_MARGIN.share, RESPONSE_MARGIN.maxMs);
   }
 
   /** BEGIN_AHEAD serial, claims?, options → as BEGIN. */
@@ -583,10 +669,17 @@ export class Exchange extends ManyFields implements HandledRequest {
     const { isClosing } = this.#deps;
     const admission = this.#admissionOf(kind) ?? this.#deps.admission;
     if (isClosing() && !ENDS_SOON.has(kind.code)) throw shuttingDown();
-    const isLate = this.#nowMs > this.#deadlineMs;
-    if (!isLate && (admission.hasCapacity || FREES_CAPACITY.has(kind.code))) return;
+    const isLate = this.#nowMs > this.#stopMs;
+    if (!isLate && ((admission.hasCapacity && !this.#isShed) || FREES_CAPACITY.has(kind.code)))
+      return;
     if (ENDS_TRANSACTION.has(kind.code)) this.transactions.discard(reader.uint());
-    throw isLate ? deadlineExceeded("none") : overloaded(admission);
+    if (!isLate) throw overloaded(admission);
+    if (this.#sequence !== 0) this.#fence.expired(this.#number!, this.#deadlineMs);
+    throw (this.#lateError ??= deadlineExceeded("none"));
+  }
+
+  get #isShed(): boolean {
+    return this.#isShedding && !this.#isUrgent;
   }
 
   /**
@@ -631,7 +724,11 @@ export class Exchange extends ManyFields implements HandledRequest {
     else this.#inFlightBytes -= request.bytes;
     this.#admissionOf(request.kind)?.leave(shortBytes(request));
     request.reservation?.release();
-    metrics.took(request.kind, clock.monotonicMs() - request.arrivedMs, 1);
+    const nowMs = clock.monotonicMs();
+    metrics.took(request.kind, nowMs - request.arrivedMs, 1);
+    if (!isAutocommitWrite(request.kind)) return;
+    this.#writeEndedMs = nowMs;
+    this.#isShedding = false;
   }
 
   #refuse(id: number, error: KvsError, sequence = 0): void {
@@ -668,37 +765,6 @@ function readNumber(reader: FrameReader): NumberedWrite {
 }
 
 function nothing(): void {}
-
-/** Requests that cost next to nothing, or free what others wait for. */
-const FREES_CAPACITY: ReadonlySet<RequestCode> = new Set([
-  RequestCode.PING,
-  RequestCode.CLUSTER_STATUS,
-  RequestCode.FOLLOW_NEXT,
-  RequestCode.CURSOR_CLOSE,
-  RequestCode.COMMIT,
-  RequestCode.ROLLBACK,
-]);
-
-/** Those, and what else releases locks. */
-const NEVER_LIMITED: ReadonlySet<RequestCode> = new Set([
-  ...FREES_CAPACITY,
-  RequestCode.PREPARE,
-  RequestCode.ROLLBACK_TO,
-]);
-
-/** Requests that end the transaction in their first field. */
-const ENDS_TRANSACTION: ReadonlySet<RequestCode> = new Set([
-  RequestCode.COMMIT,
-  RequestCode.PREPARE,
-  RequestCode.ROLLBACK,
-]);
-
-/** Requests that a closing server still accepts, so that clients can finish or close their cursors. */
-const ENDS_SOON: ReadonlySet<RequestCode> = new Set([
-  RequestCode.PING,
-  RequestCode.CURSOR_NEXT,
-  RequestCode.CURSOR_CLOSE,
-]);
 
 /** The bytes that count against the limit of short requests. A long frame has its own reservation. */
 function shortBytes({ reservation, bytes }: InFlight): number {

@@ -40,7 +40,7 @@ export class InFlightList {
 export interface InFlight {
   readonly id: number;
   readonly kind: RequestKind;
-  /** Its number, if it is a numbered write outside a transaction; else 0. */
+  /** Its number, if it is a numbered write that is neither urgent nor in a transaction; else 0. */
   readonly sequence: number;
   readonly bytes: number;
   readonly arrivedMs: number;

@@ -1,5 +1,5 @@
-import { type KvsError } from "@kvs/env";
-import { type NumberedWrite } from "@kvs/protocol";
+import { type KvsError, ignoreFailure } from "@kvs/env";
+import { type HostedReplica, type NumberedWrite } from "@kvs/protocol";
 
 /** Refusals that may be over a moment later, and after which the client repeats its writes in order. */
 const FENCING_CODES: ReadonlySet<string> = new Set(["NOT_LEADER", "OVERLOADED"]);
@@ -17,6 +17,26 @@ export class WriteFence {
   /** The lowest and the highest number of the writes that were refused since. */
   #lowest = 0;
   #highest = 0;
+  /** The writes that expired before they began, until their client's own timeout. */
+  #expired: { readonly write: NumberedWrite; readonly deadlineMs: number }[] = [];
+
+  /** Notes a write that is refused as too late. If that response is lost, its client resends it until `deadlineMs`. */
+  expired(write: NumberedWrite, deadlineMs: number): void {
+    this.#expired.push({ write, deadlineMs });
+  }
+
+  /** Records in the log that the expired writes had no effect, so that no copy can commit after the write that begins now. */
+  closeExpired({ session, floor }: NumberedWrite, replica: HostedReplica): void {
+    if (this.#expired.length === 0) return;
+    for (const { write } of this.#expired.splice(0)) {
+      const isSettled = write.session === session && write.sequence < floor;
+      if (!isSettled) replica.outcomeOf(write).catch(ignoreFailure);
+    }
+  }
+
+  sweep(nowMs: number): void {
+    this.#expired = this.#expired.filter(({ deadlineMs }) => deadlineMs > nowMs);
+  }
 
   /** Notes that the write with this number was answered with an error. */
   refused(sequence: number, error: KvsError): void {

@@ -56,7 +56,7 @@ test.for([
     const request = { id: 1, code: RequestCode.CLUSTER_JOIN, messageBytes: 0, wholeBytes: 0 };
     const reader = { ...request, next: () => codes.length === 0, uint: () => 1000 };
 
-    exchange.handle(reader as unknown as FrameReader, 0);
+    exchange.handle({ reader: reader as unknown as FrameReader, arrivedMs: 0 });
 
     expect(codes).toEqual([code]);
   },
