@@ -42,6 +42,7 @@ import { protocolError } from "../base/protocol-error.ts";
 import { ExecutorQueue, type Queue, queueNames } from "./queues/queue.ts";
 import { RawView } from "./deprecated.ts";
 import { type TransactionRunner, runTransaction } from "./transactions/run-transaction.ts";
+import { SlotWaiters } from "./transactions/slot-waiters.ts";
 import {
   checkTransactionOptions,
   type Isolation,
@@ -261,6 +262,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   readonly kv: KeyValue;
   /** What `close` waits for before it closes the executor. */
   readonly runningCommits: RunningCommits;
+  readonly #slotWaiters = new SlotWaiters();
   readonly #deps: ExecutorDatabaseDependencies;
   readonly #readers: LiveReaders;
   readonly #calls: Executor;
@@ -390,7 +392,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
       this.begin !== ExecutorDatabase.prototype.begin
         ? this.begin(given)
         : this.#beginAttempt(given, retryOf);
-    return runTransaction({ clock, random, begin }, body, options);
+    return runTransaction({ clock, random, begin, slotWaiters: this.#slotWaiters }, body, options);
   }
 
   /** A retry awaits its begin, which may wait for reservations and would use up the time of the first request. */

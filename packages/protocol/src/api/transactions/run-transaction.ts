@@ -1,4 +1,5 @@
 import { type Clock, KvsError, type Random, isKvsError, sleep } from "@kvs/env";
+import type { SlotWaiters } from "./slot-waiters.ts";
 import type { Transaction } from "./transaction.ts";
 import { badArgument, describeGiven } from "../../base/arguments.ts";
 import {
@@ -24,6 +25,8 @@ interface Attempt extends Pick<Transaction, "id" | "rollback"> {
 export interface TransactionRunner<T extends Attempt = Transaction> {
   readonly clock: Clock;
   readonly random: Random;
+  /** Shared by the calls of one database. */
+  readonly slotWaiters?: SlotWaiters;
   /** @param retryOf As `BeginOptions.retryOf`. */
   readonly begin: (options: Isolation | TransactionOptions, retryOf?: string) => Promise<T>;
 }
@@ -51,16 +54,38 @@ export async function runTransaction<R, T extends Attempt = Transaction>(
   for (let tries = 1; ; tries++) {
     try {
       tx = await runner.begin(begin, tx?.id);
-      return await runOnce(tx, body, sendsSingly);
+      const result = await runOnce(tx, body, sendsSingly);
+      noteEnd(runner);
+      return result;
     } catch (error) {
+      noteEnd(runner, error);
       const restMs = endMs - runner.clock.monotonicMs();
       if (!mayRepeat(error) || restMs <= 0 || tries === attempts) throw error;
       // A server whose limits cannot take the writes of `atCommit` together would refuse every attempt.
       sendsSingly ||= error.code === "OVERLOADED" || error.code === "RATE_LIMITED";
-      await sleep(runner.clock, Math.min(restMs, pauseMs * runner.random.nextFloat()));
+      await pauseAfter(runner, error, pauseMs * runner.random.nextFloat(), restMs);
       pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX);
     }
   }
+}
+
+function noteEnd({ slotWaiters }: TransactionRunner<Attempt>, error?: unknown): void {
+  if (error === undefined || !lacksSlot(error)) slotWaiters?.wakeOldest();
+}
+
+function pauseAfter(
+  { clock, slotWaiters }: TransactionRunner<Attempt>,
+  error: KvsError,
+  pauseMs: number,
+  restMs: number,
+): Promise<void> {
+  if (slotWaiters !== undefined && lacksSlot(error))
+    return slotWaiters.wait(clock, pauseMs, restMs);
+  return sleep(clock, Math.min(pauseMs, restMs));
+}
+
+function lacksSlot(error: unknown): boolean {
+  return isKvsError(error, "TOO_MANY_TRANSACTIONS", "TXN_TOO_MANY");
 }
 
 function mayRepeat(error: unknown): error is KvsError {
