@@ -41,6 +41,8 @@ export interface DiskFaultPlan {
   /** Every call takes this long at least, plus an exponential time of the mean. Default: 0. */
   readonly latencyMinMicros?: number;
   readonly latencyMeanMicros?: number;
+  /** Syncs and durable writes take this much longer, as on a throttled volume. Default: 0. */
+  readonly syncMicros?: number;
   /** The system can do a `tryReadAt` or `tryWriteAt` in its memory; else it answers `undefined`. */
   readonly inMemory?: number;
   /** A call takes up to `stallMaxMicros` (default: 30 s) longer. */

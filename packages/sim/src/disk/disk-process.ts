@@ -170,7 +170,7 @@ export class DiskProcess {
     verdict: DiskVerdict | undefined,
     settle: () => void,
   ): void {
-    const { micros, stallMicros } = this.verdicts.drawDelay();
+    const { micros, stallMicros } = this.verdicts.drawDelay(request.operation);
     const delay = micros + (verdict?.type === "delay" ? verdict.micros : 0);
     if (stallMicros > 0 || verdict?.type === "delay") this.count("disk.stall");
     const random = this.verdicts.stream("early");

@@ -3,6 +3,7 @@ import { type Random } from "@kvs/env";
 import { type DiskFaultPlan, type DiskOperation, type DiskVerdict } from "./disk-faults.ts";
 
 const STALL_MICROS_DEFAULT = 30_000_000;
+const SYNCS: ReadonlySet<DiskOperation> = new Set(["datasync", "syncDirectory", "writeDurableAt"]);
 
 /** One fault a plan may draw for a kind of call. */
 interface Drawing {
@@ -82,11 +83,12 @@ export class VerdictSource {
   }
 
   /** How long a call takes, and how much of that is a stall. */
-  drawDelay(): { readonly micros: number; readonly stallMicros: number } {
+  drawDelay(operation: DiskOperation): { readonly micros: number; readonly stallMicros: number } {
     const plan = this.#plan;
     if (plan === undefined) return NO_DELAY;
     const mean = plan.latencyMeanMicros ?? 0;
     let micros = plan.latencyMinMicros ?? 0;
+    if (SYNCS.has(operation)) micros += plan.syncMicros ?? 0;
     if (mean > 0) micros += -Math.log(1 - this.stream("latency").nextFloat()) * mean;
     let stallMicros = 0;
     if ((plan.stall ?? 0) > 0) {

@@ -24,7 +24,7 @@ function drawMany(
 test("without a plan, or with an empty one, nothing happens and takes no time", () => {
   for (const plan of [undefined, {}]) {
     expect(drawMany(plan, "readAt").every((verdict) => verdict === undefined)).toBe(true);
-    expect(new VerdictSource(plan, createRandom(1)).drawDelay().micros).toBe(0);
+    expect(new VerdictSource(plan, createRandom(1)).drawDelay("readAt").micros).toBe(0);
   }
 });
 
@@ -69,7 +69,7 @@ test("latency has its minimum and its mean, stalls their maximum", () => {
     { latencyMinMicros: 100, latencyMeanMicros: 1000, stall: 0.1, stallMaxMicros: 50 },
     createRandom(1),
   );
-  const delays = Array.from({ length: 4000 }, () => source.drawDelay());
+  const delays = Array.from({ length: 4000 }, () => source.drawDelay("readAt"));
 
   const mean = delays.reduce((sum, { micros }) => sum + micros, 0) / delays.length;
   expect(Math.min(...delays.map(({ micros }) => micros))).toBeGreaterThanOrEqual(100);
