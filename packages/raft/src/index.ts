@@ -56,7 +56,7 @@ export {
   type RaftOptions,
   type RaftSettings,
 } from "./core/raft-options.ts";
-export { type Role } from "./core/raft-state.ts";
+export { type ElectionCause, type Role } from "./core/raft-state.ts";
 export {
   type RaftEvent,
   type RaftEventMessage,

@@ -74,8 +74,7 @@ test("even on request, no majority of voters lags", () => {
 test("members of whom no majority answers are refused: nobody could ever commit them", () => {
   const stage = ledByOne();
   const { electionTicksMin } = stage.core(1).state.settings;
-  stage.do("crash n3", `tick n1 count=${electionTicksMin}`, "settle", "propose n1 a", "settle");
-  stage.do(`tick n1 count=${electionTicksMin}`, "settle", "propose n1 b", "settle");
+  stage.do("crash n3", "propose n1 a", "propose n1 b", `run count=${2 * electionTicksMin}`);
 
   expect(() => stage.core(1).changeMembership(remove(2))).toThrow(
     refusal("RAFT_VOTERS_SILENT", true),

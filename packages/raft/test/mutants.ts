@@ -311,7 +311,7 @@ export const mutants = [
     id: "raft.leads-with-hung-disk",
     breaks: "a leader whose disk hangs keeps leading",
     file: "packages/raft/src/core/step.ts",
-    find: "if (state.isDiskHung) {",
+    find: "if (tickSlowDisk(state)) {",
     replace: "if (state.ticks < 0) {",
     tests: { "packages/raft/test/rules.test.ts": "a leader whose disk hangs makes way" },
   },

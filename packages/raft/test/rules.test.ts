@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 
 import { packPayloads } from "../src/core/entry.ts";
+import { type AppendResponse } from "../src/core/message.ts";
 import { Stage } from "./stage.ts";
 
 const PAPER = "preVote=off checkQuorum=off";
@@ -376,6 +377,16 @@ test("a leader whose disk hangs makes way", () => {
   expect([stage.core(1).role, stage.core(2).role]).toEqual(["follower", "leader"]);
 });
 
+test("a leader whose disk hangs stays while no other disk is faster, but not for ever", () => {
+  const stage = ledByOne(`${PAPER} diskStallTicks=20`);
+  stage.do("slow n1", "slow n2", "slow n3", "propose n1 a", "settle");
+
+  stage.core(1).tick(0, 1999);
+  expect(stage.core(1).role).toBe("leader");
+  stage.core(1).tick();
+  expect(stage.core(1).role).toBe("follower");
+});
+
 test("a node that lost entries neither votes nor campaigns", () => {
   const stage = new Stage(`nodes=3 ${PAPER}`);
   stage.do("node n1 term=1 log=(1,1,1)", "node n2 term=1 log=(1,1)", "node n3 term=1 log=(1,1,1)");
@@ -387,11 +398,15 @@ test("a node that lost entries neither votes nor campaigns", () => {
 });
 
 test("a long write, and those behind it, get more time before the disk counts as hung", () => {
-  const core = ledByOne(`${PAPER} diskStallTicks=20`).core(1);
+  const stage = ledByOne(`${PAPER} diskStallTicks=20`);
+  const [core, follower] = [stage.core(1), stage.core(2)];
   const [long] = [10 << 20, 1].map((bytes) => {
     core.propose(packPayloads([new Uint8Array(bytes)]));
     return core.ready()!;
   });
+  for (const message of long!.messages) if (message.to === 2) follower.step(message);
+  const [response] = follower.ready()!.afterPersist;
+  core.step({ ...response, matchIndex: core.lastIndex } as AppendResponse);
 
   core.tick(0, 50);
   core.persisted(long!.number);

@@ -7,12 +7,13 @@
  *   └──────────┘ ◀─────────── └───────────────┘              └───────────┘   voted      └────────┘
  *        ▲      refused, or a leader is heard                      │                         │
  *        └─────────────────────────────────────────────────────────┴─────────────────────────┘
- *            a newer term, a leader of this term, no quorum heard, disk hung, or removed
+ *            a newer term, a leader of this term, no quorum heard, a slow disk, or removed
  *
  * 1. A node votes once in a term, also across a crash. So a term has one leader at most.
  * 2. A node refuses its vote to a log that is worse than its own. A quorum holds what is committed, and so does
  *    whoever that quorum elects.
  * 3. All else here is about elections that come soon, and that end: nothing else rests on a clock but leases.
+ *    failure-detector.ts decides how long a node waits.
  *
  * Sources: Ongaro & Ousterhout (2014), §5.1, §5.2, §5.4.1, figure 4; Ongaro's dissertation, §3.10 (transfer), §4.2.3
  * (a heard leader is protected), §6.2 (check of the quorum), §9.6 (pre-vote).
@@ -22,11 +23,17 @@ import { assert } from "@kvs/env";
 import { appendTermStart } from "./append.ts";
 import { isVoter, isWitness } from "./configuration.ts";
 import { type LogIndex, NOBODY, type NodeId, type Term } from "./ids.ts";
-import { Leadership, leadershipOf, type Progress } from "./leadership.ts";
+import {
+  ackedRoundOf,
+  hasCommittedOwnTerm,
+  Leadership,
+  leadershipOf,
+  type Progress,
+} from "./leadership.ts";
 import { type TimeoutNow, type VoteRequest, type VoteResponse } from "./message.ts";
 import { voteResult } from "./quorum.ts";
 import { invalidTransfer, notLeader } from "./raft-error.ts";
-import { type RaftState } from "./raft-state.ts";
+import { type RaftState, type ResignationCause } from "./raft-state.ts";
 import { trace } from "./raft-trace.ts";
 import { abortReads, forgoLease } from "./reads.ts";
 import { sendAfterPersist, sendNow, sendWithTerm } from "./ready.ts";
@@ -48,6 +55,9 @@ const WITHDRAWN_TIMEOUTS = 4;
 
 /** The election timeout passed: asks for votes, or waits another time if it may not. */
 export function onElectionTimeout(state: RaftState): void {
+  // Its vote is still on the way to the disk, so the election has not begun: a new term would only start that again.
+  if (state.voteNumber !== 0 && state.leader === NOBODY) return;
+  noteElectionCause(state);
   if (!canCampaign(state)) {
     // It may not lead, but nor does it protect a leader that it no longer hears.
     becomeFollower(state, state.term, NOBODY);
@@ -58,10 +68,16 @@ export function onElectionTimeout(state: RaftState): void {
     return;
   // A vote for oneself is a vote, too: it may be promised to the leader whose silence was waited out.
   if (state.ticks < state.voteBarrierTick && !state.isSoleVoter) return;
-  // Its own vote decides, and is on the way to the disk: a new term would only begin that anew.
-  if (state.isSoleVoter && state.role === "candidate") return;
   if (state.settings.preVote) preCampaign(state);
   else campaign(state, false);
+}
+
+/** Keeps the first cause through failed pre-votes. */
+function noteElectionCause(state: RaftState): void {
+  const { leader, detector } = state;
+  if (detector.isElectionOpen) state.electionCause = { type: "election-failed" };
+  else if (leader === NOBODY) state.electionCause ??= { type: "no-leader" };
+  else state.electionCause ??= { type: "leader-silent", leader, silentTicks: detector.silentTicks };
 }
 
 /** Whether the node may try to lead: a voter with data, sound, and with a disk that answers. */
@@ -134,13 +150,14 @@ function requestVotes(
 
 /** Answers whether this node would vote for the sender, and then lets it go first. */
 export function stepPreVoteRequest(state: RaftState, request: VoteRequest): void {
-  const granted =
-    request.term > state.term &&
-    !isLeaderProtected(state, request) &&
-    mayVote(state) &&
-    isUpToDate(state, request);
+  const isFree = request.term > state.term && !isLeaderProtected(state, request) && mayVote(state);
+  const granted = isFree && isUpToDate(state, request);
   sendWithTerm(state, respond(state, request, granted));
   if (granted) giveWay(state, request);
+  else if (isFree && state.leader !== NOBODY && isVoter(state.membership.current, request.from)) {
+    // Only its log keeps the sender from winning. A timeout that has grown on this node alone must not delay the failover.
+    useConfiguredTimeout(state);
+  }
 }
 
 /**
@@ -167,7 +184,7 @@ function giveWay(state: RaftState, request: VoteRequest): void {
     state.electionTimeout = 0;
   }
   state.hasGivenWay = true;
-  postponeCampaign(state);
+  postponeCampaign(state, state.voteTicks);
 }
 
 /** Whether the request is void because this node hears a leader. Asked before terms are compared. */
@@ -217,6 +234,7 @@ function castVote(state: RaftState, candidate: NodeId): void {
   assert(state.votedFor === NOBODY || state.votedFor === candidate, "a node votes once in a term");
   if (state.votedFor === candidate) return;
   state.votedFor = candidate;
+  state.voteNumber = Infinity;
   state.isHardStateDirty = true;
 }
 
@@ -238,6 +256,9 @@ function respond(state: RaftState, request: VoteRequest, granted: boolean): Vote
 /** Counts an answer, in the election that it is about and in no other: the same term, and a promise is no vote. */
 export function stepVoteResponse(state: RaftState, response: VoteResponse): void {
   if (!isOpen(state, response)) {
+    if (response.granted && !response.isPreVote) {
+      state.detector.receivedLateVote(state.ticks - state.votedTick);
+    }
     state.drop("unexpected");
     return;
   }
@@ -266,8 +287,22 @@ function recordVote(state: RaftState, from: NodeId, granted: boolean): void {
   if (!election.votes.has(from)) election.votes.set(from, granted);
 }
 
-/** The vote for oneself is durable: it counts from now on. */
-export function onOwnVotePersisted(state: RaftState): void {
+/**
+ * This term's vote is durable, so its request or response leaves now, and the wait for the election's result begins. A vote
+ * for oneself counts from now on.
+ */
+export function onVotePersisted(state: RaftState): void {
+  state.voteNumber = 0;
+  if (state.leader !== NOBODY) return;
+  state.votedTick = state.ticks;
+  state.detector.voted();
+  const { drawnTicks, detector, settings } = state;
+  // The extra time is spread like the timeout, or slow candidates would split the votes again.
+  const extraTicks = Math.round((state.voteTicks * drawnTicks) / settings.electionTicksMin);
+  state.electionTimeout = drawnTicks + detector.raisedTicks + extraTicks;
+  state.electionElapsed = 0;
+  state.hasWaitBegun = true;
+  if (state.role !== "candidate") return;
   recordVote(state, state.self, true);
   onVote(state);
 }
@@ -343,10 +378,17 @@ export function sendFetch(state: RaftState, to: NodeId, prevIndex: LogIndex): vo
 
 /** Leader, each tick: once per election timeout, looks whom it has heard since the last time, and steps down if that is no quorum. */
 export function tickCheckQuorum(state: RaftState): void {
-  state.electionElapsed++;
-  if (state.electionElapsed < state.settings.electionTicksMin) return;
-  state.electionElapsed = 0;
+  const { detector } = state;
   const leading = leadershipOf(state);
+  const quorumRound = leading.voters.committed(ackedRoundOf);
+  if (quorumRound > leading.quorumRound || leading.asksToHibernate)
+    detector.heardLeader(state.self);
+  leading.quorumRound = quorumRound;
+  // The first responses may take as long as the votes did.
+  const graceTicks = hasCommittedOwnTerm(state) ? 0 : detector.backoffTicks;
+  state.electionElapsed++;
+  if (state.electionElapsed < detector.timeoutTicks + graceTicks) return;
+  state.electionElapsed = 0;
   leading.own.isActive = true;
   leading.hasStalled = false;
   const isHeard = isQuorumActive(state);
@@ -356,7 +398,7 @@ export function tickCheckQuorum(state: RaftState): void {
   }
   if (isHeard || !state.settings.checkQuorum) return;
   // It may still be heard by them: then nobody has to wait out its silence.
-  handOver(state);
+  handOver(state, "no-quorum");
 }
 
 /** Whether a quorum was heard since the last check. */
@@ -373,15 +415,21 @@ function activityOf(progress: Progress): number {
  * Steps down, and asks the voter that is known to have most entries to take over at once. A leader that hears
  * nobody does not know who has the last ones: whoever is asked and lacks some does nothing (`stepTimeoutNow`).
  */
-export function handOver(state: RaftState): void {
+export function handOver(state: RaftState, cause: ResignationCause): void {
+  const successor = bestSuccessor(state);
+  if (successor !== undefined) sendTimeoutNow(state, successor.id);
+  stepDown(state);
+  state.electionCause = { type: cause };
+}
+
+/** Of the other nodes that can lead, the one that is known to have most entries. */
+export function bestSuccessor(state: RaftState): Progress | undefined {
   const { others } = leadershipOf(state);
   const { current } = state.membership;
   const able = others.filter(
     ({ id, isWithdrawn }) => isVoter(current, id) && !isWitness(current, id) && !isWithdrawn,
   );
-  const successor = able.toSorted((one, other) => other.matchIndex - one.matchIndex)[0];
-  if (successor !== undefined) sendTimeoutNow(state, successor.id);
-  stepDown(state);
+  return able.toSorted((one, other) => other.matchIndex - one.matchIndex)[0];
 }
 
 /** Begins to pass leadership to a voter with data. */
@@ -412,7 +460,7 @@ export function tickLeadershipTransfer(state: RaftState): void {
   const leading = leadershipOf(state);
   if (leading.transfer === undefined) return;
   leading.transfer.ticks++;
-  if (leading.transfer.ticks < state.settings.electionTicksMax) return;
+  if (leading.transfer.ticks < state.exchangeTicks) return;
   leading.transfer = undefined;
 }
 
@@ -435,6 +483,7 @@ export function stepTimeoutNow(state: RaftState, request: TimeoutNow): void {
     state.drop("unsuitable-transfer");
     return;
   }
+  state.electionCause = { type: "handed-over", leader: request.from };
   campaign(state, true);
 }
 
@@ -453,7 +502,7 @@ export function stepTimeoutNow(state: RaftState, request: TimeoutNow): void {
 /** A leader that withdraws ends its term at once, so nothing that was computed from its state is appended afterwards. */
 export function setWithdrawn(state: RaftState, isWithdrawn: boolean): void {
   state.isWithdrawn = isWithdrawn;
-  if (isWithdrawn && state.role === "leader") handOver(state);
+  if (isWithdrawn && state.role === "leader") handOver(state, "withdrawn");
 }
 
 /** Withdrawn leader, each tick: passes leadership to a voter that answers and has all entries. */
@@ -474,7 +523,7 @@ export function tickWithdrawnLeader(state: RaftState): void {
 export function becomeFollower(state: RaftState, term: Term, leader: NodeId): void {
   assert(term >= state.term, "the term never goes back");
   const isNewTerm = term !== state.term;
-  if (isNewTerm || leader !== state.leader) abortReads(state);
+  if (isNewTerm || leader !== state.leader) leaveLeader(state);
   if (isNewTerm) enterTerm(state, term, NOBODY);
   const wasFollower = state.role === "follower";
   // Only a leader that is heard, or a vote that is given, makes a follower wait (Raft paper §5.2): if each
@@ -519,6 +568,8 @@ function becomeLeader(state: RaftState): void {
   assert(state.role === "candidate", "only a candidate is elected");
   state.role = "leader";
   state.leader = state.self;
+  state.detector.heardLeader(state.self);
+  state.electionCause = undefined;
   state.election = undefined;
   restartElectionTimer(state);
   const leading = new Leadership(state);
@@ -529,17 +580,23 @@ function becomeLeader(state: RaftState): void {
 }
 
 function beginElection(state: RaftState): void {
-  if (state.leader !== NOBODY) abortReads(state);
+  if (state.leader !== NOBODY) leaveLeader(state);
   state.leader = NOBODY;
   state.leading = undefined;
   state.isHibernating = false;
-  state.election = { votes: new Map(), ownVoteNumber: 0, bestRefusal: undefined };
+  state.election = { votes: new Map(), bestRefusal: undefined };
   restartElectionTimer(state);
+}
+
+function leaveLeader(state: RaftState): void {
+  abortReads(state);
+  state.detector.lostLeader();
 }
 
 function enterTerm(state: RaftState, term: Term, votedFor: NodeId): void {
   state.term = term;
   state.votedFor = votedFor;
+  state.voteNumber = votedFor === NOBODY ? 0 : Infinity;
   state.isHardStateDirty = true;
   state.hasGivenWay = false;
 }
@@ -569,7 +626,14 @@ export function waitAfterStall(state: RaftState, count: number): void {
 }
 
 /** Does not campaign before a leader had the time to send two heartbeats, or a candidate to be elected. */
-function postponeCampaign(state: RaftState): void {
-  const earliest = state.electionElapsed + 2 * state.settings.heartbeatTicks;
+function postponeCampaign(state: RaftState, extraTicks = 0): void {
+  const earliest = state.electionElapsed + 2 * state.settings.heartbeatTicks + extraTicks;
   if (state.electionTimeout < earliest) state.electionTimeout = earliest;
+}
+
+/** There is more against the leader than its silence, so this wait ends as if the timeout had not grown. */
+export function useConfiguredTimeout(state: RaftState): void {
+  if (state.hasGivenWay) return;
+  const soon = state.electionElapsed + 2 * state.settings.heartbeatTicks;
+  state.electionTimeout = Math.min(state.electionTimeout, Math.max(state.drawnTicks, soon));
 }

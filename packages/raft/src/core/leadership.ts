@@ -49,6 +49,8 @@ export class Leadership {
   hasStalled = false;
   /** The last round of heartbeats that was sent; rounds begin at 1 in each term. */
   round = 0;
+  /** The last one that a quorum had answered at the last tick. */
+  quorumRound = 0;
   /** The first round for reads of this tick, which went to all voters. */
   fullRound: number | undefined;
   /** The voters whose answers made the quorum for it. Only they are asked for the tick's later reads. */

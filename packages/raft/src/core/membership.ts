@@ -124,7 +124,7 @@ export function afterCommit(state: RaftState): void {
   if (isVoter(membership.current, state.self)) return;
   // It led without counting itself. The others hear of the commit before it leaves.
   broadcastAppends(state);
-  handOver(state);
+  handOver(state, "removed");
 }
 
 /** Proposes the end of a joint configuration that is committed. */
@@ -141,13 +141,13 @@ export function tickLearners(state: RaftState): void {
     progress.roundTicks++;
     if (progress.roundEnd === 0) progress.roundEnd = state.log.lastIndex; // the first round
     // A learner that died ends no round any more.
-    if (progress.roundTicks > state.settings.electionTicksMax) progress.isCaughtUp = false;
+    if (progress.roundTicks > state.exchangeTicks) progress.isCaughtUp = false;
     if (progress.matchIndex < progress.roundEnd) continue;
     // Ongaro's dissertation §4.2.1: a round brings what was there when it began; a short one is close.
     progress.isCaughtUp =
       progress.state === "replicate" &&
       progress.isActive &&
-      progress.roundTicks <= state.settings.electionTicksMax;
+      progress.roundTicks <= state.exchangeTicks;
     progress.roundEnd = state.log.lastIndex;
     progress.roundTicks = 0;
     if (progress.isCaughtUp) promote(state, id);

@@ -19,7 +19,7 @@ import {
   beginLeadershipTransfer,
   continueTransfer,
   isEligible,
-  onOwnVotePersisted,
+  onVotePersisted,
   setWithdrawn,
 } from "./election.ts";
 import {
@@ -38,7 +38,7 @@ import { afterCommit, type MembershipChangeOptions, proposeChange } from "./memb
 import { type Message, type NodeFormats } from "./message.ts";
 import { batchTooLarge, notLeader, overloaded, transferring } from "./raft-error.ts";
 import { type RaftOptions } from "./raft-options.ts";
-import { RaftState, type Role } from "./raft-state.ts";
+import { type PendingWrite, RaftState, type Role } from "./raft-state.ts";
 import { trace } from "./raft-trace.ts";
 import { confirmsLeaseRead, flushReads, type LeaseRead, openLeaseRead, openRead } from "./reads.ts";
 import { type NextReady, type Ready, sendAcknowledgement } from "./ready.ts";
@@ -376,7 +376,8 @@ function takeReady(state: RaftState, holdsApply: boolean): Ready | undefined {
   const number = isWrite || isWaiting ? ++state.lastNumber : 0;
   const hardState = takeHardState(state);
   const { cutFrom, entries } = state.log.takeUnhanded();
-  if (number !== 0) notePending(state, number, weightOf(entries), next.repairs);
+  if (number !== 0)
+    notePending(state, weightOf(entries), { number, repairs: next.repairs, hasContent: isWrite });
   state.takeNextReady();
   trace(state, "Ready");
   const { messages, afterPersist, newBase, repairs, receivedChunks, install } = next;
@@ -422,6 +423,7 @@ function onPersisted(state: RaftState, number: number): void {
     const write = pendingWrites[count]!;
     count++;
     log.persisted(write.lastIndex);
+    noteSynced(state, write);
     if (write.term > state.durableTerm) state.durableTerm = write.term;
     for (const batch of write.repairs) {
       log.repaired(batch.firstIndex, lastIndexOf(batch));
@@ -432,7 +434,7 @@ function onPersisted(state: RaftState, number: number): void {
   // A withdrawn node may apply nothing for days. It reads the entries back from its log afterwards.
   if (state.isWithdrawn && state.appliedIndex < state.handedIndex) log.evict(0, state.commitIndex);
   if (isRepaired) acknowledgeRepair(state);
-  if (state.role === "candidate" && isOwnVoteIn(state, number)) onOwnVotePersisted(state);
+  if (state.voteNumber !== 0 && state.voteNumber <= number) onVotePersisted(state);
   if (state.role === "leader") onLeaderPersisted(state);
 }
 
@@ -451,9 +453,12 @@ function onLeaderPersisted(state: RaftState): void {
   if (leading.hasWitnesses) updateStableIndex(state);
 }
 
-function isOwnVoteIn(state: RaftState, number: number): boolean {
-  const own = state.election?.ownVoteNumber ?? 0;
-  return own !== 0 && own <= number;
+/** Measures a sync by the first of the writes that share it. */
+function noteSynced(state: RaftState, write: PendingWrite): void {
+  const { ticks, syncedTick } = state;
+  if (!write.hasContent || ticks === syncedTick) return;
+  state.detector.lastSyncTicks = Math.max(0, ticks - Math.max(write.tick, syncedTick));
+  state.syncedTick = ticks;
 }
 
 /** The leader was told only of what came before the damage. */
@@ -491,18 +496,17 @@ const DISK_BYTES_PER_TICK: number = 256 << 10;
 
 function notePending(
   state: RaftState,
-  number: number,
   bytes: number,
-  repairs: readonly EntryBatch[],
+  { number, repairs, hasContent: isWrite }: Pick<PendingWrite, "number" | "repairs" | "hasContent">,
 ): void {
   const { pendingWrites, log, term, ticks } = state;
   const tick = Math.max(
     ticks + Math.floor(bytes / DISK_BYTES_PER_TICK),
     pendingWrites.at(-1)?.tick ?? 0,
   );
-  pendingWrites.push({ number, lastIndex: log.lastIndex, term, tick, repairs });
-  const { election } = state;
-  if (state.role === "candidate" && election?.ownVoteNumber === 0) election.ownVoteNumber = number;
+  const { lastIndex } = log;
+  pendingWrites.push({ number, lastIndex, term, tick, repairs, hasContent: isWrite, peerTicks: 0 });
+  if (state.voteNumber === Infinity) state.voteNumber = number;
 }
 
 function hasContent(state: RaftState, next: NextReady): boolean {

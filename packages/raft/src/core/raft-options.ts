@@ -8,7 +8,7 @@ import type { RaftObserver } from "./raft-trace.ts";
 
 /** What each setting trades is in docs/raft.md. */
 export interface RaftSettings {
-  /** Shortest silence of a leader after which a follower campaigns. */
+  /** Shortest silence of a leader after which a follower campaigns. Observed delays raise both ends of the range. */
   readonly electionTicksMin: number;
   /** Longest such silence; the actual one is drawn anew each time. */
   readonly electionTicksMax: number;
@@ -36,7 +36,10 @@ export interface RaftSettings {
   readonly snapshotChunkBytes: number;
   /** Silence of a peer after which a chunk of a snapshot is sent again. */
   readonly snapshotRetryTicks: number;
-  /** How long a write may be under way before the disk counts as hung. It gets a tick more for each 256 KiB. */
+  /**
+   * How long a write may be under way before the disk counts as hung. It gets a tick more for each 256 KiB. The node then does
+   * not campaign, and a leader hands over if another voter's disk is much faster.
+   */
   readonly diskStallTicks: number;
   /** Idle time after which a group hibernates; 0: never. */
   readonly quietAfterTicks: number;

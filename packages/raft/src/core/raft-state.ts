@@ -11,6 +11,7 @@ import { ManyFields, assert, type Random } from "@kvs/env";
 
 import { Membership } from "./configuration.ts";
 import { type EntryBatch } from "./entry.ts";
+import { FailureDetector } from "./failure-detector.ts";
 import { type GroupId, type LogIndex, NOBODY, type NodeId, type Term } from "./ids.ts";
 import { type HibernatingLeadership, Leadership } from "./leadership.ts";
 import { RaftLog } from "./log.ts";
@@ -31,7 +32,19 @@ export interface PendingWrite {
   /** When it was handed out, plus the time that its length, or that of a write before it, may take. */
   readonly tick: number;
   readonly repairs: readonly EntryBatch[];
+  /** False if the Ready only holds back messages until earlier ones are durable. */
+  readonly hasContent: boolean;
+  /** On a leader: how long its fastest successor took to acknowledge these entries, or has taken so far. */
+  peerTicks: number;
 }
+
+/** Why a node began an election, or gave up its leadership. */
+export type ElectionCause =
+  | { readonly type: "leader-silent"; readonly leader: NodeId; readonly silentTicks: number }
+  | { readonly type: "connection-lost" | "handed-over"; readonly leader: NodeId }
+  | { readonly type: "no-leader" | "election-failed" | ResignationCause };
+
+export type ResignationCause = "slow-disk" | "no-quorum" | "withdrawn" | "removed";
 
 /** Reads that this follower asked its leader to confirm. */
 export interface ForwardedRead {
@@ -50,8 +63,6 @@ export interface IncomingSnapshot {
 export interface Election {
   /** Who answered, and how. */
   readonly votes: Map<NodeId, boolean>;
-  /** The Ready that carries the vote for oneself; 0 while none does. */
-  ownVoteNumber: number;
   /** The refusal of the witness with the best log, if that is better than this node's. */
   bestRefusal: VoteResponse | undefined;
 }
@@ -70,6 +81,7 @@ export class RaftState extends ManyFields {
   readonly observer: RaftObserver | undefined;
   readonly log: RaftLog;
   readonly membership: Membership;
+  readonly detector: FailureDetector;
   #nextReady: NextReady | undefined;
 
   role: Role = "follower";
@@ -95,6 +107,16 @@ export class RaftState extends ManyFields {
   /** Follower: ticks since the leader was heard. Leader: since the quorum was checked. */
   electionElapsed = 0;
   electionTimeout = 0;
+  /** What was drawn for `electionTimeout` from the configured range. */
+  drawnTicks = 0;
+  /** Absent once this node has heard a leader, or has been elected. */
+  electionCause: ElectionCause | undefined;
+  /** The Ready that makes this term's vote durable; Infinity until there is one, and 0 if no vote is on its way to the disk. */
+  voteNumber = 0;
+  /** When the last vote became durable. */
+  votedTick = 0;
+  /** When the last sync ended. */
+  syncedTick = 0;
   /** Whether `electionElapsed` was restarted since the last call of `tick`. */
   hasWaitBegun = false;
   /** Whether it let another node campaign first, since it heard a leader or entered its term. */
@@ -146,6 +168,7 @@ export class RaftState extends ManyFields {
   constructor(options: RaftOptions) {
     super();
     this.settings = checkOptions(options);
+    this.detector = new FailureDetector(this.settings);
     const { image: loaded } = options;
     this.self = options.self;
     this.group = options.group;
@@ -180,8 +203,25 @@ export class RaftState extends ManyFields {
   drawElectionTimeout(): void {
     const { electionTicksMin, electionTicksMax } = this.settings;
     const spread = electionTicksMax - electionTicksMin + 1;
-    const drawn = electionTicksMin + this.random.below(spread);
-    this.electionTimeout = this.isSoleVoter ? 1 : drawn;
+    this.drawnTicks = electionTicksMin + this.random.below(spread);
+    this.electionTimeout = this.isSoleVoter ? 1 : this.drawnTicks + this.detector.raisedTicks;
+  }
+
+  /** For how long the sync under way has run; 0 if there is none. */
+  get syncingTicks(): number {
+    const oldest = this.#pendingWrites?.[0];
+    if (oldest === undefined) return 0;
+    return Math.max(0, this.ticks - Math.max(oldest.tick, this.syncedTick));
+  }
+
+  /** The extra time for a peer's response that has to be synced first. Its disk is assumed to be like this node's. */
+  get voteTicks(): number {
+    return this.detector.voteTicks(this.syncingTicks);
+  }
+
+  /** The effective `electionTicksMax`, for an exchange with peers that may involve their disks. */
+  get exchangeTicks(): number {
+    return this.settings.electionTicksMax + this.detector.raisedTicks + this.voteTicks;
   }
 
   /** Whether this node decides alone: there is nobody to wait for, or who could lead instead. */
@@ -194,12 +234,16 @@ export class RaftState extends ManyFields {
   get hearsLeader(): boolean {
     if (this.ticks < this.voteBarrierTick) return true;
     if (this.leader === NOBODY) return false;
-    return this.isHibernating || this.electionElapsed < this.settings.electionTicksMin;
+    if (this.isHibernating || this.role === "leader") return true;
+    return this.electionElapsed < this.settings.electionTicksMin;
   }
 
   /** The leader spoke: this node waits anew, and with leases promises to vote for nobody else. */
   hearLeader(): void {
+    this.detector.heardLeader(this.leader);
     this.electionElapsed = 0;
+    this.electionTimeout = this.drawnTicks + this.detector.raisedTicks;
+    this.electionCause = undefined;
     this.hasWaitBegun = true;
     this.hasGivenWay = false;
     if (this.settings.lease === undefined) return;

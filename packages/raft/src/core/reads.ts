@@ -168,7 +168,7 @@ export function tickForwardedReads(state: RaftState): void {
   for (const read of forwardedReads) read.ticks++;
   while (forwardedReads.length > 0) {
     const oldest = forwardedReads[0]!;
-    if (oldest.ticks < state.settings.electionTicksMax) return;
+    if (oldest.ticks < state.exchangeTicks) return;
     forwardedReads.shift();
     state.nextReady.failedReads.push(oldest.context);
   }

@@ -161,7 +161,7 @@ export function tickTransfer(state: RaftState, progress: Progress): void {
   }
   transfer.silentTicks++;
   if (transfer.silentTicks % state.settings.snapshotRetryTicks !== 0) return;
-  if (!progress.isActive && transfer.silentTicks > 4 * state.settings.snapshotRetryTicks) {
+  if (isSilent(progress) && transfer.silentTicks > 4 * state.settings.snapshotRetryTicks) {
     waitForPeer(progress); // it is gone; the log need not wait for it
     return;
   }

@@ -25,6 +25,7 @@ import {
   tickCheckQuorum,
   tickLeadershipTransfer,
   tickWithdrawnLeader,
+  useConfiguredTimeout,
   waitAfterStall,
 } from "./election.ts";
 import { broadcastHeartbeat, stepHeartbeatRequest, stepHeartbeatResponse } from "./heartbeat.ts";
@@ -58,6 +59,7 @@ import {
 } from "./reads.ts";
 import { sendWithTerm } from "./ready.ts";
 import { stepFetchRequest, stepFetchResponse, tickFetch } from "./repair.ts";
+import { tickSlowDisk } from "./slow-disk.ts";
 import { stepSnapshotRequest, stepSnapshotResponse, tickTransfer } from "./snapshot.ts";
 import { findMessageProblem } from "./validate.ts";
 
@@ -71,6 +73,7 @@ export function step(state: RaftState, message: Message): void {
     return;
   }
   traceReceive(state, message);
+  state.detector.received(message.from, state.self);
   const isTermless = message.type === "fetch-request" || message.type === "fetch-response";
   if (!isTermless && !compareTerms(state, message)) return;
   if (isWaking(message) && (state.isHibernating || state.leading?.asksToHibernate === true)) {
@@ -229,6 +232,7 @@ export function onTick(state: RaftState, nowMs: number, count: number): void {
 function tickOnce(state: RaftState, isWaiting: boolean): void {
   state.ticks++;
   if (state.isHibernating) return;
+  state.detector.tick(state.role === "leader");
   tickFetch(state);
   if (state.role === "leader") {
     tickLeader(state);
@@ -240,9 +244,8 @@ function tickOnce(state: RaftState, isWaiting: boolean): void {
 }
 
 function tickLeader(state: RaftState): void {
-  if (state.isDiskHung) {
-    // Nobody knows whether the disk comes back; others' disks may well answer.
-    handOver(state);
+  if (tickSlowDisk(state)) {
+    handOver(state, "slow-disk");
     return;
   }
   tickCheckQuorum(state);
@@ -272,6 +275,9 @@ function tickHeartbeat(state: RaftState, count: number): void {
 export function onPeerLost(state: RaftState, peer: NodeId): void {
   wake(state, peer);
   if (peer !== state.leader || state.leading !== undefined) return;
+  if (state.detector.silentTicks < state.settings.electionTicksMin) state.detector.leaderFailed();
+  state.electionCause ??= { type: "connection-lost", leader: peer };
+  useConfiguredTimeout(state);
   // Its silence is certain: nobody needs to wait it out. A lease, though, was promised.
   if (state.settings.lease !== undefined) return;
   state.electionElapsed = Math.max(state.electionElapsed, state.settings.electionTicksMin);
@@ -279,6 +285,7 @@ export function onPeerLost(state: RaftState, peer: NodeId): void {
 
 /** The event loop stood still for `count` ticks. Nobody knows who else leads since: no lease counts. */
 export function onStall(state: RaftState, count: number): void {
+  if (!state.isHibernating) state.detector.stalled(count);
   waitAfterStall(state, count);
   // On a busy machine one stall follows another, with too few ticks between them for a heartbeat.
   if (state.role === "leader" && !state.isHibernating) tickHeartbeat(state, count);

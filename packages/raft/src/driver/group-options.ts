@@ -95,7 +95,6 @@ function settingsOf(host: Pick<NodeHost, "settings">, { settings }: GroupOptions
   const known = host.settings.get(settings);
   if (known !== undefined) return known;
   const { electionTicksMax } = { ...DEFAULT_SETTINGS, ...settings };
-  // A leader whose disk hangs for longer than others would wait for it is none.
   const complete = completeSettings({
     ...DEFAULT_SETTINGS,
     diskStallTicks: electionTicksMax,

@@ -96,6 +96,7 @@ export class MultiRaft extends ManyFields implements AsyncDisposable {
       peerLost: (peer) => {
         for (const each of this.#nodes.values()) this.#guard(each, () => each.peerLost(peer));
       },
+      extraSilenceMs: () => this.#raisedTicks() * this.#tickMs,
     });
     this.#startTimer();
   }
@@ -183,6 +184,12 @@ export class MultiRaft extends ManyFields implements AsyncDisposable {
         this.#ticking.delete(node);
       },
     };
+  }
+
+  #raisedTicks(): number {
+    let ticks = 0;
+    for (const { core } of this.#ticking) ticks = Math.max(ticks, core.state.detector.raisedTicks);
+    return ticks;
   }
 
   /** A broken invariant is one group's: its replica stops, and all others go on. */

@@ -61,7 +61,8 @@ export interface NetworkTransportOptions {
   readonly compression?: PeerCompression | undefined;
   /**
    * A peer that is silent for this long counts as lost. It must be longer than it takes the peer to open a connection back,
-   * or each node would keep giving up the other's. Connecting may take twice as long. Default: 500.
+   * or each node would keep giving up the other's. Connecting may take twice as long. It grows with the election timeout.
+   * Default: 500.
    */
   readonly silenceMs?: number;
 }
@@ -93,7 +94,8 @@ const HELLO = "KVSRAFT1";
 export class NetworkTransport implements RaftTransport {
   readonly #environment: Environment;
   readonly #options: NetworkTransportOptions;
-  readonly #silenceMs: number;
+  /** As of the last ping. */
+  #silenceMs: number;
   #listener: Listener | undefined;
   readonly #links: Map<NodeId, PeerLink> = new Map();
   /** The connection that each peer opened last, and when it was heard. */
@@ -196,7 +198,7 @@ export class NetworkTransport implements RaftTransport {
             : compressing(this.#environment, connection, { cluster, compression, isTaken, long }),
         address: () => addressOf(node),
         tls: clientTls,
-        connectTimeoutMs: 2 * this.#silenceMs,
+        connectTimeoutMs: () => 2 * this.#silenceMs,
         isPeer: (connection) => this.#isPeer(node, connection),
         broken: () => this.#tellLost(node), // what it says may still be heard
       });
@@ -314,6 +316,8 @@ export class NetworkTransport implements RaftTransport {
    */
   #ping(latestMs: number): void {
     if (this.#isClosed) return;
+    const { silenceMs = SILENCE_MS } = this.#options;
+    this.#silenceMs = silenceMs + (this.#handlers?.extraSilenceMs?.() ?? 0);
     const silentBefore = Math.min(this.#nowMs(), latestMs) - this.#silenceMs;
     for (const [node, { connection, lastMs }] of this.#heard) {
       if (lastMs >= silentBefore && this.#isPeer(node, connection)) continue;

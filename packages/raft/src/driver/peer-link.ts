@@ -37,7 +37,7 @@ interface LinkOptions {
   readonly hello: () => Uint8Array;
   readonly address: () => string | undefined;
   readonly tls: ClientTls | undefined;
-  readonly connectTimeoutMs: number;
+  readonly connectTimeoutMs: () => number;
   /** Whether the other end of a connection is the peer. */
   readonly isPeer: (connection: Connection) => boolean;
   /** Whether the peer has said that it joins pieces. */
@@ -214,9 +214,9 @@ export class PeerLink extends ManyFields {
   }
 
   async #open(address: string): Promise<void> {
-    const { tls, hello, wrap, connectTimeoutMs: timeoutMs } = this.#options;
+    const { tls, hello, wrap, connectTimeoutMs } = this.#options;
     try {
-      const options = { timeoutMs, ...(tls !== undefined && { tls }) };
+      const options = { timeoutMs: connectTimeoutMs(), ...(tls !== undefined && { tls }) };
       const connection = await this.#environment.network.connect(address, options);
       this.#isConnecting = false;
       this.#use(

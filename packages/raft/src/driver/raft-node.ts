@@ -26,7 +26,7 @@ import { type MembershipChangeOptions } from "../core/membership.ts";
 import { type Message, type NodeFormats } from "../core/message.ts";
 import { type RaftCore } from "../core/raft-core.ts";
 import { notLeader } from "../core/raft-error.ts";
-import { type Role } from "../core/raft-state.ts";
+import { type ElectionCause, type Role } from "../core/raft-state.ts";
 import { type Ready, type WantedChunk } from "../core/ready.ts";
 import { type DropReason } from "../core/validate.ts";
 import { type Applied, Applier } from "./applier.ts";
@@ -53,6 +53,12 @@ export interface RaftNodeStats {
   readonly appliedIndex: LogIndex;
   readonly lastIndex: LogIndex;
   readonly waitingProposals: number;
+  /** The effective `electionTicksMin`, which grows with observed delays. */
+  readonly timeoutTicks: number;
+  /** The longest pause of this replica or its leader within the last 6,000 ticks. */
+  readonly longestPauseTicks: number;
+  /** Why this replica campaigns, or has resigned. Absent once it knows a working leader. */
+  readonly electionCause: ElectionCause | undefined;
   /** Messages that were not taken in, by reason. */
   readonly drops: ReadonlyMap<DropReason, number>;
 }
@@ -257,9 +263,11 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
 
   stats(): RaftNodeStats {
     const { role, term, leader, commitIndex, appliedIndex, lastIndex, state } = this.core;
-    const { drops } = state;
+    const { drops, electionCause } = state;
+    const { timeoutTicks, longestDelayTicks: longestPauseTicks } = state.detector;
     const waitingProposals = this.#waiters?.proposalCount ?? 0;
-    return { role, term, leader, commitIndex, appliedIndex, lastIndex, waitingProposals, drops };
+    const log = { commitIndex, appliedIndex, lastIndex, waitingProposals };
+    return { role, term, leader, ...log, drops, timeoutTicks, longestPauseTicks, electionCause };
   }
 
   /** The replica in a few lines, for people. */

@@ -9,6 +9,8 @@ export interface TransportHandlers {
   received(messages: readonly Message[]): void;
   /** The peer's connection broke, or nothing is heard of it any more. */
   peerLost(node: NodeId): void;
+  /** How far election timeouts have grown. A transport should wait that much longer before it reports a silent peer as lost. */
+  extraSilenceMs?(): number;
 }
 
 /**

@@ -145,7 +145,7 @@ export class Waiters {
   #onLeadershipLost(tick: number): void {
     const { term, state } = this.#core;
     const isDeposed = term !== this.#ledTerm;
-    const deadlineTick = isDeposed ? tick + state.settings.electionTicksMax : tick;
+    const deadlineTick = isDeposed ? tick + state.exchangeTicks : tick;
     this.#proposals.orphan(this.#ledTerm, deadlineTick);
     this.tick(tick);
     if (!isDeposed) this.#changes.orphan(this.#core);
@@ -565,7 +565,7 @@ class Transfers {
     const transfer = this.#current;
     if (transfer === undefined) return;
     if (leader === undefined) {
-      const endTick = transfer.beganTick + 2 * state.settings.electionTicksMax;
+      const endTick = transfer.beganTick + 2 * state.exchangeTicks;
       if (tick < endTick) return;
     }
     if (leader !== transfer.to && state.leading?.transfer?.to === transfer.to) return;

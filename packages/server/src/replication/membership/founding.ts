@@ -315,6 +315,7 @@ export class PeerGate implements RaftTransport {
         if (this.#isOpen) handlers.received(messages);
       },
       peerLost: (node) => handlers.peerLost(node),
+      extraSilenceMs: () => handlers.extraSilenceMs?.() ?? 0,
     });
   }
 

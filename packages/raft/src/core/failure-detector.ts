@@ -1,0 +1,206 @@
+/**
+ * How long a node waits for the others, based on the delays that it has observed.
+ *
+ * A fixed timeout stops every group that is slower than that timeout, and a longer one only moves the limit. Two waits adapt:
+ *
+ * - `timeoutTicks`, for a silent leader or quorum. It follows late messages and pauses of this process. Heartbeats do not wait
+ *   for a disk, so a slow disk does not raise it.
+ * - `voteTicks`, added wherever a response has to be synced first. It follows this node's disk and failed elections.
+ *
+ * 1. The timeout is never below `electionTicksMin`. Leases and the refusal of votes use only that setting, so safety does not
+ *    depend on this file.
+ * 2. A single delay raises the timeout to at most three times the setting, which keeps failover quick. Only recurring delays
+ *    raise it further. A delay is forgotten after a minute.
+ * 3. A leader that was given up, and returns, raises it only if waiting would have been better than an election. Otherwise
+ *    each real failure would slow the next failover.
+ */
+import { NOBODY, type NodeId } from "./ids.ts";
+import { type RaftSettings } from "./raft-options.ts";
+
+/** Five seconds at ticks of 10 ms. No wait grows beyond it, and a longer delay is a failure. */
+export const ADAPTED_TICKS_MAX = 500;
+/** A minute at ticks of 10 ms. */
+const MEMORY_TICKS = 6000;
+/** A wait is this many times the delay that it has to outlast. */
+const MARGIN = 3;
+
+interface Delay {
+  readonly endTick: number;
+  readonly ticks: number;
+  /** How much of it counts towards the timeout. */
+  readonly countedTicks: number;
+  /** The number of later delays that were at least as long. After two, this one can never matter again. */
+  exceededCount: number;
+}
+
+/** A leader that this node has given up because it was silent. */
+interface Suspect {
+  readonly id: NodeId;
+  readonly heardTick: number;
+  readonly ledTicks: number;
+}
+
+/** Shared by all idle groups. */
+const NO_DELAYS: readonly Delay[] = [];
+
+export class FailureDetector {
+  /** The effective `electionTicksMin`. */
+  timeoutTicks: number;
+  lastSyncTicks = 0;
+  /** What failed elections add to `voteTicks`. It returns to 0 with the first vote after a successful one. */
+  backoffTicks = 0;
+  /** Whether this node has voted, and has not known a leader since. */
+  isElectionOpen = false;
+  readonly #settings: RaftSettings;
+  /** Unlike `RaftState.ticks`, it includes stalls, and stops while the group hibernates. */
+  #nowTick = 0;
+  /** Oldest first. */
+  #delays = NO_DELAYS;
+  /** The leader whose silences are measured. A leader names itself, and measures the silences of its quorum. */
+  #leader: NodeId = NOBODY;
+  #ledSinceTick = 0;
+  #heardTick = 0;
+  #suspect: Suspect | undefined;
+  /** For how long this node had led at its last tick; 0 if it did not lead then. */
+  #ledTicks = 0;
+
+  constructor(settings: RaftSettings) {
+    this.#settings = settings;
+    this.timeoutTicks = settings.electionTicksMin;
+  }
+
+  /** How far the timeout is above its setting. */
+  get raisedTicks(): number {
+    return this.timeoutTicks - this.#settings.electionTicksMin;
+  }
+
+  /** The time since the leader was last heard. */
+  get silentTicks(): number {
+    return this.#nowTick - this.#heardTick;
+  }
+
+  /** The longest pause of this node or its leader within the last minute. */
+  get longestDelayTicks(): number {
+    return Math.max(0, ...this.#delays.map(({ ticks }) => ticks));
+  }
+
+  /** The extra time for a response that its sender has to sync first, perhaps behind another sync. */
+  voteTicks(syncingTicks: number): number {
+    const syncTicks = Math.max(this.lastSyncTicks, syncingTicks);
+    return Math.min(ADAPTED_TICKS_MAX, Math.max(MARGIN * syncTicks, this.backoffTicks));
+  }
+
+  tick(isLeader: boolean): void {
+    this.#nowTick++;
+    this.#ledTicks = isLeader ? this.#ledTicks + 1 : 0;
+    const oldest = this.#delays[0];
+    if (oldest === undefined || this.#nowTick - oldest.endTick < MEMORY_TICKS) return;
+    this.#adapt(this.#delays.slice(1));
+  }
+
+  /** This process was paused. It has read its input since, so it may have been deposed already. */
+  stalled(count: number): void {
+    this.#nowTick += count;
+    if (this.#ledTicks === 0) return this.#noteDelay(count, count);
+    this.#noteAbsence(count, this.#ledTicks);
+    this.#heardTick = this.#nowTick;
+  }
+
+  /** A follower has heard its leader, or a leader its quorum. */
+  heardLeader(leader: NodeId): void {
+    if (leader === this.#leader) {
+      const lateTicks = this.silentTicks - this.#settings.heartbeatTicks;
+      this.#noteDelay(lateTicks, lateTicks);
+    } else {
+      this.#leader = leader;
+      this.#ledSinceTick = this.#nowTick;
+      this.isElectionOpen = false;
+    }
+    this.#heardTick = this.#nowTick;
+  }
+
+  /** This node follows, or is, that leader no longer. */
+  lostLeader(): void {
+    if (this.#leader !== NOBODY && this.silentTicks >= this.#settings.electionTicksMin) {
+      const ledTicks = this.#heardTick - this.#ledSinceTick;
+      this.#suspect = { id: this.#leader, heardTick: this.#heardTick, ledTicks };
+    }
+    this.#leader = NOBODY;
+  }
+
+  /** The leader's connection broke before it had been silent for long: it failed, and was not late. */
+  leaderFailed(): void {
+    this.#leader = NOBODY;
+  }
+
+  /** Any message has arrived. */
+  received(from: NodeId, self: NodeId): void {
+    const suspect = this.#suspect;
+    if (suspect === undefined) return;
+    // Followers do not talk to each other, so the follower of another leader would learn of the return far too late.
+    if (this.#leader !== NOBODY && this.#leader !== self) this.#suspect = undefined;
+    else if (from === suspect.id) {
+      this.#suspect = undefined;
+      this.#noteAbsence(this.#nowTick - suspect.heardTick, suspect.ledTicks);
+    }
+  }
+
+  /** A vote of this node is durable. If the previous election has failed, this one gets twice as long. */
+  voted(): void {
+    const doubled = 2 * this.backoffTicks + this.#settings.electionTicksMin;
+    this.backoffTicks = this.isElectionOpen ? Math.min(doubled, ADAPTED_TICKS_MAX) : 0;
+    this.isElectionOpen = true;
+  }
+
+  /** A vote for this node took so long that it had given up its candidacy. */
+  receivedLateVote(ticks: number): void {
+    if (this.isElectionOpen) this.backoffTicks = Math.max(this.backoffTicks, ticks);
+  }
+
+  /** The limit of rule 2. */
+  get #quickTicks(): number {
+    return MARGIN * this.#settings.electionTicksMin;
+  }
+
+  /**
+   * Rule 3. An absence counts in full if the election did not help: its syncs took longer than the absence, or the leader was
+   * absent for longer than it had worked. The latter happens when pauses follow the leadership, as when a client retries a
+   * heavy request. Half such an absence, or one that a quick timeout could have outlasted, counts up to the limit of rule 2.
+   * Any other was a real failure.
+   */
+  #noteAbsence(ticks: number, ledTicks: number): void {
+    const { electionTicksMin, heartbeatTicks } = this.#settings;
+    const electionTicks = MARGIN * this.lastSyncTicks;
+    const workedTicks = ledTicks - electionTicks;
+    if (ticks < electionTicks || ticks > workedTicks) return this.#noteDelay(ticks, ticks);
+    const isCounted = ticks <= this.#quickTicks + electionTicksMin || 2 * ticks > workedTicks;
+    const limitTicks = isCounted ? (this.#quickTicks - heartbeatTicks) / MARGIN : 0;
+    this.#noteDelay(ticks, Math.min(ticks, limitTicks));
+  }
+
+  #noteDelay(ticks: number, countedTicks: number): void {
+    if (this.#timeoutFor(ticks) <= this.#settings.electionTicksMin) return;
+    const endTick = this.#nowTick;
+    const counted = ticks > ADAPTED_TICKS_MAX ? 0 : countedTicks;
+    // A pause of this process also shows as a silence of its leader. That is one delay, and no recurrence.
+    const earlier = this.#delays.filter((delay) => delay.endTick <= endTick - ticks);
+    for (const delay of earlier) {
+      if (delay.ticks <= ticks && delay.countedTicks <= counted) delay.exceededCount++;
+    }
+    const kept = earlier.filter(({ exceededCount }) => exceededCount < 2);
+    this.#adapt([...kept, { endTick, ticks, countedTicks: counted, exceededCount: 0 }]);
+  }
+
+  #adapt(delays: readonly Delay[]): void {
+    this.#delays = delays;
+    const timeouts = delays.map(({ countedTicks }) => this.#timeoutFor(countedTicks));
+    const [longest = 0, recurring = 0] = timeouts.toSorted((one, other) => other - one);
+    const wanted = Math.max(Math.min(longest, this.#quickTicks), recurring);
+    const { electionTicksMin } = this.#settings;
+    this.timeoutTicks = Math.max(electionTicksMin, Math.min(wanted, ADAPTED_TICKS_MAX));
+  }
+
+  #timeoutFor(delayTicks: number): number {
+    return this.#settings.heartbeatTicks + Math.round(MARGIN * delayTicks);
+  }
+}
