@@ -47,6 +47,7 @@ test("cluster status never shows a killed leader as up", async () => {
   const ports = await freePorts(3);
   const addresses = ports.map((port) => `127.0.0.1:${port}`);
   const founders = addresses.map((address, at) => `${at}=${address}`).join(",");
+  // The leader must stay until it is killed. The timeout also sets how long its successor presumes it alive, which is under test.
   const common = ["--cluster-nodes", founders, "--election-timeout", "1s"];
   const nodes = await Promise.all(
     ports.map((port, at) =>
@@ -59,7 +60,7 @@ test("cluster status never shows a killed leader as up", async () => {
   );
   const status = async (): Promise<string> =>
     (await run("cluster", "status", "--url", `kvs://${addresses.join(",")}`)).stdout;
-  const allUp = /(?:│ up .*){3}(\d) leads/s;
+  const allUp = /(?:│ up .*){3}election timeout: 0 \d+ ms, 1 \d+ ms, 2 \d+ ms\n.*(\d) leads/s;
   const [, dead] = await vi.waitUntil(async () => allUp.exec(await status()), PATIENCE.timeoutMs);
 
   await nodes[Number(dead)]!.stop("SIGKILL");

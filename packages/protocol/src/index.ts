@@ -10,6 +10,7 @@ export {
   type FoundingRecord,
   type MemberRole,
   type NodeRole,
+  type NodeTiming,
   clusterStatusDocument,
   parseClusterStatus,
   readClusterStatus,

@@ -1,4 +1,4 @@
-import { type Clock } from "@kvs/env";
+import { type Clock, type Trace } from "@kvs/env";
 import { type ClusterMember, type ClusterStatus, requestKind } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { SoleNode } from "../src/nodes/cluster-control.ts";
@@ -15,6 +15,7 @@ function makeNode(startMs = 1_000_000) {
     status: cluster.status(),
     usage: {} as ResourceUsage & { cacheHits?: number; cacheMisses?: number },
     nowMs: startMs,
+    logged: [] as string[],
   };
   cluster.status = (): ClusterStatus => node.status;
   const metrics = new ServerMetrics();
@@ -22,6 +23,7 @@ function makeNode(startMs = 1_000_000) {
   metrics.registry.total("kvs_storage_cache_misses_total", "", () => node.usage.cacheMisses ?? 0);
   const monitor = new NodeMonitor({
     clock: { wallMs: () => node.nowMs } as Clock,
+    trace: { event: (_level, _area, message) => void node.logged.push(message) } as Trace,
     registry: metrics.registry,
     cluster: roleOf(cluster),
     health: () => Promise.reject(new Error("nobody asks")),
@@ -116,5 +118,12 @@ test("members that come, change, fall silent and go are events, and a short sile
     "memberSilent n2",
     "memberAnswers n2",
     "memberRemoved n2",
+  ]);
+  expect(node.logged).toEqual([
+    "a node was added to the cluster",
+    "a node has a new role",
+    "a node has stopped responding",
+    "a node responds again",
+    "a node has left the cluster",
   ]);
 });

@@ -4,6 +4,7 @@ import { isKvsError } from "@kvs/env";
 import {
   type ClusterMember,
   type ClusterStatus,
+  type NodeTiming,
   type ReadReplicaStatus,
   type VerifiedCopy,
   locationAdvice,
@@ -14,8 +15,8 @@ import {
 } from "@kvs/protocol";
 import { CommandFailure, type Invocation, urlOfNode, withDatabase } from "../invocation.ts";
 
-/** Time for the leader to say what it knows. */
-const LEADER_MS = 1000;
+/** Time for another node to say what it knows. */
+const STATUS_MS = 1000;
 /** Between two looks whether a node is gone. */
 const POLL_MS = 200;
 
@@ -27,27 +28,25 @@ export function clusterStatus(invocation: Invocation): Promise<void> {
       status: known,
       quarantined: await quarantinedNames(node, known),
     }));
+    const timings = await timingsOf(invocation, status);
     if (output.isJson) {
-      return output.value({ ...status, ...(quarantined.length > 0 && { quarantined }) });
+      const timed = status.members.map((each) =>
+        Object.assign({}, each, timings.has(each.name) && { timing: timings.get(each.name) }),
+      );
+      return output.value({
+        ...status,
+        members: timed,
+        ...(quarantined.length > 0 && { quarantined }),
+      });
     }
-    const hasLocations = status.members.some((member) => locationText(member) !== "");
-    await output.table(
-      ["node", "address", "role", "state", "log", "behind", ...(hasLocations ? ["location"] : [])],
-      status.members.map((member) => [
-        ...rowOf(member, status, quarantined.includes(member.name)),
-        ...(hasLocations ? [locationText(member)] : []),
-      ]),
-    );
-    if (status.replicas !== undefined && status.replicas.length > 0) {
-      const heads = ["read replica", "address", "location", "source", "lag"];
-      await output.table(heads, status.replicas.map(replicaRow));
-    }
+    await printNodes(invocation, status, quarantined);
     if (status.isStandby === true) {
       return output.say("this site takes no writes; see: kvsctl standby status");
     }
     const { leaderName, nodeName, term, role, preferredRegion, survival } = status;
     const leads = leaderName === undefined ? "nobody leads" : `${leaderName} leads`;
     const prefers = preferredRegion === undefined ? "" : `, preferred region ${preferredRegion}`;
+    for (const line of timingLines(timings)) await output.line(line);
     await output.line(`${leads}, term ${term}${prefers}`);
     if (survival !== undefined) await output.line(survivalText(survival));
     const repairs = quarantined.map(
@@ -58,6 +57,53 @@ export function clusterStatus(invocation: Invocation): Promise<void> {
     if (role === "leader") return undefined;
     return output.line(`(as ${nodeName} knows it; how far each is, only the leader knows)`);
   });
+}
+
+async function printNodes(
+  { output }: Invocation,
+  status: ClusterStatus,
+  quarantined: readonly string[],
+): Promise<void> {
+  const hasLocations = status.members.some((member) => locationText(member) !== "");
+  await output.table(
+    ["node", "address", "role", "state", "log", "behind", ...(hasLocations ? ["location"] : [])],
+    status.members.map((member) => [
+      ...rowOf(member, status, quarantined.includes(member.name)),
+      ...(hasLocations ? [locationText(member)] : []),
+    ]),
+  );
+  if (status.replicas !== undefined && status.replicas.length > 0) {
+    const heads = ["read replica", "address", "location", "source", "lag"];
+    await output.table(heads, status.replicas.map(replicaRow));
+  }
+}
+
+/** Only a node itself knows its delays, so each voter is asked. One that does not respond is left out. */
+async function timingsOf(
+  invocation: Invocation,
+  status: ClusterStatus,
+): Promise<Map<string, NodeTiming>> {
+  const others = status.members.filter(({ name, role, isActive }) => {
+    return (
+      name !== status.nodeName && isActive === true && (role === "voter" || role === "witness")
+    );
+  });
+  const statuses = await Promise.all(
+    others.map(({ address }) => askNode(invocation, address, async (_node, own) => own)),
+  );
+  const timings = new Map<string, NodeTiming>();
+  for (const each of [status, ...statuses])
+    if (each?.timing) timings.set(each.nodeName, each.timing);
+  return timings;
+}
+
+function timingLines(timings: ReadonlyMap<string, NodeTiming>): string[] {
+  const nodes = [...timings].toSorted(([one], [other]) => (one < other ? -1 : 1));
+  const timeouts = nodes.map(([name, { electionTimeoutMs }]) => `${name} ${electionTimeoutMs} ms`);
+  const slowDisks = nodes
+    .filter(([, { isDiskSlow }]) => isDiskSlow)
+    .map(([name, { syncMs }]) => `${name} has a slow disk: a sync takes ${syncMs} ms`);
+  return nodes.length > 1 ? [`election timeout: ${timeouts.join(", ")}`, ...slowDisks] : slowDisks;
 }
 
 function replicaRow(replica: ReadReplicaStatus): readonly string[] {
@@ -94,14 +140,22 @@ async function askNewest<T>(
   const status = await database.cluster().getClusterStatus();
   const leader = status.members.find(({ isLeader }) => isLeader);
   if (leader === undefined || status.role === "leader") return ask(database, status);
-  const { options, output } = invocation;
-  const toLeader = { ...options, url: urlOfNode(options.url, leader.address), timeout: LEADER_MS };
+  return (await askNode(invocation, leader.address, ask)) ?? ask(database, status);
+}
+
+/** Calls `ask` with the node at this address and its status. `undefined` if it is gone, or only other nodes reach it. */
+async function askNode<T>(
+  { options, output }: Invocation,
+  address: string,
+  ask: (node: ConnectedDatabase, status: ClusterStatus) => Promise<T>,
+): Promise<T | undefined> {
+  const toNode = { ...options, url: urlOfNode(options.url, address), timeout: STATUS_MS };
   try {
-    return await withDatabase({ output, options: toLeader }, async (other) =>
+    return await withDatabase({ output, options: toNode }, async (other) =>
       ask(other, await other.cluster().getClusterStatus()),
     );
   } catch (error) {
-    if (isKvsError(error)) return ask(database, status); // it is gone, or other nodes reach it and we do not
+    if (isKvsError(error)) return undefined;
     throw error;
   }
 }

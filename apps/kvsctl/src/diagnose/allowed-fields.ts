@@ -18,6 +18,7 @@ export const CLUSTER_FIELDS: AllowedFields = [
     members: ["id name address role isLeader hasJoined matchIndex isActive isPresumed region zone"],
     replicas: ["name address source lagMs region zone"],
     survival: SURVIVAL,
+    timing: ["electionTimeoutMs syncMs isDiskSlow"],
     founding: ["isDone"],
   },
 ];
@@ -25,8 +26,9 @@ export const CLUSTER_FIELDS: AllowedFields = [
 export const HEALTH_FIELDS: AllowedFields = [
   "status version node_id role cluster_size replication_status audit_lost_records insecure",
   {
+    timing: ["election_timeout_ms sync_ms"],
     checks: [
-      "storage memory disk_space network certificate audit backup survival follower standby verify",
+      "storage memory disk_space disk_speed network certificate audit backup survival follower standby verify",
     ],
     follower: ["state version source_version lag_seconds fork_version error"],
     backup: [

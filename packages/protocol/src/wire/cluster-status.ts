@@ -42,6 +42,8 @@ export interface ClusterStatus extends SiteState {
   readonly preferredRegion?: string;
   /** Which losses the cluster survives at the moment. Only the leader of a cluster with regions or zones reports it. */
   readonly survival?: Survival;
+  /** The delays that this node observes. Absent on older servers, read replicas and standby nodes. */
+  readonly timing?: NodeTiming;
   /** True while this node does not want leadership for its region, because it shuts down or its disk is full. */
   readonly declinesLeadership?: boolean;
   /** How the cluster was founded, or is being founded. Absent on nodes that joined later. */
@@ -51,6 +53,15 @@ export interface ClusterStatus extends SiteState {
   /** Whether change streams read from this follower. Only `GET /cluster` has it. */
   readonly isWatched?: boolean;
 }
+
+export type NodeTiming = {
+  /** The effective election timeout. It grows from `cluster.election_timeout` with observed delays, and shrinks again. */
+  readonly electionTimeoutMs: number;
+  /** How long the latest syncs of the log took, or the one under way if that is longer. */
+  readonly syncMs: number;
+  /** Whether the syncs keep taking 100 ms or more. */
+  readonly isDiskSlow: boolean;
+};
 
 /** By these a client tells a primary from its standby, and from a primary that a promotion has replaced. */
 export interface SiteState {
@@ -168,6 +179,12 @@ const SURVIVAL = objectSchema<Survival>({
   regions: z.array(z.string()),
 });
 
+const TIMING = objectSchema<NodeTiming>({
+  electionTimeoutMs: countSchema,
+  syncMs: countSchema,
+  isDiskSlow: z.boolean(),
+});
+
 const MEMBER = objectSchema<ClusterMember>({
   id: countSchema,
   name: z.string(),
@@ -212,6 +229,7 @@ const STATUS = new MessageSchema<ClusterStatus>(
     timelineStart: z.optional(countSchema),
     preferredRegion: z.optional(z.string()),
     survival: z.optional(SURVIVAL),
+    timing: z.optional(TIMING),
     declinesLeadership: z.optional(z.boolean()),
     founding: z.optional(FOUNDING),
     gateways: z.optional(z.record(z.string(), z.string())),

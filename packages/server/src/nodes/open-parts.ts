@@ -63,6 +63,7 @@ import type { PrimaryParts } from "../standby/primary-site.ts";
 import { type SiteControl } from "../standby/site-control.ts";
 import { type History } from "../timelines/history.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
+import { TimingMonitor } from "./timing-monitor.ts";
 
 /** A follower applies so many in about a millisecond, during which it acknowledges nothing. */
 const FOLLOWER_LAG_ENTRIES = 256;
@@ -134,6 +135,7 @@ export interface NodeDependencies {
   readonly raft: MultiRaft;
   readonly transport: NetworkTransport;
   readonly node: RaftNode;
+  readonly monitor: TimingMonitor;
   readonly replica: ReplicaAccess;
   readonly members: MemberService;
   readonly founding: Founding;
@@ -157,14 +159,14 @@ export async function openParts(
   opened: Closable[],
 ): Promise<NodeDependencies> {
   const { path, ...storeOptions } = options.store;
-  const { cluster, join, tls } = options;
+  const { cluster, join, tls, acrossPeers } = options;
   const location = checkLocation(options.location);
   const file = await NodeFile.open(environment, path);
   if (file.isFounding) await endOldFounding(environment, file, options.store);
   const { identity, members: known } = await identify(environment, { file, cluster, join, path });
-  const roster = new Roster(identity.nodeId, identity.clusterId, known, () =>
-    locationNow(location, options.currentZone),
-  );
+  const { isWitness, nodeId: self } = identity;
+  const locate = (): NodeLocation => locationNow(location, options.currentZone);
+  const roster = new Roster(self, identity.clusterId, known, locate);
   if (known.length > 1 && roster.node(roster.self) !== undefined) tls?.checkNode(roster.name);
   let node: RaftNode | undefined;
   const onFailure = (error: unknown): void =>
@@ -181,13 +183,13 @@ export async function openParts(
   opened.push(log);
   const machine = await StoreMachine.open(environment, state, new SessionFile(environment, path));
   const groupLog = await openLog(log, { store: state.store, machine }, file, known);
-  const { isWitness, nodeId: self } = identity;
   let members: MemberService | undefined;
   const greeted: MemberService["greeted"] = (from, address) => members?.greeted(from, address);
   let replica: ReplicaAccess | undefined;
   const peers = { file, roster, greeted, tls, compression: compressionOf(options, () => replica) };
   const { transport, gate } = makeTransport(environment, peers, options);
-  const onRole = (): void => replica?.leadership.look();
+  let monitor: TimingMonitor | undefined;
+  const onRole = (): void => tellRole(monitor, replica);
   const later = { store: () => state.store, node: () => node, handOver: () => members?.handOver() };
   const diskSpace = await DiskSpace.open({ environment, path, log, ...later });
   const entries = entryLimits(environment.memory, diskSpace);
@@ -201,13 +203,13 @@ export async function openParts(
     ...(!isWitness && { machine }),
     snapshots: new DiskSnapshotStore(environment, file.snapshotPath),
   });
+  monitor = new TimingMonitor({ environment, node, log, roster });
   withdrawWith(state, node);
   const histories = openHistory({ environment, file, state }, accounts, options);
   const own = { environment, node, machine, state, roster, ...histories, log, groupLog };
   hold = openHold({ ...own, diskSpace, holdBytes: options.followerHoldBytes }, rows);
   const deps = { ...own, hold };
   const compact = (): Promise<CompactionResult> => compactor.compact();
-  const { acrossPeers } = options;
   replica = await ReplicaAccess.open({ ...deps, diskSpace, gate, compact, acrossPeers });
   accounts.serveBy(replica);
   replica.leadership.look();
@@ -218,8 +220,13 @@ export async function openParts(
   const compactor = new NodeCompactor({ ...logs, book: members.book, backup });
   const ends = { founded: () => gate.open(), failed: onFailure };
   const founding = new Founding({ environment, file, roster, path, ...ends });
-  const base = { ...logs, diskSpace, raft, transport, backup, tls };
+  const base = { ...logs, diskSpace, raft, transport, backup, tls, monitor };
   return { ...base, file, compactor, replica, members, founding, accounts, isWitness };
+}
+
+function tellRole(monitor: TimingMonitor | undefined, replica: ReplicaAccess | undefined): void {
+  monitor?.roleChanged();
+  replica?.leadership.look();
 }
 
 /** Keeps Raft informed of the store's condition. Call it before others listen, so that they find the node's new role. */

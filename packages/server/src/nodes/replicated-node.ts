@@ -269,6 +269,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     return {
       ...roster.status(node),
       ...this.#replicas.status(),
+      timing: this.#deps.monitor.timing,
       ...(record !== undefined && { founding: record }),
       ...(survival !== undefined && { survival }),
       ...(isPreferable &&
@@ -386,6 +387,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     const stopped = machine.isWaiting ? node.close() : undefined;
     machine.stop();
     await stopped;
+    this.#deps.monitor.close();
     this.#deps.diskSpace.close();
     this.#deps.compactor.close();
     await founding.close();

@@ -1,3 +1,4 @@
+import { type Trace } from "@kvs/env";
 import { type ClusterStatus, type NodeEvent } from "@kvs/protocol";
 
 /** A member is silent after so many looks. A new leader has heard from nobody yet, and one late answer is no event. */
@@ -65,6 +66,22 @@ export class ClusterEvents {
     return changes;
   }
 }
+
+/** Logs the events that concern members. The node that starts an election logs that itself, with the cause. */
+export function logEvent(trace: Trace, { type, member, role, term }: NodeEvent): void {
+  const message = MESSAGES[type];
+  if (message === undefined) return;
+  const fields = { member, ...(role !== undefined && { role }), term };
+  trace.event(type === "memberSilent" ? "warn" : "info", "server.members", message, fields);
+}
+
+const MESSAGES: Partial<Record<NodeEvent["type"], string>> = {
+  memberAdded: "a node was added to the cluster",
+  memberChanged: "a node has a new role",
+  memberRemoved: "a node has left the cluster",
+  memberSilent: "a node has stopped responding",
+  memberAnswers: "a node responds again",
+};
 
 function ofMembers(before: ClusterStatus, status: ClusterStatus): Change[] {
   const [old, current] = [rolesOf(before), rolesOf(status)];

@@ -36,6 +36,8 @@ export interface HealthReport {
     readonly memory: CheckStatus;
     readonly disk_space: CheckStatus;
     readonly network: CheckStatus;
+    /** Only on a member of a cluster or a single server: it warns while the syncs of the log are slow. */
+    readonly disk_speed?: CheckStatus;
     /** Only with TLS: it warns before the server's certificate expires. */
     readonly certificate?: CheckStatus;
     /** Only with an audit log: whether it can be written, and has lost nothing lately. */
@@ -51,6 +53,8 @@ export interface HealthReport {
     /** It warns unless the last verification was `ok`, and while this node is quarantined or damaged. */
     readonly verify?: CheckStatus;
   };
+  /** The effective election timeout, and how long the latest syncs of the log took. */
+  readonly timing?: { readonly election_timeout_ms: number; readonly sync_ms: number };
   readonly follower?: FollowerHealth;
   readonly backup?: BackupHealth;
   readonly survival?: Survival;
@@ -94,7 +98,7 @@ export async function reportHealth(
   const network: CheckStatus = facts.isAtLimit || facts.isClosing ? "warn" : "ok";
   const { audit, services = [], insecure = [] } = facts;
   const replication = services.find((each) => each.replication !== undefined)?.replication;
-  const { survival } = facts.cluster;
+  const { survival, timing } = facts.cluster;
   const checks = {
     storage,
     memory,
@@ -109,6 +113,9 @@ export async function reportHealth(
     cluster_size: facts.cluster.members.length,
     replication_status: replication ?? replicationOf(facts.cluster),
     checks,
+    ...(timing && {
+      timing: { election_timeout_ms: timing.electionTimeoutMs, sync_ms: timing.syncMs },
+    }),
     ...(audit && { audit_lost_records: audit.lostCount }),
     ...Object.fromEntries(services.map(({ name, details }) => [name, details])),
     ...(survival && { survival }),
@@ -118,8 +125,9 @@ export async function reportHealth(
 
 function optionalChecks(facts: HealthFacts): Partial<HealthReport["checks"]> {
   const { certificate, audit, services = [] } = facts;
-  const { survival } = facts.cluster;
+  const { survival, timing } = facts.cluster;
   return {
+    ...(timing && { disk_speed: timing.isDiskSlow ? "warn" : "ok" }),
     ...(certificate && { certificate }),
     ...(audit && { audit: audit.status }),
     ...Object.fromEntries(services.map(({ name, check }) => [name, check])),

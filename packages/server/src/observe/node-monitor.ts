@@ -5,7 +5,7 @@
  * 2. It reads counters that exist for the metrics. A request does nothing for it.
  * 3. Samples are taken at multiples of the interval on the wall clock, so that those of all nodes line up.
  */
-import { type Clock } from "@kvs/env";
+import { type Clock, type Trace } from "@kvs/env";
 import {
   type AuditPage,
   type DataRequest,
@@ -17,7 +17,7 @@ import {
 import { type AuditLog } from "../audit/audit-log.ts";
 import { type Metrics } from "../base/metrics.ts";
 import { type NodeRole, followerStatusOf } from "../nodes/node-role.ts";
-import { ClusterEvents } from "./cluster-events.ts";
+import { ClusterEvents, logEvent } from "./cluster-events.ts";
 import { type HealthReport } from "./health.ts";
 import { type ResourceUsage, type Totals, readTotals, sampleBetween } from "./node-sample.ts";
 
@@ -28,6 +28,7 @@ const EVENTS_MAX = 500;
 
 export interface NodeMonitorDependencies {
   readonly clock: Clock;
+  readonly trace: Trace;
   readonly registry: Metrics;
   readonly cluster: NodeRole;
   readonly health: () => Promise<HealthReport & { readonly version: string | undefined }>;
@@ -58,7 +59,10 @@ export class NodeMonitor {
     const { clock, registry, cluster, resourceUsage } = this.#deps;
     const status = cluster.status();
     const wallMs = Math.floor(clock.wallMs());
-    for (const event of this.#clusterEvents.since(status, wallMs)) this.#events.add(event);
+    for (const event of this.#clusterEvents.since(status, wallMs)) {
+      this.#events.add(event);
+      logEvent(this.#deps.trace, event);
+    }
     const atMs = wallMs - (wallMs % INTERVAL_MS);
     const last = this.#last;
     if (last !== undefined && (atMs === last.atMs || nowMs <= last.totals.monotonicMs)) return;

@@ -202,6 +202,14 @@ function addRaftMetrics(registry: Metrics, cluster: NodeRole & { readonly type: 
     "Members to which this node has lost its connection.",
     () => cluster.raftFigures().unreachablePeers,
   );
+  registry.gauge(
+    "kvs_cluster_election_timeout_seconds",
+    "The effective election timeout, which grows with observed delays.",
+    () => (cluster.status().timing?.electionTimeoutMs ?? 0) / 1000,
+  );
+  registry.gauge("kvs_storage_disk_slow", "Whether the syncs of the log are slow: 1 or 0.", () =>
+    Number(cluster.status().timing?.isDiskSlow === true),
+  );
 }
 
 /** The entries that the member furthest behind lacks, as the leader knows; 0 on other nodes. */

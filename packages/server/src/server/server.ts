@@ -265,6 +265,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       }),
       resourceUsage,
       audit: this.#audit,
+      trace: this.#environment.trace,
       keepsHistory: (resourceUsage ?? httpGateway) !== undefined,
     });
   }

@@ -45,6 +45,7 @@ const CHECKS: Readonly<Record<string, string>> = {
   storage: "cannot write its files; see its log",
   memory: "uses far more memory than it was given",
   disk_space: "is running out of disk space",
+  disk_speed: "has a slow disk",
   network: "is at its limit of connections or requests, or is shutting down",
   certificate: "has a certificate that expires soon, or has expired",
   audit: "cannot write its audit log, or has lost records",

@@ -7,7 +7,8 @@ import { type RaftSettings } from "@kvs/raft";
 
 /** The default election timeout of such a node. An election itself takes two round trips. */
 export const WIDE_AREA_ELECTION_TIMEOUT_MS: number = 1000;
-const TICK_MS = 10;
+/** The length of a tick of Raft. */
+export const TICK_MS = 10;
 
 const SETTINGS: Partial<RaftSettings> = {
   // Heartbeats keep their interval, so that nodes without a region can follow this one during a rolling change.
