@@ -45,7 +45,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} had more than five elections in 15 minutes."
-          description: Look for slow log syncs, event loop delays and lost packets. On a slow network, raise cluster.election_timeout.
+          description: Search the logs for "starts an election" and "steps down", which give the cause.
       - alert: KvsSurvivalReduced
         expr: max by (job) (kvs_cluster_survival_reduced) == 1
         for: 15m

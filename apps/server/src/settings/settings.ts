@@ -465,7 +465,8 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     path: "cluster.election_timeout",
     variable: "KVS_ELECTION_TIMEOUT",
     flag: "--election-timeout <time>",
-    description: "an election starts when the leader is silent for one to two times this long",
+    description:
+      "the shortest silence of the leader that starts an election; it grows with observed delays",
     schema: duration(100, 60_000),
     fallback: 150,
   },
