@@ -43,6 +43,7 @@ test("over TLS a follower passes an HTTP write on under its caller's name, which
       const jwtKeysFile = join(node.folder, "jwk.json");
       writeFileSync(jwtKeysFile, JSON.stringify({ kty: "oct", k: SECRET.toString("base64url") }));
       const login = { firstAdmin: "root", firstAdminPasswordFile, jwtKeysFile, ...JWTS };
+      // The leader must stay: the test sends some requests to it, and others to the follower.
       return node.start({ nodeName, clusterNodes, electionTimeout: "3s", ...login });
     }),
   );

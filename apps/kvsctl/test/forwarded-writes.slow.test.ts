@@ -28,6 +28,7 @@ test("a follower passes $out to the leader under its caller's name, which only a
         nodeName,
         clusterNodes,
         mongodbPort: 0,
+        // The leader must stay: the test sends some requests to it, and others to the follower.
         electionTimeout: "3s",
         ...login,
       });

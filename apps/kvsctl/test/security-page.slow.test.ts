@@ -21,8 +21,8 @@ const FILES: ReadonlyMap<string, string> = new Map([
 /** Commands that show a state which comes by itself: a leader, or a record that is written after its answer. */
 const AWAITED = /kvsctl (cluster status|audit show)/;
 
-/** Small files, and few elections on a busy machine. */
-const SERVER_VARIABLES = "export KVS_WAL_SEGMENT_SIZE=1MB KVS_ELECTION_TIMEOUT=1s";
+/** Small files. */
+const SERVER_VARIABLES = "export KVS_WAL_SEGMENT_SIZE=1MB";
 
 // They are written for a POSIX shell.
 test.skipIf(process.platform === "win32")(

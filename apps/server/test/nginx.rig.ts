@@ -72,7 +72,6 @@ async function startNodes(ports: readonly number[]): Promise<void> {
     `--first-admin-password-file=${join(folder, "password")}`,
     `--network-deny=${DENIED}`,
     "--audit-rules=login,write",
-    "--election-timeout=1s",
   ];
   const starting = ports.map((each, at) => {
     const own = ["--node-id", `n${at}`, "--port", `${each}`];

@@ -173,8 +173,7 @@ function startCluster(): Promise<Member[]> {
   const start = async ({ name, port }: (typeof nodes)[number]): Promise<Member> => {
     const environment = withPorts(memoryEnvironment(), ports);
     const cluster = { nodeName: name, nodes };
-    const timing = { electionTicksMin: 50, electionTicksMax: 100 };
-    const node = await ReplicatedNode.open(environment, { cluster, store: SMALL_STORE, timing });
+    const node = await ReplicatedNode.open(environment, { cluster, store: SMALL_STORE });
     const parts = { databases: node, clusterControl: node, peers: node };
     const server = await Server.start(environment, { ...parts, nodeId: name, port: 0 });
     // With the released names.

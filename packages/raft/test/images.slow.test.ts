@@ -145,7 +145,7 @@ class Pair {
       snapshots: storeOf(self, store),
       snapshotEntries: 20,
       keptEntries: 0,
-      settings: { snapshotRetryTicks: 3, electionTicksMin: 100, electionTicksMax: 200 },
+      settings: { snapshotRetryTicks: 3 },
     });
   }
 

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { checkLook, openConsole } from "./browser.ts";
 import { ADMIN, type TestServer, startCluster, startServer, temporaryFolder } from "./servers.ts";
 
-/** A busy machine must not cause elections of its own. */
+/** The tests expect pages to name the leader that they found at the start, so it must stay while a browser takes the CPU. */
 const CALM = ["--election-timeout", "6s"];
 const NAMES = ["n1", "n2", "n3"];
 

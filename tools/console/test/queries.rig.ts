@@ -116,7 +116,7 @@ test("indexes are created, refused in the server's words, and dropped", async ()
 });
 
 test("a new user stops a runaway query, which runs on another node than the console", async () => {
-  const nodes = await startCluster({ flags: ["--election-timeout", "3s"] }); // no elections on a busy machine
+  const nodes = await startCluster();
   await fillShop(nodes[0]!, 500);
   const direct = await nodes[1]!.connect("shop", { timeoutMs, directConnection: true });
   const failure = direct

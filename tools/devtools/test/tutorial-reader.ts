@@ -22,11 +22,7 @@ const PORTS = ["3000", "5001", "5002", "5003", "27001", "27002", "27003"];
 /** What Node.js is given for each program of the page. */
 const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
   node: [],
-  "kvs-server": [
-    "node_modules/kvsdb/dist/kvs-server.js",
-    "--log-format=text",
-    "--election-timeout=1s",
-  ],
+  "kvs-server": ["node_modules/kvsdb/dist/kvs-server.js", "--log-format=text"],
   kvsctl: ["node_modules/kvsdb/dist/kvsctl.js", `--timeout=${PATIENCE_MS}`],
   tsc: ["node_modules/typescript/bin/tsc"],
   vite: ["node_modules/vite/bin/vite.js"],

@@ -12,7 +12,7 @@ import type { Access } from "./load-main.ts";
 import { Load } from "./load.ts";
 
 export const SERVER_IMAGE = "kvs:new";
-/** With the default, a busy machine would change the leader by itself. */
+/** The tests check the order of restarts against the leader that they found before, so only the operator may move it. */
 const SETTINGS = { KVS_ELECTION_TIMEOUT: "2s", KVS_HEARTBEAT_INTERVAL: "400ms" };
 
 /** For a busy machine. */

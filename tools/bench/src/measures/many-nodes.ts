@@ -9,7 +9,7 @@ import { MongoClient } from "mongodb";
 import { cpuMicrosOf, untilIdle } from "../cpu.ts";
 import { runCallers } from "../load.ts";
 import { memoryOf } from "../process-memory.ts";
-import { type FleetOptions, KvsFleet } from "../servers/kvs-fleet.ts";
+import { FLEET_SETTINGS, type FleetOptions, KvsFleet } from "../servers/kvs-fleet.ts";
 import { median, spreadOf } from "../statistics.ts";
 import { type Measure, type RunContext } from "../suite.ts";
 import { diskBytesOf } from "./space.ts";
@@ -41,6 +41,8 @@ const CALLERS = 64;
 const KEYS = 1000;
 const VALUE = "x".repeat(100);
 
+/** The studies measure the CPU time of the leader's process, so the leader must stay while a hundred nodes share the cores. */
+const FIXED_LEADER = [...FLEET_SETTINGS, "--election-timeout=3s", "--heartbeat-interval=500ms"];
 /** A single server with the settings of docs/operating/regions.md, "Use more cores". */
 const SINGLE: FleetOptions = { voters: 1, hasGateways: true, settings: ["--total-memory", "2GB"] };
 
@@ -109,7 +111,7 @@ function row(study: Study, name: string, unit: string): Measure {
 async function runStudy(study: Study, { folder, isQuick }: RunContext): Promise<Figures> {
   const sizes = isQuick ? QUICK : FULL;
   const figures = new Figures();
-  const options = study === cores ? SINGLE : sizes;
+  const options = study === cores ? SINGLE : { ...sizes, settings: FIXED_LEADER };
   await using fleet = await KvsFleet.start(join(folder, `fleet-${study.name}`), options);
   await study(fleet, sizes, figures);
   return figures;

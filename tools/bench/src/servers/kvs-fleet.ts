@@ -8,13 +8,11 @@ import { freePorts } from "@kvs/server-app/testing";
 import { leaderOf } from "./kvs-cluster.ts";
 import { KvsServer } from "./kvs-server.ts";
 
-/** A hundred nodes share one machine's memory and cores, so any of them may wait long for its turn. */
-const SETTINGS = Object.entries({
+/** A hundred nodes share one machine's memory and cores. */
+export const FLEET_SETTINGS: readonly string[] = Object.entries({
   "--memory": "16MB",
   "--wal-segment-size": "4MB",
   "--network-thread": "off",
-  "--election-timeout": "3s",
-  "--heartbeat-interval": "500ms",
 }).flat();
 /** More nodes than this start no sooner together, and would keep the others from the processor. */
 const STARTING_MAX = 4;
@@ -191,7 +189,7 @@ export class KvsFleet implements AsyncDisposable {
   }
 
   async #launch(name: string): Promise<void> {
-    const settings = [...(this.#options.settings ?? SETTINGS), ...this.#flags.get(name)!];
+    const settings = [...(this.#options.settings ?? FLEET_SETTINGS), ...this.#flags.get(name)!];
     this.#servers.set(name, await KvsServer.startProgram(this.folderOf(name), { settings }));
   }
 }

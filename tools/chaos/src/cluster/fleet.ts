@@ -33,8 +33,8 @@ const STATUS_TIMEOUT_MS = 1000;
 
 /** So few that a node that was away for a while gets an image. */
 const LOG_ENTRIES = "100";
-/** Nodes that wait for a core would otherwise spend their time on elections and images. */
-const LOADED_FLAGS = ["--election-timeout", "1s", "--log-entries", "10000"];
+/** Nodes that wait for a core would otherwise spend their time on snapshots. */
+const LOADED_FLAGS = ["--log-entries", "10000"];
 
 /** One voter, the majority, and a region without a member, where one replica is the relay of the other. */
 export const REGIONS = {

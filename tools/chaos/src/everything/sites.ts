@@ -24,7 +24,6 @@ const FLAGS = [
   "--log-entries=1000",
   "--checkpoint-interval=5s",
   "--history=30s",
-  "--election-timeout=500ms",
   "--log-slow-query=0",
 ];
 
