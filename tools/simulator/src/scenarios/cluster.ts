@@ -7,6 +7,7 @@ import { MISSING_DISK_FAULT } from "./cluster/missing-disk.ts";
 import { ADDRESS_FAULT } from "./cluster/new-addresses.ts";
 import { ROLLING_FAULT } from "./cluster/rolling-restart.ts";
 import { FLOOD_FAULT } from "./disk-space.ts";
+import { SEEDS_PER_STRESS, STRESS_FAULTS } from "./stress.ts";
 
 /** One in so many seeds verifies its copies during the faults. */
 const SEEDS_PER_SCHEDULE = 5;
@@ -44,10 +45,13 @@ export const clusterScenario: Scenario = {
     ADDRESS_FAULT,
     FLOOD_FAULT,
     FULL_FOLLOWERS_FAULT,
+    ...STRESS_FAULTS,
   ],
   run: (seed, options) =>
     new ClusterRun(seed, options, {
       verifies: seed % SEEDS_PER_SCHEDULE === SEEDS_PER_SCHEDULE - 1,
       hasFieldLists: seed % SEEDS_PER_FIELD_LISTS === 0,
+      // Transfers end transactions, so they would hide whether a leader can stay.
+      ...(seed % SEEDS_PER_STRESS === 0 && { hasStress: true, canTransfer: false }),
     }).run(),
 };

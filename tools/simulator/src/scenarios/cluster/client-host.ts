@@ -39,9 +39,9 @@ export async function connect(
   for (;;) {
     try {
       return await connectWith(environment, url, {
-        ...options,
         timeoutMs,
         connectTimeoutMs: timeoutMs,
+        ...options,
       });
     } catch (error) {
       if (!isKvsError(error)) throw error;

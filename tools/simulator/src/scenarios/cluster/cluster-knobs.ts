@@ -52,6 +52,8 @@ export interface ClusterKnobs {
   readonly hasFieldLists?: boolean;
   /** Whether scheduled verifications run during the faults. */
   readonly verifies?: boolean;
+  /** Whether the run has a phase of `Stress`. */
+  readonly hasStress?: boolean;
   /** What a leader may have proposed and not committed. With little, it refuses some writes and takes the next. */
   readonly uncommittedMaxBytes: number | undefined;
 }

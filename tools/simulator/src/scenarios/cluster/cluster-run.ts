@@ -1,7 +1,8 @@
 /**
- * One seed: a cluster of real servers, with real clients, through six phases.
+ * One seed: a cluster of real servers, with real clients, through these phases.
  *
  *   warm-up   everybody meets in peace
+ *   stress    in some seeds, syncs are slow or leaders pause: a long transaction commits, also after a crash
  *   safety    anything may be down or broken; nothing wrong may happen
  *   liveness  a majority is healed, the rest stays dead or cut off: clients are served in time
  *   quiesce   all are healed, and clients rest: all replicas come to the same state
@@ -22,6 +23,7 @@ import { ClusterFleet } from "./cluster-fleet.ts";
 import { ClusterHistory } from "./cluster-history.ts";
 import { type ClusterKnobs, type ClusterOverrides, drawClusterKnobs } from "./cluster-knobs.ts";
 import { ClusterNotes } from "./cluster-notes.ts";
+import { runStress } from "./cluster-stress.ts";
 import { DurableAnswers } from "./durable-answers.ts";
 import { fillFollowers } from "./full-followers.ts";
 import { MissingDisk } from "./missing-disk.ts";
@@ -116,6 +118,7 @@ export class ClusterRun {
     const phases = [
       () => this.driver.forMs(WARM_UP_MS),
       () => this.#extension?.prepare?.(),
+      () => runStress(this.fleet, this.driver, this.#random.split("stress")),
       () => this.#safety(),
       () => this.#liveness(),
       () => this.#quiesce(),

@@ -1,6 +1,8 @@
 /** Lets time pass under the eyes of the judge, and asks what must come to pass in it. */
 import { isKvsError } from "@kvs/env";
 import { voteResult } from "@kvs/raft";
+import { type SimHost } from "@kvs/sim";
+import { type Stress } from "../stress.ts";
 import { type RaftFleet } from "./raft-fleet.ts";
 import { type Member } from "./raft-judge.ts";
 
@@ -58,6 +60,11 @@ export class RaftAudit {
     return leader === undefined ? undefined : { id: leader.id, term: leader.node.core.term };
   }
 
+  leaderHost(): SimHost | undefined {
+    const leader = this.#leading();
+    return leader && this.#fleet.host(leader.host);
+  }
+
   /**
    * A leader that has no reason to go: it stays a voter, passes leadership on to nobody, its disk answers,
    * and a quorum follows it. Nobody if there is none.
@@ -99,6 +106,23 @@ export class RaftAudit {
       if (await this.untilHolds(isLed, timeoutMs)) return;
     }
     this.#late(promise);
+  }
+
+  /** Under stress, one leader comes to stay in office for some time, and commits what is proposed meanwhile. */
+  async requireProgress({ steadyMs, progressMs }: Stress): Promise<void> {
+    const { judge, simulation } = this.#fleet;
+    let since: { term: number | undefined; ms: number; index: number } | undefined;
+    const hasProgressed = (): boolean => {
+      const term = this.#isLed() ? this.leader()?.term : undefined;
+      const ms = simulation.nowMicros / 1000;
+      if (term === undefined || term !== since?.term)
+        since = { term, ms, index: judge.maxCommitted };
+      return ms - since.ms >= steadyMs && (judge.maxCommitted > since.index || this.#isIdle());
+    };
+    this.#fleet.needsWrites = true;
+    const isDone = await this.untilHolds(hasProgressed, progressMs);
+    this.#fleet.needsWrites = false;
+    if (!isDone) this.#late("a group under stress makes progress");
   }
 
   /** What is proposed now is committed. */

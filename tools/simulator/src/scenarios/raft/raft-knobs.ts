@@ -38,6 +38,8 @@ export interface RaftKnobs {
   readonly isCalm: boolean;
   /** Whether `OutdatedWitness` runs before the faults of the plan. */
   readonly outdatesWitness: boolean;
+  /** Whether the run has a phase of `Stress`. */
+  readonly hasStress?: boolean;
 }
 
 /** What a directed run sets, whatever the seed would draw. */

@@ -1,15 +1,24 @@
 /**
- * One seed: a cluster of real drivers through five phases.
+ * One seed: a cluster of real drivers through these phases.
  *
  *   warm-up   everybody meets in peace
+ *   stress    in some seeds, syncs are slow or leaders pause: a leader stays and commits, also after a crash
  *   safety    anything may be down or broken; nothing wrong may happen
  *   liveness  a quorum is healed, the rest stays dead or cut off: the quorum elects a leader in time
  *   quiesce   all are healed: the leader stays, everybody comes to the same state
  *   audit     power fails everywhere; from the disks alone the same again
  */
 import { pick, type Random, shuffle } from "@kvs/env";
-import { type Nemesis, NO_FAULTS, QUIET_LINK, Simulation, startNemesis } from "@kvs/sim";
+import {
+  type Nemesis,
+  NO_FAULTS,
+  QUIET_LINK,
+  type SimHost,
+  Simulation,
+  startNemesis,
+} from "@kvs/sim";
 import { type SeedOptions, type SeedResult, fileSystemOf } from "../../scenario.ts";
+import { Stress } from "../stress.ts";
 import { DurabilityOracle } from "./durability-oracle.ts";
 import { DiskTrouble } from "./disk-trouble.ts";
 import { type LedBy, RaftAudit } from "./raft-audit.ts";
@@ -64,6 +73,7 @@ export class RaftRun {
   async run(): Promise<SeedResult> {
     const phases = [
       () => this.warmUp(),
+      () => this.#stress(),
       () => this.#safety(),
       () => this.#liveness(),
       () => this.#quiesce(),
@@ -79,6 +89,29 @@ export class RaftRun {
 
   async warmUp(): Promise<void> {
     await this.audit.forTicks(WARM_UP_TICKS);
+  }
+
+  async #stress(): Promise<void> {
+    const { fleet, simulation, audit } = this;
+    const { hasStress, isCalm, outdatesWitness, settings, tickMs } = fleet.knobs;
+    if (hasStress !== true || !isCalm || outdatesWitness) return;
+    const leader = (): SimHost | undefined => audit.leaderHost();
+    const stress = new Stress({
+      simulation,
+      random: this.#random.split("stress"),
+      hosts: fleet.numbers.map((number) => fleet.host(number)),
+      leader,
+      electionTimeoutMs: (settings.electionTicksMin ?? 15) * tickMs,
+    });
+    fleet.isChanging = false;
+    await audit.requireProgress(stress);
+    const crashed = leader();
+    crashed?.crash();
+    await audit.forTicks(10);
+    crashed?.restart();
+    await audit.requireProgress(stress);
+    stress.stop();
+    fleet.isChanging = true;
   }
 
   async #safety(): Promise<void> {
