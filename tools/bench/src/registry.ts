@@ -20,6 +20,7 @@ import { searchSuite } from "./suites/search.ts";
 import { serverSuite } from "./suites/server.ts";
 import { shortcutsSuite } from "./suites/shortcuts.ts";
 import { simSuite } from "./suites/sim.ts";
+import { stressSuite } from "./suites/stress.ts";
 import { workloadsSuite } from "./suites/workloads.ts";
 
 /** Every suite there is. A new one is a file in `suites` and a line here. */
@@ -43,6 +44,7 @@ export const suites: readonly Suite[] = [
   placesSuite,
   clusterSuite,
   failoverSuite,
+  stressSuite,
   disasterSuite,
   cloudSuite,
   shortcutsSuite,

@@ -27,6 +27,27 @@ function prefixed(prefix: string, rows: Record<string, string>, lead = ""): Reco
   );
 }
 
+function stressRows(name: string, situation: string): Record<string, string> {
+  const rows = {
+    succeeded: "writes that succeed",
+    terms: "terms, of which 1 means no election",
+    "p50-ms": "median latency",
+  };
+  return prefixed(`stress.${name}.`, rows, `20 writes a second while ${situation}: `);
+}
+
+function overloadRows(kind: string): Record<string, string> {
+  const rows = {
+    "of-peak": "the rate that succeeds, as a share of the peak",
+    "recovery-ms": "time until latency is normal again",
+  };
+  return prefixed(
+    `stress.overload-${kind}.`,
+    rows,
+    `a minute of ${kind} at three times the peak rate: `,
+  );
+}
+
 /** The three rows that say what an operation costs without a read replica and with one. */
 function coresRows(name: string, operation: string): Record<string, string> {
   const rows = {
@@ -326,6 +347,24 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "cores.disk-server": "the size of the server's data directory at that time, with its logs",
     "cores.disk-replica": "the size of the replica's data directory at that time, with its log",
   }),
+  ...stressRows("sync-200", "each sync of all three nodes takes 200 ms"),
+  ...stressRows("sync-400", "each sync of all three nodes takes 400 ms"),
+  ...stressRows("sync-1000", "each sync of all three nodes takes 1 s"),
+  ...stressRows("pauses", "the leader pauses for 350 ms every second"),
+  "stress.slow-failover.outage-ms":
+    "time until a new write succeeds after the leader is killed, with syncs of 400 ms",
+  ...prefixed(
+    "stress.quarter-core.",
+    {
+      succeeded: "calls that succeed",
+      terms: "terms, of which 1 means no election",
+      "unknown-outcomes": "calls with an unknown outcome",
+    },
+    "an import and 9,000 increments on nodes with a quarter of a core (needs root, for cgroups): ",
+  ),
+  ...overloadRows("puts"),
+  ...overloadRows("scans"),
+  ...overloadRows("updates"),
   "failover.false-elections": "elections under load while no node fails",
   "disaster.put": "durable writes with a continuous backup into a folder on the same disk",
   "disaster.lag-p99-ms":

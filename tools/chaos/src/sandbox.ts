@@ -25,6 +25,10 @@ export class Sandbox {
     return new Sandbox(mkdtempSync(join(tmpdir(), "kvs-chaos-")));
   }
 
+  [Symbol.dispose](): void {
+    this.clean();
+  }
+
   /** Makes a folder below this one. */
   makeFolder(name: string): string {
     const folder = join(this.folder, name);

@@ -5,6 +5,7 @@ import { runCallersUntil } from "../load.ts";
 import { type Sample } from "../sample.ts";
 import { VALUE, keyAt, keyCountOf, loadKvs } from "../servers/key-values.ts";
 import { KvsCluster } from "../servers/kvs-cluster.ts";
+import { KvsServer } from "../servers/kvs-server.ts";
 import { type Contender, type Measure, type RunContext } from "../suite.ts";
 
 const CALLERS = 64;
@@ -33,7 +34,9 @@ function contender(verifies: boolean): Contender {
     prepare: async (context) => {
       const interval = verifies ? "1s" : "off";
       const folder = join(context.folder, `kvs-verify-${interval}`);
-      cluster = await KvsCluster.start(folder, false, ["--verify-interval", interval]);
+      cluster = await KvsCluster.start(folder, false, (data, ...flags) =>
+        KvsServer.start(data, ...flags, "--verify-interval", interval),
+      );
       const database = await connect(cluster.url("app"));
       await loadKvs(database, keyCountOf(context));
       await database.close();

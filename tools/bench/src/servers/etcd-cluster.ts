@@ -64,8 +64,13 @@ export class EtcdCluster {
     }
   }
 
-  async stop(): Promise<void> {
-    await Promise.all(this.#processes.map((each) => endChild(each)));
+  /** In the order of `endpoints`. */
+  get pids(): readonly number[] {
+    return this.#processes.map(({ pid }) => pid!);
+  }
+
+  async stop(signal: "SIGTERM" | "SIGKILL" = "SIGTERM"): Promise<void> {
+    await Promise.all(this.#processes.map((each) => endChild(each, signal)));
   }
 }
 

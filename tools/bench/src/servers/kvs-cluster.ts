@@ -15,21 +15,23 @@ interface Place {
   readonly listeningPort: number;
 }
 
+type Launch = (dataFolder: string, ...flags: readonly string[]) => Promise<KvsServer>;
+
 /** Three servers as users run them, on this machine, that are one cluster. */
 export class KvsCluster {
   readonly #folder: string;
   readonly #places: readonly Place[];
   readonly #relays: Relays | undefined;
-  readonly #settings: readonly string[];
+  readonly #launch: Launch;
   readonly #servers = new Map<string, KvsServer>();
 
   private constructor(
     folder: string,
     places: readonly Place[],
     relays: Relays | undefined,
-    settings: readonly string[],
+    launch: Launch,
   ) {
-    this.#settings = settings;
+    this.#launch = launch;
     this.#folder = folder;
     this.#places = places;
     this.#relays = relays;
@@ -40,12 +42,12 @@ export class KvsCluster {
    *
    * @param hasRelays Whether nodes and clients reach a node through a relay in this process, which can
    *   swallow what is sent.
-   * @param settings Further flags of each node.
+   * @param launch Starts each node.
    */
   static async start(
     folder: string,
     hasRelays = false,
-    settings: readonly string[] = [],
+    launch: Launch = (data, ...flags) => KvsServer.start(data, ...flags),
   ): Promise<KvsCluster> {
     const ports = await keptPorts(folder, hasRelays ? 2 * NAMES.length : NAMES.length);
     const [reached, listening] = [ports.slice(0, NAMES.length), ports.slice(-NAMES.length)];
@@ -55,7 +57,7 @@ export class KvsCluster {
       port: reached[at]!,
       listeningPort: listening[at]!,
     }));
-    const cluster = new KvsCluster(folder, places, relays, settings);
+    const cluster = new KvsCluster(folder, places, relays, launch);
     await Promise.all(NAMES.map((name) => cluster.startNode(name)));
     return cluster;
   }
@@ -74,10 +76,7 @@ export class KvsCluster {
     const nodes = this.#places.map((each) => `${each.name}=127.0.0.1:${each.port}`).join();
     const { listeningPort } = this.#places.find((each) => each.name === name)!;
     const place = ["--port", String(listeningPort), "--cluster-nodes", nodes, "--node-name", name];
-    this.#servers.set(
-      name,
-      await KvsServer.start(join(this.#folder, name), ...place, ...this.#settings),
-    );
+    this.#servers.set(name, await this.#launch(join(this.#folder, name), ...place));
   }
 
   /** Nothing reaches a node any more, nor anybody from it, and nobody is told. Needs relays. */
@@ -98,6 +97,12 @@ export class KvsCluster {
 
   resume(): void {
     for (const server of this.#servers.values()) server.resume();
+  }
+
+  /** Ends all as `kill -9` does. */
+  async kill(): Promise<void> {
+    await Promise.all([...this.#servers.values()].map((server) => server.kill()));
+    this.#relays?.close();
   }
 
   /** Stops all in good order. */

@@ -1,0 +1,146 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { type OverloadKind, measureOverload } from "../measures/overload.ts";
+import { runStarvedNodes, whyNoCpuLimit } from "../measures/starved-nodes.ts";
+import { type StressResult, runPauses, runSlowDisks, runSlowFailover } from "../measures/stress.ts";
+import {
+  type StressedCluster,
+  startEtcd,
+  startKvs,
+  whyNoEtcd,
+} from "../servers/stressed-clusters.ts";
+import { sharedRun } from "../shared-runs.ts";
+import { type Contender, type Measure, type RunContext, type Suite } from "../suite.ts";
+
+/** One row of a run. */
+interface Figure<T> extends Required<Pick<Measure, "unit" | "better">> {
+  readonly name: string;
+  readonly read: (result: T) => number;
+}
+
+/** A system in one situation. All its rows are read from one run. */
+interface Run<T> {
+  readonly start: (context: RunContext, folder: string) => Promise<T>;
+  readonly whyNot?: () => string | undefined;
+}
+
+const SUCCEEDED: Figure<{ readonly succeededPercent: number }> = {
+  name: "succeeded",
+  unit: "%",
+  better: "more",
+  read: (result) => result.succeededPercent,
+};
+const TERMS: Figure<{ readonly terms: number }> = {
+  name: "terms",
+  unit: "1",
+  better: "less",
+  read: (result) => result.terms,
+};
+const OF_WRITES: readonly Figure<StressResult>[] = [
+  SUCCEEDED,
+  TERMS,
+  { name: "p50-ms", unit: "ms", better: "less", read: (result) => result.p50Ms },
+];
+
+/** Servers at their default settings on slow disks, with pauses, with little CPU time and with too much load. */
+export const stressSuite: Suite = {
+  name: "stress",
+  description: "default settings under slow disks, pauses, CPU limits and overload, beside etcd",
+  measures: [
+    ...[200, 400, 1000].flatMap((syncMs) =>
+      besideEtcd(`sync-${syncMs}`, OF_WRITES, (cluster, context) =>
+        runSlowDisks(cluster, syncMs, minutes(1, context)),
+      ),
+    ),
+    ...besideEtcd(
+      "slow-failover",
+      [{ name: "outage-ms", unit: "ms", better: "less", read: (ms: number) => ms }],
+      (cluster) => runSlowFailover(cluster, 400),
+    ),
+    ...besideEtcd("pauses", OF_WRITES, (cluster, context) =>
+      runPauses(cluster, minutes(5, context)),
+    ),
+    ...rowsOf("quarter-core", { kvs: { start: runStarvedNodes, whyNot: whyNoCpuLimit } }, [
+      SUCCEEDED,
+      TERMS,
+      {
+        name: "unknown-outcomes",
+        unit: "1",
+        better: "less",
+        read: (result) => result.unknownOutcomes,
+      },
+    ]),
+    ...(["puts", "scans", "updates"] as const).flatMap(overloadRows),
+  ],
+};
+
+function minutes(count: number, { isQuick }: RunContext): number {
+  return isQuick ? 1000 : count * 60_000;
+}
+
+function overloadRows(kind: OverloadKind): Measure[] {
+  const start = (context: RunContext, folder: string): ReturnType<typeof measureOverload> =>
+    measureOverload(kind, minutes(1, context), folder);
+  return rowsOf(`overload-${kind}`, { kvs: { start } }, [
+    { name: "of-peak", unit: "%", better: "more", read: (result) => 100 * result.successShare },
+    { name: "recovery-ms", unit: "ms", better: "less", read: (result) => result.recoveryMs },
+  ]);
+}
+
+function besideEtcd<T>(
+  situation: string,
+  figures: readonly Figure<T>[],
+  body: (cluster: StressedCluster, context: RunContext) => Promise<T>,
+): Measure[] {
+  const runOn = (startCluster: typeof startKvs): Run<T> => ({
+    start: async (context, folder) => {
+      await using cluster = await startCluster(folder);
+      await cluster.put("first");
+      return await body(cluster, context);
+    },
+  });
+  return rowsOf(
+    situation,
+    { kvs: runOn(startKvs), etcd: { ...runOn(startEtcd), whyNot: whyNoEtcd } },
+    figures,
+  );
+}
+
+function rowsOf<T>(
+  situation: string,
+  { kvs, etcd }: { readonly kvs: Run<T>; readonly etcd?: Run<T> },
+  figures: readonly Figure<NoInfer<T>>[],
+): Measure[] {
+  const rowOf = ({ name, unit, better, read }: Figure<T>): Measure => ({
+    id: `stress.${situation}.${name}`,
+    unit,
+    better,
+    samples: 1,
+    warmUps: 0,
+    ...contenderOf(`${situation}-kvs`, kvs, read),
+    ...(etcd && { peers: [{ name: "etcd", ...contenderOf(`${situation}-etcd`, etcd, read) }] }),
+  });
+  return figures.map(rowOf);
+}
+
+function contenderOf<T>(
+  name: string,
+  { start, whyNot }: Run<T>,
+  read: Figure<T>["read"],
+): Contender {
+  return {
+    prepare: async () => {
+      const reason = whyNot?.();
+      return reason === undefined ? { type: "ready" } : { type: "unavailable", reason };
+    },
+    run: async (context) => {
+      const result = await sharedRun(context, { name, number: 0 }, () => {
+        const folder = mkdtempSync(join(context.folder, "stress-"));
+        return start(context, folder).finally(() =>
+          rmSync(folder, { recursive: true, force: true }),
+        );
+      });
+      return { value: read(result) };
+    },
+  };
+}
