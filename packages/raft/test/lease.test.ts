@@ -167,3 +167,17 @@ test("no lease counts across a stall", () => {
   expect(read).toBeDefined();
   expect(stage.core(1).confirmsLeaseRead(read!, 31)).toBe(false);
 });
+
+test("hibernation does not bring back the lease that a transfer has ended", () => {
+  const stage = new Stage("nodes=3 lease=10 quietAfterTicks=6");
+  stage.do("tick n2 n3 count=11");
+  stage.elect(1);
+  const core = stage.core(1);
+  stage.node(1).act(() => core.transferLeadership(2));
+  stage.do("drop", "run count=40"); // the request to campaign may still arrive
+  core.hibernate();
+
+  stage.do("propose n1 a", "run count=3");
+
+  expect(core.leaseRead(core.state.nowMs)).toBeUndefined();
+});

@@ -82,7 +82,7 @@ export class Leadership {
     this.updateMembers(state);
     if (kept === undefined) return;
     this.round = kept.round;
-    this.leaseFloorRound = kept.round;
+    this.leaseFloorRound = kept.hasForgoneLease ? Infinity : kept.round;
     this.isBroadcastDue = false;
     for (const progress of this.others) {
       progress.acknowledge(state.log.lastIndex);
@@ -97,7 +97,8 @@ export class Leadership {
     const { lastIndex } = state.log;
     const isEven = this.others.every(({ matchIndex }) => matchIndex === lastIndex);
     const { ownTermStart, round } = this;
-    return isEven && state.commitIndex === lastIndex ? { ownTermStart, round } : undefined;
+    if (!isEven || state.commitIndex !== lastIndex) return undefined;
+    return { ownTermStart, round, hasForgoneLease: this.leaseFloorRound === Infinity };
   }
 
   /** Follows the configuration: a new member starts from nothing, and one that left is forgotten. */
@@ -162,6 +163,8 @@ export function hasCommittedOwnTerm(state: RaftState): boolean {
 export interface HibernatingLeadership {
   readonly ownTermStart: LogIndex;
   readonly round: number;
+  /** See `forgoLease`. */
+  readonly hasForgoneLease: boolean;
 }
 
 /** A read that waits until a quorum answers a round of heartbeats that was sent after it. */
