@@ -211,12 +211,13 @@ test("leaders that freeze one after the other are each replaced within a second"
 test("a follower returns from partitions with the configured timeout", async () => {
   const world = await calm({});
   const [away, other] = others(world);
+  await world.run(10_000);
 
   for (let round = 0; round < 3; round++) {
     world.simulation.network.partition([[away!], [other!, `n${world.leader!.id}`]]);
-    await world.run(1000);
+    await world.run(2000);
     world.simulation.network.heal();
-    await world.run(6000);
+    await world.run(1500);
   }
 
   expect(world.members.get(Number(away!.slice(1)))!.node.stats().timeoutTicks).toBe(15);

@@ -64,12 +64,17 @@ export function onElectionTimeout(state: RaftState): void {
     restartElectionTimer(state);
     return;
   }
-  if (state.isWithdrawn && state.electionElapsed < WITHDRAWN_TIMEOUTS * state.electionTimeout)
-    return;
+  if (state.isWithdrawn && state.electionElapsed < withdrawnTicks(state)) return;
   // A vote for oneself is a vote, too: it may be promised to the leader whose silence was waited out.
   if (state.ticks < state.voteBarrierTick && !state.isSoleVoter) return;
   if (state.settings.preVote) preCampaign(state);
   else campaign(state, false);
+}
+
+/** Not a multiple of `electionTimeout`: each stall extends that, so the wait might never end. */
+function withdrawnTicks(state: RaftState): number {
+  const { isSoleVoter, drawnTicks, detector, voteTicks } = state;
+  return WITHDRAWN_TIMEOUTS * (isSoleVoter ? 1 : drawnTicks + detector.raisedTicks + voteTicks);
 }
 
 /** Keeps the first cause through failed pre-votes. */
@@ -150,11 +155,17 @@ function requestVotes(
 
 /** Answers whether this node would vote for the sender, and then lets it go first. */
 export function stepPreVoteRequest(state: RaftState, request: VoteRequest): void {
+  // A promise would leave together with the vote that is being synced, and depose the leader that this vote elects.
+  if (state.voteNumber !== 0) return;
   const isFree = request.term > state.term && !isLeaderProtected(state, request) && mayVote(state);
   const granted = isFree && isUpToDate(state, request);
   sendWithTerm(state, respond(state, request, granted));
   if (granted) giveWay(state, request);
-  else if (isFree && state.leader !== NOBODY && isVoter(state.membership.current, request.from)) {
+  else if (
+    isFree &&
+    !state.detector.isElectionOpen &&
+    isVoter(state.membership.current, request.from)
+  ) {
     // Only its log keeps the sender from winning. A timeout that has grown on this node alone must not delay the failover.
     useConfiguredTimeout(state);
   }
@@ -316,6 +327,7 @@ function onVote(state: RaftState): void {
   if (result === "lost") {
     // Waits for a better one; the term stays, and so does the vote.
     becomeFollower(state, state.term, NOBODY);
+    useConfiguredTimeout(state);
     return;
   }
   if (state.role === "pre-candidate") {
@@ -382,7 +394,7 @@ export function tickCheckQuorum(state: RaftState): void {
   const leading = leadershipOf(state);
   const quorumRound = leading.voters.committed(ackedRoundOf);
   if (quorumRound > leading.quorumRound || leading.asksToHibernate)
-    detector.heardLeader(state.self);
+    detector.heardLeader(state.self, state.term);
   leading.quorumRound = quorumRound;
   // The first responses may take as long as the votes did.
   const graceTicks = hasCommittedOwnTerm(state) ? 0 : detector.backoffTicks;
@@ -424,12 +436,12 @@ export function handOver(state: RaftState, cause: ResignationCause): void {
 
 /** Of the other nodes that can lead, the one that is known to have most entries. */
 export function bestSuccessor(state: RaftState): Progress | undefined {
-  const { others } = leadershipOf(state);
-  const { current } = state.membership;
-  const able = others.filter(
-    ({ id, isWithdrawn }) => isVoter(current, id) && !isWitness(current, id) && !isWithdrawn,
-  );
-  return able.toSorted((one, other) => other.matchIndex - one.matchIndex)[0];
+  let best: Progress | undefined;
+  for (const voter of leadershipOf(state).otherVoters) {
+    if (voter.isWithdrawn || isWitness(state.membership.current, voter.id)) continue;
+    if (best === undefined || voter.matchIndex > best.matchIndex) best = voter;
+  }
+  return best;
 }
 
 /** Begins to pass leadership to a voter with data. */
@@ -479,11 +491,13 @@ function sendTimeoutNow(state: RaftState, to: NodeId): void {
 export function stepTimeoutNow(state: RaftState, request: TimeoutNow): void {
   const { log } = state;
   const isComplete = log.lastIndex >= request.lastIndex && log.lastTerm >= request.lastTerm;
+  state.electionCause = { type: "handed-over", leader: request.from };
+  state.detector.leaderLeft();
   if (!canCampaign(state) || !isComplete || state.isWithdrawn) {
+    useConfiguredTimeout(state);
     state.drop("unsuitable-transfer");
     return;
   }
-  state.electionCause = { type: "handed-over", leader: request.from };
   campaign(state, true);
 }
 
@@ -568,7 +582,7 @@ function becomeLeader(state: RaftState): void {
   assert(state.role === "candidate", "only a candidate is elected");
   state.role = "leader";
   state.leader = state.self;
-  state.detector.heardLeader(state.self);
+  state.detector.heardLeader(state.self, state.term);
   state.electionCause = undefined;
   state.election = undefined;
   restartElectionTimer(state);
@@ -631,7 +645,7 @@ function postponeCampaign(state: RaftState, extraTicks = 0): void {
   if (state.electionTimeout < earliest) state.electionTimeout = earliest;
 }
 
-/** There is more against the leader than its silence, so this wait ends as if the timeout had not grown. */
+/** Ends this wait as if no delays had been observed, because more than silence shows that it is in vain. */
 export function useConfiguredTimeout(state: RaftState): void {
   if (state.hasGivenWay) return;
   const soon = state.electionElapsed + 2 * state.settings.heartbeatTicks;

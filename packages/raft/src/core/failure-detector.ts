@@ -4,7 +4,7 @@
  * A fixed timeout stops every group that is slower than that timeout, and a longer one only moves the limit. Two waits adapt:
  *
  * - `timeoutTicks`, for a silent leader or quorum. It follows late messages and pauses of this process. Heartbeats do not wait
- *   for a disk, so a slow disk does not raise it.
+ *   for a disk, so a slow disk alone does not raise it.
  * - `voteTicks`, added wherever a response has to be synced first. It follows this node's disk and failed elections.
  *
  * 1. The timeout is never below `electionTicksMin`. Leases and the refusal of votes use only that setting, so safety does not
@@ -14,10 +14,11 @@
  * 3. A leader that was given up, and returns, raises it only if waiting would have been better than an election. Otherwise
  *    each real failure would slow the next failover.
  */
-import { NOBODY, type NodeId } from "./ids.ts";
+import { NOBODY, type NodeId, type Term } from "./ids.ts";
+import type { Message } from "./message.ts";
 import { type RaftSettings } from "./raft-options.ts";
 
-/** Five seconds at ticks of 10 ms. No wait grows beyond it, and a longer delay is a failure. */
+/** Five seconds at ticks of 10 ms. Neither `timeoutTicks` nor `voteTicks` grows beyond it, and a longer delay is a failure. */
 export const ADAPTED_TICKS_MAX = 500;
 /** A minute at ticks of 10 ms. */
 const MEMORY_TICKS = 6000;
@@ -29,8 +30,6 @@ interface Delay {
   readonly ticks: number;
   /** How much of it counts towards the timeout. */
   readonly countedTicks: number;
-  /** The number of later delays that were at least as long. After two, this one can never matter again. */
-  exceededCount: number;
 }
 
 /** A leader that this node has given up because it was silent. */
@@ -47,7 +46,7 @@ export class FailureDetector {
   /** The effective `electionTicksMin`. */
   timeoutTicks: number;
   lastSyncTicks = 0;
-  /** What failed elections add to `voteTicks`. It returns to 0 with the first vote after a successful one. */
+  /** What failed elections add to `voteTicks` while an election is open. */
   backoffTicks = 0;
   /** Whether this node has voted, and has not known a leader since. */
   isElectionOpen = false;
@@ -58,6 +57,8 @@ export class FailureDetector {
   #delays = NO_DELAYS;
   /** The leader whose silences are measured. A leader names itself, and measures the silences of its quorum. */
   #leader: NodeId = NOBODY;
+  /** The latest term in which this node knew a leader, and since when. */
+  #ledTerm: Term = 0;
   #ledSinceTick = 0;
   #heardTick = 0;
   #suspect: Suspect | undefined;
@@ -87,7 +88,8 @@ export class FailureDetector {
   /** The extra time for a response that its sender has to sync first, perhaps behind another sync. */
   voteTicks(syncingTicks: number): number {
     const syncTicks = Math.max(this.lastSyncTicks, syncingTicks);
-    return Math.min(ADAPTED_TICKS_MAX, Math.max(MARGIN * syncTicks, this.backoffTicks));
+    const backoffTicks = this.isElectionOpen ? this.backoffTicks : 0;
+    return Math.min(ADAPTED_TICKS_MAX, Math.max(MARGIN * syncTicks, backoffTicks));
   }
 
   tick(isLeader: boolean): void {
@@ -96,6 +98,11 @@ export class FailureDetector {
     const oldest = this.#delays[0];
     if (oldest === undefined || this.#nowTick - oldest.endTick < MEMORY_TICKS) return;
     this.#adapt(this.#delays.slice(1));
+  }
+
+  /** No ticks pass while the group hibernates, so its delays would never expire. */
+  forgetDelays(): void {
+    if (this.#delays.length > 0) this.#adapt(NO_DELAYS);
   }
 
   /** This process was paused. It has read its input since, so it may have been deposed already. */
@@ -107,13 +114,14 @@ export class FailureDetector {
   }
 
   /** A follower has heard its leader, or a leader its quorum. */
-  heardLeader(leader: NodeId): void {
+  heardLeader(leader: NodeId, term: Term): void {
     if (leader === this.#leader) {
       const lateTicks = this.silentTicks - this.#settings.heartbeatTicks;
       this.#noteDelay(lateTicks, lateTicks);
     } else {
       this.#leader = leader;
-      this.#ledSinceTick = this.#nowTick;
+      if (term !== this.#ledTerm) this.#ledSinceTick = this.#nowTick;
+      this.#ledTerm = term;
       this.isElectionOpen = false;
     }
     this.#heardTick = this.#nowTick;
@@ -128,20 +136,21 @@ export class FailureDetector {
     this.#leader = NOBODY;
   }
 
-  /** The leader's connection broke before it had been silent for long: it failed, and was not late. */
-  leaderFailed(): void {
+  /** The leader has failed or resigned, so its silence from now on is no delay. */
+  leaderLeft(): void {
     this.#leader = NOBODY;
   }
 
   /** Any message has arrived. */
-  received(from: NodeId, self: NodeId): void {
+  received(message: Message): void {
     const suspect = this.#suspect;
     if (suspect === undefined) return;
     // Followers do not talk to each other, so the follower of another leader would learn of the return far too late.
-    if (this.#leader !== NOBODY && this.#leader !== self) this.#suspect = undefined;
-    else if (from === suspect.id) {
+    if (this.#leader !== NOBODY && this.#leader !== message.to) this.#suspect = undefined;
+    else if (message.from === suspect.id) {
       this.#suspect = undefined;
-      this.#noteAbsence(this.#nowTick - suspect.heardTick, suspect.ledTicks);
+      if (!isFromLeaderless(message))
+        this.#noteAbsence(this.#nowTick - suspect.heardTick, suspect.ledTicks);
     }
   }
 
@@ -184,11 +193,7 @@ export class FailureDetector {
     const counted = ticks > ADAPTED_TICKS_MAX ? 0 : countedTicks;
     // A pause of this process also shows as a silence of its leader. That is one delay, and no recurrence.
     const earlier = this.#delays.filter((delay) => delay.endTick <= endTick - ticks);
-    for (const delay of earlier) {
-      if (delay.ticks <= ticks && delay.countedTicks <= counted) delay.exceededCount++;
-    }
-    const kept = earlier.filter(({ exceededCount }) => exceededCount < 2);
-    this.#adapt([...kept, { endTick, ticks, countedTicks: counted, exceededCount: 0 }]);
+    this.#adapt([...earlier.filter(canMatter), { endTick, ticks, countedTicks: counted }]);
   }
 
   #adapt(delays: readonly Delay[]): void {
@@ -203,4 +208,18 @@ export class FailureDetector {
   #timeoutFor(delayTicks: number): number {
     return this.#settings.heartbeatTicks + Math.round(MARGIN * delayTicks);
   }
+}
+
+/** A delay can never matter again once two later ones were at least as long. This keeps the list short. */
+function canMatter({ ticks, countedTicks }: Delay, at: number, delays: readonly Delay[]): boolean {
+  const longer = delays
+    .slice(at + 1)
+    .filter((later) => later.ticks >= ticks && later.countedTicks >= countedTicks);
+  return longer.length < 2;
+}
+
+/** A leader that was only late refuses pre-votes. One that grants or requests them had resigned or restarted. */
+function isFromLeaderless(message: Message): boolean {
+  if (message.type === "vote-request") return true;
+  return message.type === "vote-response" && message.isPreVote && message.granted;
 }

@@ -204,7 +204,9 @@ export class RaftState extends ManyFields {
     const { electionTicksMin, electionTicksMax } = this.settings;
     const spread = electionTicksMax - electionTicksMin + 1;
     this.drawnTicks = electionTicksMin + this.random.below(spread);
-    this.electionTimeout = this.isSoleVoter ? 1 : this.drawnTicks + this.detector.raisedTicks;
+    // Without a leader there is nobody to be patient with, and a pre-vote disturbs nothing.
+    const raisedTicks = this.leader === NOBODY ? 0 : this.detector.raisedTicks;
+    this.electionTimeout = this.isSoleVoter ? 1 : this.drawnTicks + raisedTicks;
   }
 
   /** For how long the sync under way has run; 0 if there is none. */
@@ -240,7 +242,7 @@ export class RaftState extends ManyFields {
 
   /** The leader spoke: this node waits anew, and with leases promises to vote for nobody else. */
   hearLeader(): void {
-    this.detector.heardLeader(this.leader);
+    this.detector.heardLeader(this.leader, this.term);
     this.electionElapsed = 0;
     this.electionTimeout = this.drawnTicks + this.detector.raisedTicks;
     this.electionCause = undefined;
@@ -285,6 +287,7 @@ export class RaftState extends ManyFields {
     this.#nextReady = undefined;
     if (this.#pendingWrites?.length === 0) this.#pendingWrites = undefined;
     if (this.#forwardedReads?.length === 0) this.#forwardedReads = undefined;
+    this.detector.forgetDelays();
     this.log.evict(0, this.appliedIndex);
     this.log.pack();
     this.membership.pack();

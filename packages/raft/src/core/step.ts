@@ -73,7 +73,7 @@ export function step(state: RaftState, message: Message): void {
     return;
   }
   traceReceive(state, message);
-  state.detector.received(message.from, state.self);
+  state.detector.received(message);
   const isTermless = message.type === "fetch-request" || message.type === "fetch-response";
   if (!isTermless && !compareTerms(state, message)) return;
   if (isWaking(message) && (state.isHibernating || state.leading?.asksToHibernate === true)) {
@@ -274,9 +274,12 @@ function tickHeartbeat(state: RaftState, count: number): void {
 /** The connection to a peer broke, or its process fell silent. */
 export function onPeerLost(state: RaftState, peer: NodeId): void {
   wake(state, peer);
+  if (peer === state.votedFor && state.leader === NOBODY) useConfiguredTimeout(state);
   if (peer !== state.leader || state.leading !== undefined) return;
-  if (state.detector.silentTicks < state.settings.electionTicksMin) state.detector.leaderFailed();
-  state.electionCause ??= { type: "connection-lost", leader: peer };
+  if (state.detector.silentTicks < state.settings.electionTicksMin) {
+    state.detector.leaderLeft();
+    state.electionCause ??= { type: "connection-lost", leader: peer };
+  }
   useConfiguredTimeout(state);
   // Its silence is certain: nobody needs to wait it out. A lease, though, was promised.
   if (state.settings.lease !== undefined) return;

@@ -2,7 +2,7 @@
  * Duties 2 and 3: writes what Readys ask for, in order, and makes it durable; one sync serves all that
  * were written meanwhile.
  *
- * A full disk is waited for: the core sees a disk that hangs, and hands leadership to a node whose disk works. Any other
+ * A full disk is waited for: the core sees a disk that hangs, and gives leadership away (core/slow-disk.ts). Any other
  * failure of a sync is final.
  */
 import { type Span, isKvsError, sleep } from "@kvs/env";
