@@ -80,6 +80,16 @@ test.each([400, 3000])(
     }),
 );
 
+test("the writes at the end of a long queue stop before those at its head", () =>
+  withServer(ON_DISK, async (world) => {
+    const db = await world.connect({ timeoutMs: 4000 });
+    await lockBoth(db);
+
+    const timesMs = await times(600, () => timeOf(world, () => failureOf(db.kv.put("k", 1))));
+
+    expect(timesMs[0]! - timesMs.at(-1)!).toBeGreaterThan(300);
+  }));
+
 test("an expired write whose refusal is lost does not commit after a later write of its key", () =>
   withCluster(NARROW, async ({ connect, sleep, simulation, leader }) => {
     await lockBoth(await connect());

@@ -38,6 +38,7 @@ import { type Admission } from "../limits/admission.ts";
 import { type IdleCursors } from "../limits/idle-cursors.ts";
 import { type Asked, type Throttle } from "../limits/throttle.ts";
 import { type ServerMetrics } from "../observe/server-metrics.ts";
+import { responseMarginMs } from "../operations/write-deadlines.ts";
 import { type CallerTraces } from "./caller-traces.ts";
 import { type ClientTransaction } from "./client-transaction.ts";
 import { CursorTable } from "./cursor-table.ts";
@@ -69,8 +70,6 @@ export const FREE_BYTES = 1024;
 export const DRAIN_POLL_MS = 5;
 /** A closing port waits for a client that steps its cursor, unless it pauses for this long. */
 export const CURSOR_PAUSE_MS = 500;
-/** A write stops this much before its client's timeout, so that the client learns its outcome in time. */
-const RESPONSE_MARGIN = { share: 0.1, maxMs: 1000 } as const;
 /** The writes of a connection count as stuck if none has ended for this long. */
 const STUCK_MS = 500;
 
@@ -156,6 +155,9 @@ export class Exchange extends ManyFields implements HandledRequest {
   #isShedding = false;
   /** When a write outside a transaction last ended. */
   #writeEndedMs = -Infinity;
+  /** The most requests in flight since about when the current request arrived, and when that was. */
+  #peakCount = 0;
+  #peakMs = 0;
   #writeCount = 0;
   /** Shared by the requests that expire before they begin, because a stack trace costs more than a put. */
   #lateError: KvsError | undefined;
@@ -586,6 +588,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     kind = this.#unwrap(kind, reader);
     this.#kind = kind;
     this.#deadlineMs = this.#arrivedMs + remainingMs;
+    this.#notePeak();
     this.#stopMs = this.#deadlineMs - this.#marginMs(remainingMs);
     this.#asked = undefined;
     if (this.#throttle !== undefined) this.#checkRates(this.#throttle, kind, reader);
@@ -600,10 +603,18 @@ export class Exchange extends ManyFields implements HandledRequest {
     else handler(this, reader);
   }
 
+  /** A queued write must not get more time just because the writes before it were stopped. */
+  #notePeak(): void {
+    const count = this.#inFlight.size - this.#pollCount;
+    if (count < this.#peakCount && (this.#arrivedMs <= this.#peakMs || this.#isUrgent)) return;
+    this.#peakCount = count;
+    this.#peakMs = this.#nowMs;
+  }
+
   /** A resent write has no margin: stopping this copy says nothing about the earlier ones. */
   #marginMs(remainingMs: number): number {
     if (!isAutocommitWrite(this.#kind) || this.#number?.isRepeated === true) return 0;
-    return Math.min(remainingMs * RESPONSE_MARGIN.share, RESPONSE_MARGIN.maxMs);
+    return responseMarginMs(remainingMs, this.#peakCount);
   }
 
   /** BEGIN_AHEAD serial, claims?, options → as BEGIN. */
