@@ -47,6 +47,9 @@ import { type SlowQueryTable } from "./slow-query-table.ts";
 import { type Thresholds, thresholdsOf } from "./thresholds.ts";
 import { TransactionRows } from "./transaction-rows.ts";
 
+/** The keys that writes may evaluate in one turn beyond its budget: about 10 ms for short documents. */
+const OVERDRAWN_KEYS_MAX = 128;
+
 /** What is read: a store, or something that reads like one. */
 export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot" | "publishedTs"> &
   Partial<
@@ -108,6 +111,7 @@ export class RowStore extends ManyFields implements StoreAccess {
   readonly trace: Trace;
   readonly transactions: Transactions;
   readonly #sharedBudget: TurnBudget;
+  #overdrawnKeys = 0;
   readonly #rows: RowSource;
   readonly #own = new ImplicitTransactions(this);
   readonly #copies = new ByteSlabs();
@@ -280,6 +284,7 @@ export class RowStore extends ManyFields implements StoreAccess {
     const written = this.transactions.write(
       keys.map((key) => ({ key })),
       () => {
+        if (this.#tryOverdraw(keys.length)) return evaluate();
         const hasTime = this.budget.begin(owner);
         return hasTime === undefined ? evaluate() : hasTime.then(evaluate);
       },
@@ -293,6 +298,20 @@ export class RowStore extends ManyFields implements StoreAccess {
       if (version !== undefined) witness.committed(version);
       return version;
     });
+  }
+
+  /**
+   * Lets a small write that holds its locks run in a turn that is spent. On a busy node, new requests would otherwise
+   * use up every turn just to join the queue of a hot key, while the holder of its lock never ran.
+   * Tenants get no extra time, because other tenants would wait for it.
+   */
+  #tryOverdraw(keyCount: number): boolean {
+    const budget = this.#sharedBudget;
+    if (this.#overdrawnKeys + keyCount > OVERDRAWN_KEYS_MAX) return false;
+    if (budget.isShared || !budget.isSpent()) return false;
+    if (this.#overdrawnKeys === 0) this.clock.defer(() => (this.#overdrawnKeys = 0));
+    this.#overdrawnKeys += keyCount;
+    return true;
   }
 
   /**
