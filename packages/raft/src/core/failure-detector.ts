@@ -108,6 +108,7 @@ export class FailureDetector {
   /** This process was paused. It has read its input since, so it may have been deposed already. */
   stalled(count: number): void {
     this.#nowTick += count;
+    if (this.#ledTerm === 0) return; // loading code and data at the start says nothing about later delays
     if (this.#ledTicks === 0) return this.#noteDelay(count, count);
     this.#noteAbsence(count, this.#ledTicks);
     this.#heardTick = this.#nowTick;
@@ -174,15 +175,15 @@ export class FailureDetector {
   /**
    * Rule 3. An absence counts in full if the election did not help: its syncs took longer than the absence, or the leader was
    * absent for longer than it had worked. The latter happens when pauses follow the leadership, as when a client retries a
-   * heavy request. Half such an absence, or one that a quick timeout could have outlasted, counts up to the limit of rule 2.
+   * heavy request. Two thirds of such an absence, or one that a quick timeout could have outlasted, counts up to the limit of rule 2.
    * Any other was a real failure.
    */
   #noteAbsence(ticks: number, ledTicks: number): void {
-    const { electionTicksMin, heartbeatTicks } = this.#settings;
+    const { heartbeatTicks } = this.#settings;
     const electionTicks = MARGIN * this.lastSyncTicks;
     const workedTicks = ledTicks - electionTicks;
     if (ticks < electionTicks || ticks > workedTicks) return this.#noteDelay(ticks, ticks);
-    const isCounted = ticks <= this.#quickTicks + electionTicksMin || 2 * ticks > workedTicks;
+    const isCounted = ticks <= this.#quickTicks + heartbeatTicks || 1.5 * ticks > workedTicks;
     const limitTicks = isCounted ? (this.#quickTicks - heartbeatTicks) / MARGIN : 0;
     this.#noteDelay(ticks, Math.min(ticks, limitTicks));
   }
