@@ -149,7 +149,11 @@ export class LeaderScout {
       return;
     }
     const channels = [...late.keys()];
-    const isSilent = channels.some((each) => each.silentMs(nowMs) >= LATE_MS + each.distanceMs);
+    // Sending a ping restarts `silentMs`, so an unanswered ping of an earlier check counts too.
+    const isSilent = channels.some(
+      (each) =>
+        each.silentMs(nowMs) >= LATE_MS + each.distanceMs || each.muteMs(nowMs) > each.distanceMs,
+    );
     for (const channel of channels) channel.ask(nowMs);
     this.#leaveDeposed(nowMs);
     const waitedMs = Math.max(...late.values());

@@ -96,6 +96,27 @@ test("a client that asked for the leader before the election ended soon asks aga
   });
 });
 
+test("a client also asks again soon if the leader fell silent between two responses", async () => {
+  await withCluster({ commitMs: 100 }, async (world) => {
+    const db = await world.connect();
+    await db.kv.put("a", 1);
+    await world.sleep(1500);
+    const written = failureOf(db.kv.put("a", 2));
+    await world.sleep(10);
+    await db.kv.get("b");
+    world.simulation.host("n1").pause(60_000);
+    await world.sleep(330); // simulated time: the client has asked once by now
+    world.lead("n3");
+    const beforeMs = world.environment.clock.monotonicMs();
+
+    await db.kv.get("a");
+
+    expect(world.environment.clock.monotonicMs() - beforeMs).toBeLessThan(200);
+    await written;
+    await db.close();
+  });
+});
+
 test("a client that is sent to a silent node does not wait for that connection", async () => {
   await withCluster({}, async (world) => {
     const db = await world.connect();
