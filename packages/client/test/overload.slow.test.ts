@@ -90,6 +90,18 @@ test("the writes at the end of a long queue stop before those at its head", () =
     expect(timesMs[0]! - timesMs.at(-1)!).toBeGreaterThan(300);
   }));
 
+test("a burst that moves fast enough to finish in time does not stop early", () =>
+  withServer(
+    { ...CALM, server: { limits: { connectionRequestsMax: 1100 } }, memory: { commitMs: 400 } },
+    async ({ connect }) => {
+      const db = await connect({ timeoutMs: 2000 });
+
+      await times(4400, (index) => db.kv.put(`k${index}`, index));
+
+      expect(await db.kv.get("k4399")).toBe(4399);
+    },
+  ));
+
 test("an expired write whose refusal is lost does not commit after a later write of its key", () =>
   withCluster(NARROW, async ({ connect, sleep, simulation, leader }) => {
     await lockBoth(await connect());

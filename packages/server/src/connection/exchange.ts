@@ -38,7 +38,6 @@ import { type Admission } from "../limits/admission.ts";
 import { type IdleCursors } from "../limits/idle-cursors.ts";
 import { type Asked, type Throttle } from "../limits/throttle.ts";
 import { type ServerMetrics } from "../observe/server-metrics.ts";
-import { responseMarginMs } from "../operations/write-deadlines.ts";
 import { type CallerTraces } from "./caller-traces.ts";
 import { type ClientTransaction } from "./client-transaction.ts";
 import { CursorTable } from "./cursor-table.ts";
@@ -57,6 +56,7 @@ import {
 import { TransactionTable } from "./transaction-table.ts";
 import { type Lane } from "./urgent-lane.ts";
 import { WriteFence } from "./write-fence.ts";
+import { WriteMargin } from "./write-margin.ts";
 
 /** Requests begun in one turn, a few milliseconds of work. The rest of the frame follows in the next turn. */
 const SLICE_REQUESTS = 1024;
@@ -142,6 +142,7 @@ export class Exchange extends ManyFields implements HandledRequest {
   readonly #deps: ExchangeDependencies;
   readonly #inFlight = new InFlightList();
   readonly #fence = new WriteFence();
+  readonly #margin = new WriteMargin();
   #inFlightBytes = 0;
   /** Whether a request has not fully begun yet. Later ones wait for it. */
   #isHeld = false;
@@ -155,9 +156,6 @@ export class Exchange extends ManyFields implements HandledRequest {
   #isShedding = false;
   /** When a write outside a transaction last ended. */
   #writeEndedMs = -Infinity;
-  /** The most requests in flight since about when the current request arrived, and when that was. */
-  #peakCount = 0;
-  #peakMs = 0;
   #writeCount = 0;
   /** Shared by the requests that expire before they begin, because a stack trace costs more than a put. */
   #lateError: KvsError | undefined;
@@ -588,7 +586,8 @@ export class Exchange extends ManyFields implements HandledRequest {
     kind = this.#unwrap(kind, reader);
     this.#kind = kind;
     this.#deadlineMs = this.#arrivedMs + remainingMs;
-    this.#notePeak();
+    if (!this.#isUrgent)
+      this.#margin.noteBegin(this.#inFlight.size - this.#pollCount, this.#arrivedMs, this.#nowMs);
     this.#stopMs = this.#deadlineMs - this.#marginMs(remainingMs);
     this.#asked = undefined;
     if (this.#throttle !== undefined) this.#checkRates(this.#throttle, kind, reader);
@@ -603,18 +602,10 @@ export class Exchange extends ManyFields implements HandledRequest {
     else handler(this, reader);
   }
 
-  /** A queued write must not get more time just because the writes before it were stopped. */
-  #notePeak(): void {
-    const count = this.#inFlight.size - this.#pollCount;
-    if (count < this.#peakCount && (this.#arrivedMs <= this.#peakMs || this.#isUrgent)) return;
-    this.#peakCount = count;
-    this.#peakMs = this.#nowMs;
-  }
-
   /** A resent write has no margin: stopping this copy says nothing about the earlier ones. */
   #marginMs(remainingMs: number): number {
     if (!isAutocommitWrite(this.#kind) || this.#number?.isRepeated === true) return 0;
-    return responseMarginMs(remainingMs, this.#peakCount);
+    return this.#margin.marginMs(remainingMs, this.#arrivedMs, this.#nowMs);
   }
 
   /** BEGIN_AHEAD serial, claims?, options → as BEGIN. */
@@ -704,6 +695,7 @@ export class Exchange extends ManyFields implements HandledRequest {
 
   #succeed<T>(request: InFlight, value: T, writer: AnswerWriter<T>): void {
     this.#leave(request);
+    if (isAutocommitWrite(request.kind)) this.#margin.noteSuccess();
     if (!request.isAnswered) {
       try {
         this.#write(request.id, request.kind, value, writer);

@@ -19,10 +19,6 @@ const HORIZON_MS = 500;
 /** The shortest delay of the timer, because each call visits all operations. */
 const DELAY_MS_MIN = 10;
 
-const MARGIN = { share: 0.1, maxMs: 1000 } as const;
-/** A quarter of a core needs about this long to fail this many waiting writes. */
-const BACKLOG_MARGIN = { requests: 512, ms: 400, maxShare: 0.4 } as const;
-
 /** A catalog change is not stopped, because it may consist of several commits. */
 const STOPPABLE: ReadonlySet<RequestType> = new Set([
   "delete",
@@ -92,20 +88,6 @@ export class WriteDeadlines {
     this.sweepBy(nextMs);
     if (error !== undefined) this.#deps.onStopped(nowMs);
   }
-}
-
-/**
- * How long before its client's timeout a write stops, so that the client learns the outcome in time.
- * Failing thousands of writes takes time too, so the end of a long queue stops first.
- *
- * @param requestsAhead The requests that its connection has in flight.
- */
-export function responseMarginMs(timeoutMs: number, requestsAhead: number): number {
-  const backlogMs = Math.floor(requestsAhead / BACKLOG_MARGIN.requests) * BACKLOG_MARGIN.ms;
-  return (
-    Math.min(timeoutMs * MARGIN.share, MARGIN.maxMs) +
-    Math.min(timeoutMs * BACKLOG_MARGIN.maxShare, backlogMs)
-  );
 }
 
 function writeTimeoutError(): KvsError {
