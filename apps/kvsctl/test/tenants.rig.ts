@@ -10,7 +10,6 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { ROOT, TlsService, WAIT_MS } from "./tls-service.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "kvsctl-tenants-rig-"));
-// On a busy machine, the flood below delays heartbeats beyond the default timeout, and an election would end its lock.
 const service = new TlsService(join(folder, "service"), ["--mongodb-port", "0"]);
 
 vi.setConfig({ testTimeout: 2 * WAIT_MS, hookTimeout: WAIT_MS });
