@@ -12,6 +12,8 @@ import { type LogIndex, type NodeId } from "../core/ids.ts";
  * - `RAFT_CHANGE_FAILED` (retryable): a new leader undid the membership change; check the members, and retry.
  * - `RAFT_TRANSFER_FAILED` (retryable): the target did not become the leader; retry.
  * - `RAFT_STOPPED`: the replica was closed, or its disk or state machine failed; open it again.
+ * - `RAFT_STATE_MISSING`: the log is truncated, and the state machine's own data or the snapshot is gone; put it back, or
+ *   rejoin the node with an empty folder and a new id.
  * - `RAFT_BROKEN`: a bug violated an invariant, and this replica stopped. Report it with its `cause`. If it recurs,
  *   rejoin the node under a new id.
  */
@@ -22,6 +24,7 @@ export type RaftDriverErrorCode =
   | "RAFT_CHANGE_FAILED"
   | "RAFT_TRANSFER_FAILED"
   | "RAFT_STOPPED"
+  | "RAFT_STATE_MISSING"
   | "RAFT_BROKEN";
 
 type DriverError = KvsError<RaftDriverErrorCode>;
@@ -63,8 +66,20 @@ export function broken(cause: unknown): DriverError {
   return new KvsError("RAFT_BROKEN", message, { outcome: "unknown", cause });
 }
 
+export function stateMissing(baseIndex: LogIndex, what: string): DriverError {
+  const message =
+    `the log no longer has the entries up to ${baseIndex}, and ${what}; ` +
+    "put the missing files back, or rejoin this node with an empty folder and a new id";
+  return new KvsError("RAFT_STATE_MISSING", message, { outcome: "none", details: { baseIndex } });
+}
+
+/** The error that stopped a replica, in parentheses; empty if it was closed. */
+export function describeFailure(failure: unknown): string {
+  return failure instanceof Error ? ` (${failure.message})` : "";
+}
+
 export function stopped(cause?: unknown): DriverError {
-  const message = "the replica is stopped; open it again";
+  const message = `the replica is stopped${describeFailure(cause)}; open it again`;
   const options = { outcome: "none" } as const;
   return new KvsError(
     "RAFT_STOPPED",
