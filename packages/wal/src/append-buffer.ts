@@ -20,6 +20,7 @@
  */
 import { concatBytes } from "@kvs/codec";
 import { ManyFields, assert } from "@kvs/env";
+import { requireBytes, requireInteger } from "@kvs/env/internal";
 import { type FragmentSealer, type SealKey } from "./fragment-seal.ts";
 import { FRAGMENT_MIN_BYTES, type Geometry, type Lsn, toLsn } from "./geometry.ts";
 import { type RecordCompressor } from "./record-compression.ts";
@@ -516,14 +517,14 @@ export interface RecordBatch {
  */
 export function checkBatch(batch: RecordBatch, maxRecordBytes: number): number {
   const { count, bytes, ends, kinds, starts, lsns } = batch;
-  assert(count <= ends.length && count <= kinds.length, "every record has an end and a kind");
-  assert(starts === undefined || count <= starts.length, "there is room for every start");
-  assert(lsns === undefined || count <= lsns.length, "there is room for every LSN");
+  requireBytes("batch.bytes", bytes);
+  const resultsMax = Math.min(starts?.length ?? Infinity, lsns?.length ?? Infinity);
+  requireInteger("batch.count", count, 0, Math.min(ends.length, kinds.length, resultsMax));
   let from = 0;
   for (let at = 0; at < count; at++) {
     const to = ends[at]!;
-    assert(to >= from && to <= bytes.length, "payloads lie in their buffer, one behind the other");
-    assert(kinds[at] !== 0, "a kind is an integer from 1 to 255");
+    requireInteger("each of batch.ends", to, from, bytes.length);
+    requireInteger("kind", kinds[at]!, 1, 255);
     if (to - from > maxRecordBytes) throw recordTooLarge(to - from, maxRecordBytes);
     from = to;
   }

@@ -1,4 +1,5 @@
-import { type DataKeys, assert } from "@kvs/env";
+import { type DataKeys } from "@kvs/env";
+import { badArgument, requireInteger, requirePath } from "@kvs/env/internal";
 
 import type { WalArchive } from "./archiver.ts";
 
@@ -132,19 +133,17 @@ export function resolveWalOptions(options: WalOptions): ResolvedWalOptions {
   const startPosition = options.startPosition ?? 0;
   const spareSegments = options.spareSegments ?? SPARE_SEGMENTS_DEFAULT;
   const reserveBytes = options.reserveBytes ?? 0;
-  assert(path !== "", "a log has a directory of its own");
-  assert(segmentBytes % 512 === 0, "segmentBytes is a multiple of 512");
-  assertWithin("segmentBytes", segmentBytes, SEGMENT_BYTES_MIN, SEGMENT_BYTES_MAX);
-  assertWithin("maxRecordBytes", maxRecordBytes, 1, RECORD_BYTES_MAX);
-  assertWithin("startPosition", startPosition, 0, Number.MAX_SAFE_INTEGER);
-  assertWithin("readFrom", readFrom ?? 0, 0, Number.MAX_SAFE_INTEGER);
-  assertWithin("knownRecord", knownRecord ?? 0, 0, Number.MAX_SAFE_INTEGER);
-  assertWithin("spareSegments", spareSegments, 0, SPARE_SEGMENTS_MAX);
-  assertWithin("reserveBytes", reserveBytes, 0, RESERVE_BYTES_MAX);
+  requirePath(path);
+  requireSegmentBytes("segmentBytes", segmentBytes, SEGMENT_BYTES_MAX);
+  requireInteger("maxRecordBytes", maxRecordBytes, 1, RECORD_BYTES_MAX);
+  requireInteger("startPosition", startPosition, 0);
+  requireInteger("readFrom", readFrom ?? 0, 0);
+  requireInteger("knownRecord", knownRecord ?? 0, 0);
+  requireInteger("spareSegments", spareSegments, 0, SPARE_SEGMENTS_MAX);
+  requireInteger("reserveBytes", reserveBytes, 0, RESERVE_BYTES_MAX);
   const { smallestSegmentBytes, smallestReserveBytes = reserveBytes } = options;
   const smallestBytes = smallestSegmentBytes ?? segmentBytes;
-  assert(smallestBytes % 512 === 0, "smallestSegmentBytes is a multiple of 512");
-  assertWithin("smallestSegmentBytes", smallestBytes, SEGMENT_BYTES_MIN, segmentBytes);
+  requireSegmentBytes("smallestSegmentBytes", smallestBytes, segmentBytes);
   const sizes = {
     smallestSegmentBytes,
     smallestReserveBytes,
@@ -157,7 +156,7 @@ export function resolveWalOptions(options: WalOptions): ResolvedWalOptions {
     spareSegments,
   };
   const { keys, archive, sealedFrom = Infinity } = options;
-  if (sealedFrom !== Infinity) assertWithin("sealedFrom", sealedFrom, 0, Number.MAX_SAFE_INTEGER);
+  if (sealedFrom !== Infinity) requireInteger("sealedFrom", sealedFrom, 0);
   const sealBlockBytes = resolveBlockBytes(options);
   const sealing = { keys, sealedFrom, sealBlockBytes };
   return { path, ...sizes, ...sealing, archive, compression: resolveCompression(options) };
@@ -167,18 +166,18 @@ function resolveBlockBytes(options: WalOptions): number {
   // oxlint-disable-next-line typescript/no-deprecated -- programs that were written with it go on
   const { keys, sealRunBytes = 0, sealBlockBytes = sealRunBytes } = options;
   if (sealBlockBytes === 0) return 0;
-  assertWithin("sealBlockBytes", sealBlockBytes, SEAL_BLOCK_BYTES_MIN, SEAL_BLOCK_BYTES_MAX);
+  requireInteger("sealBlockBytes", sealBlockBytes, SEAL_BLOCK_BYTES_MIN, SEAL_BLOCK_BYTES_MAX);
   return keys === undefined ? 0 : sealBlockBytes;
 }
 
 function resolveCompression({ compression }: WalOptions): Required<WalCompression> | undefined {
   if (compression === undefined) return undefined;
   const { compressor, fromBytes = COMPRESS_FROM_BYTES_DEFAULT } = compression;
-  assertWithin("fromBytes", fromBytes, 0, RECORD_BYTES_MAX);
+  requireInteger("fromBytes", fromBytes, 0, RECORD_BYTES_MAX);
   return { compressor, fromBytes };
 }
 
-function assertWithin(name: string, value: number, min: number, max: number): void {
-  const isWithin = Number.isSafeInteger(value) && value >= min && value <= max;
-  assert(isWithin, `${name} is an integer from ${min} to ${max}`);
+function requireSegmentBytes(name: string, value: number, max: number): void {
+  requireInteger(name, value, SEGMENT_BYTES_MIN, max);
+  if (value % 512 !== 0) throw badArgument(name, "a multiple of 512", value);
 }

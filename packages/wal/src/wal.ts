@@ -1,4 +1,5 @@
 import { type Environment, type KvsError, assert } from "@kvs/env";
+import { badArgument, requireBytes, requireFunction, requireInteger } from "@kvs/env/internal";
 import { AppendBuffer, GROUP_BYTES_MAX, type RecordBatch, checkBatch } from "./append-buffer.ts";
 import { Archiver } from "./archiver.ts";
 import { HeadTruncation, Retentions, type WalRetention, cutTail } from "./truncation.ts";
@@ -107,9 +108,11 @@ export class Wal implements AsyncDisposable {
    *
    * Cost: one copy and a checksum, some 0.3 µs for 150 bytes; allocates nothing for most records.
    */
-  append(kind: number, payload: Uint8Array, length: number = payload.length): Lsn {
-    assert(kind >= 1 && kind <= 255, "a kind is an integer from 1 to 255");
-    assert(length >= 0 && length <= payload.length, "a record's length lies within its payload");
+  append(kind: number, payload: Uint8Array, length?: number): Lsn {
+    requireInteger("kind", kind, 1, 255);
+    requireBytes("payload", payload);
+    length ??= payload.length;
+    requireInteger("length", length, 0, payload.length);
     if (length > this.#maxRecordBytes) throw recordTooLarge(length, this.#maxRecordBytes);
     const lsn = this.#buffer.append(kind, payload, 0, length);
     if (this.#buffer.hasSealed) this.#commit.poke();
@@ -125,7 +128,9 @@ export class Wal implements AsyncDisposable {
    * @throws {KvsError} as `append`.
    */
   appendLent(kind: number, head: Uint8Array, body: Uint8Array): Lsn {
-    assert(kind >= 1 && kind <= 255, "a kind is an integer from 1 to 255");
+    requireInteger("kind", kind, 1, 255);
+    requireBytes("head", head);
+    requireBytes("body", body);
     const length = head.length + body.length;
     if (length > this.#maxRecordBytes) throw recordTooLarge(length, this.#maxRecordBytes);
     const lsn = this.#buffer.lend(kind, head, body);
@@ -169,7 +174,7 @@ export class Wal implements AsyncDisposable {
    *   `WAL_DISCARDED`: the record was cut off meanwhile. `WAL_CLOSED`.
    */
   sync(lsn: number = this.endLsn): Promise<void> {
-    assert(lsn <= this.endLsn, "only what was appended can become durable");
+    requireAtMost("lsn", lsn, this.endLsn);
     if (lsn > this.durableLsn && this.#closing !== undefined) return Promise.reject(closed());
     return this.#commit.sync(lsn);
   }
@@ -201,6 +206,7 @@ export class Wal implements AsyncDisposable {
    * promises of `sync` resolve. It must not throw.
    */
   onDurable(listener: (lsn: Lsn) => void): void {
+    requireFunction("listener", listener);
     this.#commit.onDurable(listener);
   }
 
@@ -256,7 +262,7 @@ export class Wal implements AsyncDisposable {
   /**
    * Reads records in order.
    *
-   * @param from The start or the end of a record, as `start`, `lsn` or `lastStart` told it. Default:
+   * @param from The start or the end of a record, as `start`, `lsn` or `lastStart` told it; or `headPosition`. Default:
    *   the first whole record of the log.
    * @param chunkBytes What is read from the disk at once. Default: 1 MiB.
    * @returns A reader that ends where the durable log ends at the time.
@@ -264,11 +270,11 @@ export class Wal implements AsyncDisposable {
   scan(from?: number, chunkBytes?: number): WalReader {
     this.#assertOpen();
     const head = this.#segments.headBase + SEGMENT_HEADER_BYTES;
-    assert(from === undefined || from <= this.endLsn, "a scan begins within the log");
+    if (from !== undefined) requireInteger("from", from, 0, this.endLsn);
     return new WalReader({
       source: this.#segments,
       from: from ?? head,
-      mayBeginInside: from === undefined || from === head,
+      mayBeginInside: from === undefined || from === head || from === this.headPosition,
       limit: () => this.durableLsn,
       opener: this.#deps.opener,
       ...(chunkBytes === undefined ? {} : { chunkBytes }),
@@ -284,7 +290,7 @@ export class Wal implements AsyncDisposable {
    */
   async read(start: number): Promise<WalRecord> {
     this.#assertOpen();
-    assert(start >= 0 && start < this.endLsn, "a record begins within the log");
+    requireInteger("start", start, 0, this.endLsn - 1);
     return this.#deps.lookup.read(start);
   }
 
@@ -310,7 +316,7 @@ export class Wal implements AsyncDisposable {
    */
   async truncateBefore(position: number = this.durableLsn, spareSegments?: number): Promise<void> {
     this.#assertOpen();
-    assert(position <= this.durableLsn, "only what is durable can be dropped");
+    requireAtMost("position", position, this.durableLsn);
     void this.#deps.archiver?.start(); // what it takes later is dropped then
     const restarting = this.#deps.growth.restart();
     await this.#deps.truncation.dropBefore(position, spareSegments);
@@ -441,6 +447,7 @@ export class Wal implements AsyncDisposable {
    */
   async truncateAfter(position: number): Promise<void> {
     this.#assertOpen();
+    requireInteger("position", position, this.headPosition + 1, this.endLsn);
     const { archiver, truncation, lookup } = this.#deps;
     const note = (): void => truncation.cutAfter(position);
     const cut = (): Promise<void> => cutTail(this.#deps, toLsn(position)).then(note);
@@ -498,6 +505,12 @@ export class Wal implements AsyncDisposable {
   #assertOpen(): void {
     if (this.#closing !== undefined) throw closed();
   }
+}
+
+/** For a bound that need not be a record's position: a computed one may be negative, or have a fraction. */
+function requireAtMost(name: string, position: number, max: number): void {
+  if (typeof position === "number" && position <= max) return;
+  throw badArgument(name, `a number up to ${max}`, position);
 }
 
 /** A record of padding: other records wait behind one of them at most. */

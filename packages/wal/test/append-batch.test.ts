@@ -1,4 +1,4 @@
-import { AssertionFailure, createRandom } from "@kvs/env";
+import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
 
 import { type RecordBatch, type Wal, type WalOptions } from "../src/index.ts";
@@ -90,9 +90,7 @@ test("of a batch that cannot be appended as a whole nothing is", async () => {
     { lsns: new Float64Array(2) },
   ];
   for (const fields of wrong) {
-    expect(() => wal.appendBatch({ ...batchOf([10, 10, 10]), ...fields })).toThrow(
-      AssertionFailure,
-    );
+    expect(() => wal.appendBatch({ ...batchOf([10, 10, 10]), ...fields })).toThrow("BAD_ARGUMENT");
     nothing(wal);
   }
   await wal.close();

@@ -96,17 +96,17 @@ test("a record larger than the limit is refused, and nothing is appended", async
   wal.append(1, new Uint8Array(1000));
 });
 
-test("kinds outside 1 to 255 and lengths outside the payload are bugs", async () => {
+test("kinds outside 1 to 255 and lengths outside the payload are refused", async () => {
   const wal = await openWal(newStorage());
-  expect(() => wal.append(0, new Uint8Array(1))).toThrow(AssertionFailure);
-  expect(() => wal.append(256, new Uint8Array(1))).toThrow(AssertionFailure);
-  expect(() => wal.append(1, new Uint8Array(1), 2)).toThrow(AssertionFailure);
-  await expect(async () => wal.sync(wal.endLsn + 1)).rejects.toThrow(AssertionFailure);
+  expect(() => wal.append(0, new Uint8Array(1))).toThrow("BAD_ARGUMENT");
+  expect(() => wal.append(256, new Uint8Array(1))).toThrow("BAD_ARGUMENT");
+  expect(() => wal.append(1, new Uint8Array(1), 2)).toThrow("BAD_ARGUMENT");
+  await expect(async () => wal.sync(wal.endLsn + 1)).rejects.toThrow("BAD_ARGUMENT");
   expect(() => toLsn(-1)).toThrow(AssertionFailure);
   expect(() => toLsn(2 ** 53)).toThrow(AssertionFailure);
 });
 
-test("options outside their ranges are bugs", async () => {
+test("options outside their ranges are refused", async () => {
   const options = [
     { segmentBytes: 500 },
     { segmentBytes: 256 },
@@ -120,7 +120,7 @@ test("options outside their ranges are bugs", async () => {
     { path: "" },
   ];
   for (const option of options) {
-    await expect(openWal(newStorage(), option)).rejects.toThrow(AssertionFailure);
+    await expect(openWal(newStorage(), option)).rejects.toThrow("BAD_ARGUMENT");
   }
 });
 

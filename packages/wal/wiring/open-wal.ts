@@ -1,3 +1,4 @@
+import { requirePath } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { type WalOptions } from "../src/wal-options.ts";
 import { Wal } from "../src/wal.ts";
@@ -23,6 +24,7 @@ const GROWING_SEGMENTS = { smallestSegmentBytes: 64 << 10 };
  * ```
  */
 export async function openWal(path: string, options: OpenWalOptions = {}): Promise<Wal> {
+  requirePath(path);
   const environment = createNodeEnvironment();
   await environment.disk.makeDirectory(path);
   const lock = await environment.disk.lock(`${path}/lock`);

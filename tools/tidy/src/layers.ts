@@ -50,7 +50,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     externals: ["@orama/stemmers", "node:module", "porter2", "stemmer"],
   }),
   pager: pure(["env", "codec"], { areas: [wiring("env")] }),
-  wal: pure(["env", "codec"], { areas: [wiring()] }),
+  wal: pure(["env", "codec"], { areas: [wiring("env")] }),
   btree: pure(["env", "codec", "pager"], { areas: [wiring("pager")] }),
   txn: pure(["env", "codec", "pager", "wal", "btree"], { areas: [wiring()] }),
   archive: pure(["env", "codec", "txn"], {
@@ -60,7 +60,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   series: pure(["env", "codec"], { testImports: [] }),
   vector: pure(["env", "codec"], { testImports: [] }),
   raft: pure(["env", "codec", "wal"], {
-    areas: [{ folder: "src/core/", imports: ["env"], externals: [] }, wiring()],
+    areas: [{ folder: "src/core/", imports: ["env"], externals: [] }, wiring("env")],
   }),
   // The other entries of msgpackr load a native add-on, those of zod compile schemas with `new Function`.
   protocol: pure(["env", "codec"], {
