@@ -1,5 +1,6 @@
 import { ByteWriter, compareBytes } from "@kvs/codec";
 import { type Environment, Mutex, assert } from "@kvs/env";
+import { requireBytes } from "@kvs/env/internal";
 import {
   NO_PAGE,
   type PageId,
@@ -168,11 +169,12 @@ export class BTree {
    */
   async put(key: Uint8Array, value: Uint8Array): Promise<void> {
     const own = copyOfKey(key);
+    requireBytes("value", value);
     if (value.length > TREE_VALUE_BYTES_MAX) {
       const message = `a value of ${value.length} bytes; the most is ${TREE_VALUE_BYTES_MAX}`;
       throw btreeError("BTREE_VALUE_TOO_LARGE", message, { bytes: value.length });
     }
-    const ownValue = value.slice();
+    const ownValue = new Uint8Array(value);
     await this.#change(async () => {
       if (!isLongValue(own.length, ownValue.length)) {
         return this.#insert(own, { flags: 0, bytes: ownValue, from: 0, to: ownValue.length });
@@ -234,7 +236,8 @@ export class BTree {
   async *scan(options: ScanOptions = {}): AsyncGenerator<MapEntry, void, undefined> {
     const { reverse = false, limit = Number.POSITIVE_INFINITY } = options;
     const cursor = this.#cursorAt(options);
-    const end = reverse ? options.gte?.slice() : options.lt?.slice();
+    const bound = reverse ? options.gte : options.lt;
+    const end = bound && new Uint8Array(bound);
     const step = (): boolean => (reverse ? cursor.previous() : cursor.next());
     for (let count = 0; count < limit;) {
       const found = await this.#pager.attempt(() => (step() ? readCursor(cursor) : undefined));
@@ -251,6 +254,8 @@ export class BTree {
   #cursorAt(options: ScanOptions): Cursor {
     const cursor = new Cursor(this.#state, this.#pager);
     const { reverse = false, gte = NOTHING, lt } = options;
+    requireBytes("gte", gte);
+    if (lt !== undefined) requireBytes("lt", lt);
     const from = reverse ? lt : gte;
     if (from === undefined) cursor.placeAtEnd();
     else cursor.place(new Probe().set(copyOfKey(from), from.length, NEWEST_VERSION));
@@ -390,7 +395,8 @@ function isBefore(key: Uint8Array, end: Uint8Array | undefined, reverse: boolean
 }
 
 function copyOfKey(key: Uint8Array): Uint8Array {
-  if (key.length <= TREE_KEY_BYTES_MAX) return key.slice();
+  requireBytes("key", key);
+  if (key.length <= TREE_KEY_BYTES_MAX) return new Uint8Array(key); // `slice` of a Buffer does not copy
   const message = `a key of ${key.length} bytes; the most is ${TREE_KEY_BYTES_MAX}`;
   throw btreeError("BTREE_KEY_TOO_LARGE", message, { bytes: key.length });
 }

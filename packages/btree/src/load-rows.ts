@@ -1,4 +1,5 @@
 import { ByteWriter } from "@kvs/codec";
+import { requireBytes } from "@kvs/env/internal";
 import { btreeError } from "./btree-error.ts";
 import { type BulkLoad } from "./bulk-load.ts";
 import { TREE_VALUE_BYTES_MAX, isLongValue, writeOverflow } from "./overflow-value.ts";
@@ -66,6 +67,8 @@ class RowFeed {
   /** Takes an entry. Returns false if `goOn` has to follow. */
   take(entry: MapEntry): boolean {
     const { key, value } = entry;
+    requireBytes("key", key);
+    requireBytes("value", value);
     this.#options.checkEntry?.(entry);
     this.#noteKey(key);
     if (isLongValue(key.length, value.length)) return false;

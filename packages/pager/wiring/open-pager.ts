@@ -1,4 +1,5 @@
 import { type Environment, syncParents } from "@kvs/env";
+import { requirePath } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { noLog } from "../src/log-gate.ts";
 import { createPageFile } from "../src/page-file.ts";
@@ -23,6 +24,7 @@ export type OpenPagerOptions = Partial<Omit<PagerOptions, "path" | "readOnly">>;
  * ```
  */
 export async function openPager(path: string, options: OpenPagerOptions = {}): Promise<Pager> {
+  requirePath(path);
   const environment = createNodeEnvironment();
   const { disk } = environment;
   const settings = { gate: noLog, fileId: 1, epoch: 1, ...options, path: `${path}/pages` };
