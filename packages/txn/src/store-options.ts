@@ -1,4 +1,5 @@
 import { type KeyProvider, assert } from "@kvs/env";
+import { badArgument, requirePath } from "@kvs/env/internal";
 import { type WalArchive } from "@kvs/wal";
 import type { CommitStreamOptions } from "./commit/commit-stream.ts";
 import { HISTORY_MS_MAX } from "./history.ts";
@@ -104,7 +105,7 @@ export type ResolvedStoreOptions = Required<Omit<StoreOptions, Switches>> &
 
 /** Fills in the defaults and checks the ranges. */
 export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions {
-  assert(options.path !== "", "a store has a directory of its own");
+  requirePath(options.path);
   const resolved = {
     memoryBytes: MEMORY_BYTES_DEFAULT,
     segmentBytes: 64 << 20,
@@ -119,7 +120,8 @@ export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions
     onFailure: () => undefined,
     ...options,
   };
-  assert(resolved.memoryBytes >= 4 * 4096, "a page cache holds at least four pages");
+  if (!(resolved.memoryBytes >= 4 * 4096))
+    throw badArgument("memoryBytes", "a number of at least 16384", resolved.memoryBytes);
   const { historyMs = 0 } = options;
   const isWindow = Number.isInteger(historyMs) && historyMs >= 0 && historyMs <= HISTORY_MS_MAX;
   assert(isWindow, "history lasts whole milliseconds, and at most a year");

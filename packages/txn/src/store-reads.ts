@@ -20,6 +20,7 @@ import {
 } from "@kvs/btree";
 import { ByteSlabs } from "@kvs/codec";
 import { type Random, type Shortcut, type TurnBudget, isKvsError } from "@kvs/env";
+import { requireBytes } from "@kvs/env/internal";
 import { PageMiss, type Pager } from "@kvs/pager";
 import { MAIN_TREE, checkKeySize } from "./commit/batch-format.ts";
 import { type Forest } from "./forest.ts";
@@ -192,8 +193,7 @@ export class StoreReads {
     options: ScanOptions,
     isLent = false,
   ): AsyncGenerator<EntryBatch, void, undefined> {
-    const { gt, gte, lt, lte } = options;
-    for (const bound of [gt, gte, lt, lte]) checkKeySize(bound?.length ?? 0);
+    checkBounds(options);
     const tree = this.#treeToRead(NO_KEY, options);
     const snapshot = this.#hold(options);
     const gatherer = this.#gatherers.take();
@@ -242,6 +242,7 @@ export class StoreReads {
   #treeToRead(key: Uint8Array, options: ReadOptions): TreeState {
     this.#requireOpen();
     options.snapshot?.requireOpen();
+    requireBytes("key", key);
     checkKeySize(key.length);
     return this.#forest.treeOfUsers(options.tree ?? MAIN_TREE).state;
   }
@@ -463,5 +464,13 @@ class LongValue {
   /** @throws {PageMiss}: call again. */
   read(): VersionedValue {
     return { value: this.#source.read(), version: this.version };
+  }
+}
+
+function checkBounds({ gt, gte, lt, lte }: ScanRange): void {
+  for (const bound of [gt, gte, lt, lte]) {
+    if (bound === undefined) continue;
+    requireBytes("a range's key", bound);
+    checkKeySize(bound.length);
   }
 }

@@ -1,10 +1,17 @@
 import { ByteSlabs, ByteWriter } from "@kvs/codec";
 import { type DrawnKey, type MapEntry } from "@kvs/btree";
 import { CopyOnWriteDisk, type Environment, type Random, TurnBudget, isKvsError } from "@kvs/env";
+import { requireArray } from "@kvs/env/internal";
 import { PAGE_BYTES, type Pager, type WalkedPages, toPageId } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { storePaths } from "./store-files.ts";
-import { BatchMemory, MAIN_TREE, type Mutation, checkBatch } from "./commit/batch-format.ts";
+import {
+  BatchMemory,
+  MAIN_TREE,
+  type Mutation,
+  checkBatch,
+  requireMutation,
+} from "./commit/batch-format.ts";
 import { type StoreFinding, checkStore } from "./maintenance/check.ts";
 import { type Commit, type LocalCommitLog } from "./commit/commit-log.ts";
 import { type CommitStream } from "./commit/commit-stream.ts";
@@ -250,7 +257,11 @@ export class Store implements CommitPipe, AsyncDisposable {
   async batch(mutations: readonly Mutation[]): Promise<{ readonly version: Timestamp }> {
     this.#requireWritable();
     const { forest } = this.#deps.engine;
-    for (const { tree = MAIN_TREE } of mutations) forest.treeOfUsers(tree);
+    requireArray("mutations", mutations);
+    for (const mutation of mutations) {
+      requireMutation(mutation);
+      forest.treeOfUsers(mutation.tree ?? MAIN_TREE);
+    }
     if (mutations.length === 0) return { version: this.#deps.publisher.publishedTs };
     const batch = this.#memory.encode(this.#encoder, mutations);
     const version = await this.#deps.queue.submit(batch);

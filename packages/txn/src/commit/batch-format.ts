@@ -10,6 +10,7 @@ import {
   writeVarint,
 } from "@kvs/codec";
 import { type TurnBudget, assert } from "@kvs/env";
+import { requireBytes, requireOneOf } from "@kvs/env/internal";
 import { txnError } from "../txn-error.ts";
 
 /**
@@ -101,6 +102,7 @@ export async function encodeDistinctInTurns(
       await turns.wait();
       slice = { count: SLICE_MUTATIONS, end: writer.position + SLICE_BYTES };
     }
+    requireMutation(mutation);
     const value = mutation.type === "put" ? mutation.value : undefined;
     const length = value?.length ?? 0;
     checkSizes(mutation.key.length, length);
@@ -130,7 +132,15 @@ export function takeHeadroom(batch: Uint8Array, headBytes: number): Uint8Array |
   return new Uint8Array(batch.buffer, batch.byteOffset - headBytes, headBytes + batch.length);
 }
 
+/** Any other type would be encoded as a delete, and a string as zeros. @throws {KvsError} `BAD_ARGUMENT`. */
+export function requireMutation(mutation: Mutation): void {
+  requireBytes("key", mutation.key);
+  if (mutation.type === "put") requireBytes("value", mutation.value);
+  else requireOneOf("type", mutation.type, MUTATION_TYPES);
+}
+
 function append(writer: ByteWriter, mutation: Mutation): void {
+  requireMutation(mutation);
   const value = mutation.type === "put" ? mutation.value : undefined;
   checkSizes(mutation.key.length, value?.length ?? 0);
   writeMutation(writer, mutation.tree ?? MAIN_TREE, mutation.key, value);
@@ -455,6 +465,7 @@ export type Mutation =
 
 /** The tree that a store has from the start. */
 export const MAIN_TREE = 2;
+const MUTATION_TYPES: readonly Mutation["type"][] = ["put", "delete"];
 
 /** Key bytes that go into a number, above a mutation's place: together they are below 2^53. */
 const HEAD_BYTES = 5;

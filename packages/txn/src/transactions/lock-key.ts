@@ -1,4 +1,5 @@
 import type { TurnBudget } from "@kvs/env";
+import { requireBytes } from "@kvs/env/internal";
 import { KEY_BYTES_MAX, MAIN_TREE } from "../commit/batch-format.ts";
 import type { KeyInterval } from "../short-scan.ts";
 
@@ -9,6 +10,7 @@ import type { KeyInterval } from "../short-scan.ts";
  * Cost: 0.2 µs for 24 bytes; the text takes a byte for each byte of the key, and some 20 more.
  */
 export function lockKeyOf(tree: number, key: Uint8Array): string {
+  requireBytes("key", key); // every key of a transaction passes here first
   const length = TREE_CHARACTERS + key.length;
   const codes = length <= KEPT_LENGTH_MAX ? (lists[length] ??= listOf(length)) : listOf(length);
   codes[0] = tree >>> 24;

@@ -1,3 +1,5 @@
+import { requireOneOf } from "@kvs/env/internal";
+
 /**
  * What a transaction sees of others.
  *
@@ -41,6 +43,8 @@ export interface TransactionOptions {
 
 const TIMEOUT_MS_DEFAULT = 60_000;
 export const LOCK_TIMEOUT_MS_DEFAULT = 5000;
+const ISOLATIONS: readonly Isolation[] = ["read-committed", "snapshot", "serializable"];
+const MODES: readonly TransactionMode[] = ["pessimistic", "optimistic"];
 
 export type ResolvedTransactionOptions = Required<Omit<TransactionOptions, "retryOf" | "id">> &
   Pick<TransactionOptions, "id">;
@@ -52,6 +56,8 @@ export function resolveTransactionOptions(
   const { isolation = "serializable", mode = "pessimistic", readOnly = false } = given;
   const { timeoutMs = TIMEOUT_MS_DEFAULT, lockTimeoutMs = LOCK_TIMEOUT_MS_DEFAULT } = given;
   const { locksOnlyChanges = false, database, shareOwner, writeBytesMax } = given;
+  requireOneOf("isolation", isolation, ISOLATIONS);
+  requireOneOf("mode", mode, MODES);
   return {
     id: given.id,
     isolation,

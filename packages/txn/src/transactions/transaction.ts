@@ -1,4 +1,5 @@
 import { type KvsError, ManyFields, type Span, isKvsError } from "@kvs/env";
+import { requireBytes } from "@kvs/env/internal";
 import { MAIN_TREE, checkSizes } from "../commit/batch-format.ts";
 import { type Via, routeOf } from "../deprecated.ts";
 import { type LockOwner } from "./lock-table.ts";
@@ -340,6 +341,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    *   `TXN_TIMEOUT` (retryable): it is rolled back.
    */
   async put(key: Uint8Array, value: Uint8Array, tree: number = MAIN_TREE): Promise<void> {
+    requireBytes("value", value); // `write` would delete the key for `undefined`
     const waiting = this.write(key, value, tree);
     if (waiting !== undefined) await waiting;
   }
@@ -357,6 +359,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     tree: number = MAIN_TREE,
   ): Promise<void> | undefined {
     this.#useToWrite();
+    requireBytes("key", key);
+    if (value !== undefined) requireBytes("value", value);
     checkSizes(key.length, value?.length ?? 0);
     const lockKey = lockKeyOf(tree, key);
     const waiting = this.options.mode === "pessimistic" ? this.#lock(lockKey) : undefined;
@@ -391,6 +395,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    * @throws {KvsError} as `put`.
    */
   async ensure(key: Uint8Array, value: Uint8Array): Promise<void> {
+    requireBytes("value", value);
     this.#useToWrite();
     const lockKey = lockKeyOf(MAIN_TREE, key);
     if (this.#writes.has(lockKey)) return;
