@@ -499,3 +499,18 @@ test("a bad compressed piece closes the connection, before a hello or after it",
   expect([stranger.isClosed, peer.isClosed]).toEqual([true, true]);
   expect([transport.stats.framesRefused, heard]).toEqual([2, []]);
 });
+
+test.each<[string, Partial<NetworkTransportOptions>]>([
+  ["addressOf returns no address", { addressOf: () => undefined }],
+  ["NET_REFUSED", { addressOf: () => "ws://n2:1/" }],
+  ["isPeer refuses", { isPeer: () => false }],
+  ["self 2 and cluster 7", {}],
+])("the problem with an unreachable peer says: %s", async (problem, options) => {
+  await listenAsPeer();
+  const transport = await listen({ addressOf: () => "ws://n2:7000/", ...options });
+  expect(transport.problemWith(2)).toBeUndefined();
+
+  await speak(transport);
+
+  expect(transport.problemWith(2)).toContain(problem);
+});

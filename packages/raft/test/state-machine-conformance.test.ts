@@ -30,6 +30,14 @@ test.each(CASES)("a list in memory: $name", async ({ run }) => {
   await run(inMemory(() => new ListMachine()));
 });
 
+test("a correct machine passes if its commands are Buffers", async () => {
+  const subjects = inMemory(() => new ListMachine());
+  const command: StateMachineSubjects["command"] = (random) =>
+    Buffer.from(subjects.command(random));
+
+  expect(await refusals({ ...subjects, command })).toEqual([]);
+});
+
 /** A list that is saved with its point now and then, beside the process. */
 class SavedList extends ListMachine implements StateMachine {
   readonly #saved: { items: string; point: LogPoint | undefined };

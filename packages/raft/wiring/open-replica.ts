@@ -1,3 +1,10 @@
+import {
+  requireArray,
+  requireFunction,
+  requireInteger,
+  requireObject,
+  requirePath,
+} from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { type NodeId } from "../src/core/ids.ts";
 import { DiskSnapshotStore } from "../src/driver/disk-snapshot-store.ts";
@@ -10,12 +17,13 @@ import {
 import { type RaftNode } from "../src/driver/raft-node.ts";
 import { InProcessHub } from "../src/driver/transport.ts";
 import { WalLogStore } from "../src/wal/wal-log-store.ts";
+import { claimFolder } from "./claim-folder.ts";
 
 export interface OpenReplicaOptions<Result = unknown> extends Omit<
   GroupOptions<Result>,
   "group" | "log" | "snapshots"
 > {
-  /** The id of this node. A folder must always be opened under the same id. */
+  /** The id of this node. The folder records it, and refuses any other. */
   readonly self: NodeId;
   /**
    * The ids of the nodes that found the group, the same for all of them; none for a node that waits to be added. Once the
@@ -54,6 +62,8 @@ export async function openReplica<Result = unknown>(
   path: string,
   options: OpenReplicaOptions<Result>,
 ): Promise<Replica<Result>> {
+  requirePath(path);
+  checkOptions(options);
   const { self, members, network, ...groupOptions } = options;
   const environment = createNodeEnvironment();
   await environment.disk.makeDirectory(path);
@@ -66,6 +76,7 @@ export async function openReplica<Result = unknown>(
     return part;
   };
   try {
+    await claimFolder(environment.disk, path, self);
     const logOptions = { path: `${path}/log`, smallestSegmentBytes: SMALLEST_SEGMENT_BYTES };
     const logs = own(await WalLogStore.open(environment, logOptions));
     const log = await logs.group(GROUP, { incoming: members });
@@ -83,4 +94,21 @@ export async function openReplica<Result = unknown>(
     await closeParts();
     throw error;
   }
+}
+
+/** Runs before the folder records the id and the founders, which cannot be corrected later. */
+function checkOptions(options: OpenReplicaOptions): void {
+  requireObject("options", options);
+  const { self, members, machine, network } = options;
+  requireInteger("self", self, 1);
+  requireArray("members", members);
+  for (const member of members) requireInteger("each member", member, 1);
+  if (machine !== undefined) {
+    requireObject("machine", machine);
+    requireFunction("machine.apply", Reflect.get(machine, "apply"));
+  }
+  requireObject("network", network);
+  if (network instanceof InProcessHub) return;
+  requireInteger("network.cluster", network.cluster, 0);
+  requireFunction("network.addressOf", network.addressOf);
 }

@@ -77,7 +77,7 @@ function applyCases(): StateMachineCase[] {
       run: async (subjects) => {
         const [one, two] = [await Replica.open(subjects), await Replica.open(subjects)];
         for (const batch of drawLog(subjects, 4)) {
-          const mine = { ...batch, data: batch.data.slice() };
+          const mine = { ...batch, data: new Uint8Array(batch.data) };
           await one.apply(mine);
           check(
             mine.data.join() === batch.data.join(),

@@ -14,6 +14,7 @@
  * chapter 4.
  */
 import { assert } from "@kvs/env";
+import { requireOneOf } from "@kvs/env/internal";
 
 import { type EntryBatch, lastIndexOf, payloadAt } from "./entry.ts";
 import { isId, type LogIndex, type NodeId } from "./ids.ts";
@@ -38,7 +39,7 @@ export interface Configuration<Id = NodeId> {
 export type ConfigurationInput<Id = NodeId> = Pick<Configuration<Id>, "incoming"> &
   Partial<Configuration<Id>>;
 
-/** One wish. Several together are one change. */
+/** The change of one node. A list of them takes effect as a whole. */
 export interface MembershipOperation<Id = NodeId> {
   /**
    * - `add-voter`: becomes a voter with data, whatever it was.
@@ -49,6 +50,13 @@ export interface MembershipOperation<Id = NodeId> {
   readonly type: "add-voter" | "add-witness" | "add-learner" | "remove";
   readonly node: Id;
 }
+
+const OPERATION_TYPES: readonly MembershipOperation["type"][] = [
+  "add-voter",
+  "add-witness",
+  "add-learner",
+  "remove",
+];
 
 /** A bound against forged and mistaken configurations; quorums of more are slow anyway. */
 export const MEMBERS_MAX = 128;
@@ -126,6 +134,7 @@ function apply<Id>(
   const witnesses = new Set(before.witnesses);
   const named = new Set<Id>();
   for (const { type, node } of operations) {
+    requireOneOf("type", type, OPERATION_TYPES);
     if (named.has(node)) throw invalidChange(`node ${String(node)} is named twice`);
     named.add(node);
     refuseTurningWitness(before, type, node);

@@ -22,6 +22,7 @@
  *
  * Sources: Ongaro & Ousterhout (2014), §6; Ongaro's dissertation, chapter 4.
  */
+import { requireArray, requireInteger, requireObject } from "@kvs/env/internal";
 import { appendConfiguration, broadcastAppends } from "./append.ts";
 import {
   changeConfiguration,
@@ -58,6 +59,12 @@ export function proposeChange(
   operations: readonly MembershipOperation[],
   options: MembershipChangeOptions,
 ): LogIndex {
+  requireArray("operations", operations);
+  for (const operation of operations) {
+    requireObject("each operation", operation);
+    requireInteger("node", operation.node, 1);
+  }
+  requireObject("options", options);
   const { leading, membership } = state;
   if (leading === undefined) throw notLeader(state.leader);
   if (leading.transfer !== undefined) throw transferring(leading.transfer.to);

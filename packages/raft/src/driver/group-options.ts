@@ -1,11 +1,13 @@
 import { crc32 } from "@kvs/codec";
+import { badArgument } from "@kvs/env/internal";
 
-import { type GroupId, type LogIndex, type NodeId } from "../core/ids.ts";
+import { type GroupId, type LogIndex, type NodeId, isPosition } from "../core/ids.ts";
 import { type LoadedLog, type LogPoint } from "../core/log.ts";
 import { RaftCore } from "../core/raft-core.ts";
 import { completeSettings, DEFAULT_SETTINGS, type RaftSettings } from "../core/raft-options.ts";
 import { type RaftObserver } from "../core/raft-trace.ts";
 import { type GroupLog } from "../store/group-log.ts";
+import { stateMissing } from "./driver-error.ts";
 import type { NodeHost } from "./node-host.ts";
 import { chunksOf, type SnapshotStore } from "./snapshot-store.ts";
 import { type StateMachine } from "./state-machine.ts";
@@ -18,6 +20,11 @@ export interface GroupOptions<Result = unknown> {
   readonly machine?: StateMachine<readonly Result[] | void>;
   /** Where snapshots of the state are kept: for peers that lag, and for its start. Needed with a machine. */
   readonly snapshots?: SnapshotStore;
+  /**
+   * Set it if `durablePoint()` returns nothing at a start, and the machine itself detects lost state and skips the entries
+   * that it has. The whole remaining log is then applied again. Default: a truncated log fails with `RAFT_STATE_MISSING`.
+   */
+  readonly checksOwnState?: boolean;
   /** Default: `DEFAULT_SETTINGS`, but a disk counts as hung after `electionTicksMax`. */
   readonly settings?: Partial<RaftSettings>;
   /** Applied entries after which the log is cut. Default 100,000. */
@@ -53,18 +60,30 @@ export interface StartPoint {
 /**
  * Brings the state machine up to what survived: by itself, or from the snapshot saved last.
  *
- * @throws {KvsError} if the snapshot is damaged; what the state machine throws.
+ * @throws {KvsError} `RAFT_STATE_MISSING`; if the snapshot is damaged; what the state machine throws.
  */
 export async function findStartPoint(options: GroupOptions): Promise<StartPoint> {
   const log = options.log.image();
   const { machine, snapshots } = options;
   if (machine === undefined) return { log, point: log.base };
+  const withoutState = (what: string): StartPoint => {
+    if (log.base.index > 0 && options.checksOwnState !== true)
+      throw stateMissing(log.base.index, what);
+    return { log, point: log.base };
+  };
   if (machine.durablePoint !== undefined) {
+    const point = machine.durablePoint() ?? withoutState("durablePoint() returns nothing").point;
+    if (!isPosition(point.index) || !isPosition(point.term))
+      throw badArgument(
+        "the result of durablePoint()",
+        "a point that was passed to apply or restore",
+        point,
+      );
     await snapshots?.clear(); // snapshots for peers that an earlier life left
-    return { log, point: machine.durablePoint() ?? log.base };
+    return { log, point };
   }
   const stored = await snapshots?.load();
-  if (stored === undefined) return { log, point: log.base };
+  if (stored === undefined) return withoutState("the snapshot is missing");
   await machine.restore(chunksOf(stored), stored.point);
   return { log, point: stored.point };
 }

@@ -171,6 +171,7 @@ export class MultiRaft extends ManyFields implements AsyncDisposable {
       memory: this.#memory,
       settings: new Map(),
       send: (message) => this.#send(message),
+      problemWith: (peer) => this.#transport.problemWith?.(peer),
       wake: (node) => {
         this.#awake.add(node);
         this.#scheduleTurn();

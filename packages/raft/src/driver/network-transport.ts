@@ -54,7 +54,7 @@ export interface NetworkTransportOptions {
   readonly origin?: () => number;
   /** Somebody greets this node and says where it listens: a peer, or a node of another cluster, which is refused. */
   readonly greeted?: (cluster: number, address: string) => void;
-  /** Whether the other end of a connection is this node, as its certificate tells. Default: it is. */
+  /** Whether the other end of a connection is this node, as its certificate tells. Default: always true. */
   readonly isPeer?: (node: NodeId, connection: Connection) => boolean;
   readonly clientTls?: ClientTls;
   /** Default: nothing is compressed, in either direction. */
@@ -162,6 +162,13 @@ export class NetworkTransport implements RaftTransport {
   /** Whether what this node says to a peer finds its way; also if it has said nothing yet. */
   reaches(peer: NodeId): boolean {
     return this.#links.get(peer)?.isOpen ?? true;
+  }
+
+  problemWith(peer: NodeId): string | undefined {
+    const link = this.#links.get(peer);
+    if (link === undefined || link.problem !== undefined) return link?.problem;
+    if (this.#heard.has(peer)) return undefined;
+    return `it does not respond; check that it runs with self ${peer} and cluster ${this.#options.cluster}, and can reach this node`;
   }
 
   async close(): Promise<void> {

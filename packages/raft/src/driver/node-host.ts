@@ -21,6 +21,8 @@ export interface NodeHost {
   readonly settings: Map<Partial<RaftSettings> | undefined, RaftSettings>;
   /** Sends at the end of this turn. */
   send(message: Message): void;
+  /** As in `RaftTransport`. */
+  problemWith(peer: NodeId): string | undefined;
   /** Calls `turn` later in this turn, or in the next. */
   wake(node: RaftNode): void;
   closed(node: RaftNode): void;

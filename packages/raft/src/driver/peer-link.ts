@@ -50,6 +50,8 @@ interface LinkOptions {
 
 /** What this node says to one peer. */
 export class PeerLink extends ManyFields {
+  /** Why the last attempt to connect failed; `undefined` if it succeeded. */
+  problem: string | undefined = undefined;
   readonly #environment: Environment;
   readonly #options: LinkOptions;
   #queue: Message[] = [];
@@ -206,6 +208,7 @@ export class PeerLink extends ManyFields {
     if (this.#isConnecting || this.#isClosed || this.#timer !== undefined) return;
     const address = this.#options.address();
     if (address === undefined) {
+      this.problem = "addressOf returns no address for it";
       this.#forget();
       return;
     }
@@ -225,6 +228,8 @@ export class PeerLink extends ManyFields {
       );
     } catch (error) {
       if (!isKvsError(error)) throw error;
+      const { message, cause } = error;
+      this.problem = cause instanceof Error ? `${message} (${cause.message.trim()})` : message;
       this.#isConnecting = false;
       this.#retryLater();
     }
@@ -244,11 +249,13 @@ export class PeerLink extends ManyFields {
       return;
     }
     if (!this.#options.isPeer(connection)) {
+      this.problem = "isPeer refuses the server at its address";
       connection.close("discard");
       this.#retryLater();
       return;
     }
     this.#connection = connection;
+    this.problem = undefined;
     this.#openedMs = this.#nowMs();
     this.#isClogged = false;
     this.#delayMs = RECONNECT_MS_MIN;

@@ -17,8 +17,9 @@
  * promises nothing any more. The others elect another leader.
  */
 import { assert, AssertionFailure, isKvsError, type Span, yieldTurn } from "@kvs/env";
+import { requireArray } from "@kvs/env/internal";
 
-import { type Configuration, type MembershipOperation } from "../core/configuration.ts";
+import { type Configuration, type MembershipOperation, membersOf } from "../core/configuration.ts";
 import { type EntryBatch, lastIndexOf } from "../core/entry.ts";
 import { type GroupId, type LogIndex, type NodeId, type Term } from "../core/ids.ts";
 import { describeConfiguration, describeProgress, describeState } from "../core/inspect.ts";
@@ -230,12 +231,13 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     return this.#isClosed || this.#failure !== undefined;
   }
 
+  /** A stopped replica is a follower without a leader. */
   get role(): Role {
-    return this.core.role;
+    return this.isStopped ? "follower" : this.core.role;
   }
 
   get leader(): NodeId | undefined {
-    return this.core.leader;
+    return this.isStopped ? undefined : this.core.leader;
   }
 
   get appliedIndex(): LogIndex {
@@ -262,7 +264,8 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   }
 
   stats(): RaftNodeStats {
-    const { role, term, leader, commitIndex, appliedIndex, lastIndex, state } = this.core;
+    const { role, leader } = this;
+    const { term, commitIndex, appliedIndex, lastIndex, state } = this.core;
     const { drops, electionCause } = state;
     const { timeoutTicks, longestDelayTicks: longestPauseTicks } = state.detector;
     const waitingProposals = this.#waiters?.proposalCount ?? 0;
@@ -279,6 +282,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
       `  members ${describeConfiguration(configuration)}`,
     ];
     for (const peer of state.leading?.others ?? []) lines.push(`  ${describeProgress(peer)}`);
+    lines.push(...this.#describeUnreachable());
     const waiting = this.#waiters?.proposalCount ?? 0;
     if (waiting > 0) lines.push(`  ${waiting} proposals wait`);
     const drops = [...state.drops].map(([reason, count]) => `${reason}=${count}`);
@@ -287,6 +291,16 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
       lines.push(`  stopped: ${failure instanceof Error ? failure.message : "closed"}`);
     }
     return lines.join("\n");
+  }
+
+  #describeUnreachable(): string[] {
+    const { role, leader, configuration } = this.core;
+    // A follower connects only to its leader, so what it knows about other peers may be stale.
+    const peers = role === "follower" && leader !== undefined ? [leader] : membersOf(configuration);
+    return peers.flatMap((peer) => {
+      const problem = this.host.problemWith(peer);
+      return problem === undefined ? [] : `  n${peer} is unreachable: ${problem}`;
+    });
   }
 
   /**
@@ -300,7 +314,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     this.options.onFailure?.(this.failure);
   }
 
-  /** Stops the replica. What waits is rejected. The log stays open: it is its owner's. */
+  /** Stops the replica, and rejects all pending calls. It does not close the log. */
   async close(): Promise<void> {
     if (!this.#isClosed) this.#stop();
     await this.#workers?.close();
@@ -414,6 +428,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
 
   #propose(payloads: readonly Uint8Array[], wantsResult: boolean): Promise<unknown> {
     return new Promise((resolve, reject) => {
+      requireArray("payloads", payloads);
       this.#proposeFor(payloads, wantsResult, { resolve, reject });
     });
   }
@@ -565,7 +580,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   #stop(): void {
     this.#isClosed = true;
     void this.#workers?.close();
-    this.#waiters?.abort(stopped(this.failure));
+    this.#waiters?.abort(stopped(this.failure), this.failure);
     this.#waiters = undefined;
     this.host.closed(this);
   }

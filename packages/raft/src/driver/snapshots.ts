@@ -16,6 +16,7 @@
  * the state, and a receiver that restarts begins again.
  */
 import { assert, isKvsError, Mutex, sleep } from "@kvs/env";
+import { badArgument, isBytes, requireBytes } from "@kvs/env/internal";
 
 import { type LogIndex } from "../core/ids.ts";
 import { type LogPoint } from "../core/log.ts";
@@ -31,7 +32,7 @@ import {
   type SnapshotStore,
   type StoredSnapshot,
 } from "./snapshot-store.ts";
-import { type Results, type StateMachine } from "./state-machine.ts";
+import { type Results, type SnapshotStream, type StateMachine } from "./state-machine.ts";
 
 /** Written at a time: others get a turn in between. */
 const CHUNK_BYTES: number = 1 << 20;
@@ -220,10 +221,11 @@ export class Snapshots {
     try {
       const { point, snapshot } = await applier.exclusively((reached) => {
         making.index = reached.index;
-        return Promise.resolve({ point: reached, snapshot: machine.snapshot() });
+        return Promise.resolve({ point: reached, snapshot: checkStream(machine.snapshot()) });
       });
       for await (const chunk of snapshot) {
         if (making.isAborted) break;
+        requireBytes("each chunk of snapshot()", chunk);
         await this.#append(draft, chunk);
       }
       if (!making.isAborted && point.index > 0) {
@@ -268,4 +270,13 @@ export class Snapshots {
       }
     }
   }
+}
+
+/** A lone Buffer or string is iterable too, but not by chunks. */
+function checkStream(stream: unknown): SnapshotStream {
+  if (isBytes(stream)) return [stream];
+  const isObject = typeof stream === "object" && stream !== null;
+  if (isObject && (Symbol.iterator in stream || Symbol.asyncIterator in stream))
+    return stream as SnapshotStream;
+  throw badArgument("the result of snapshot()", "an iterable of Uint8Arrays", stream);
 }

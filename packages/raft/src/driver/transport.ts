@@ -22,6 +22,8 @@ export interface RaftTransport {
   start(handlers: TransportHandlers): void;
   /** Sends what one turn has for a peer, of all groups together. The messages are not changed later. */
   send(to: NodeId, messages: readonly Message[]): void;
+  /** Why a peer is unreachable, for `RaftNode.describe`; `undefined` if no problem is known. */
+  problemWith?(peer: NodeId): string | undefined;
   /** Ends it; nothing is delivered any more. */
   close(): Promise<void>;
 }

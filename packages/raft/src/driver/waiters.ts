@@ -3,6 +3,7 @@
  * leader. Most replicas of a process are idle; there is no such object while nobody waits.
  */
 import { KvsError, type Span, assert, isKvsError } from "@kvs/env";
+import { badArgument, isBytes } from "@kvs/env/internal";
 
 import { isJoint, type MembershipOperation } from "../core/configuration.ts";
 import { type EntryBatch, lastIndexOf, packPayloads, type Payloads } from "../core/entry.ts";
@@ -11,7 +12,14 @@ import { type MembershipChangeOptions } from "../core/membership.ts";
 import { type Proposed, type RaftCore } from "../core/raft-core.ts";
 import { notLeader } from "../core/raft-error.ts";
 import { type ConfirmedRead, type Ready } from "../core/ready.ts";
-import { changeFailed, dropped, readAborted, transferFailed, undecided } from "./driver-error.ts";
+import {
+  changeFailed,
+  describeFailure,
+  dropped,
+  readAborted,
+  transferFailed,
+  undecided,
+} from "./driver-error.ts";
 import { type EntryMemory } from "./entry-memory.ts";
 import { PROPOSAL_TIMEOUT_TICKS } from "./group-options.ts";
 import type { NodeHost } from "./node-host.ts";
@@ -187,10 +195,11 @@ export class Waiters {
   }
 
   /** The replica stopped. */
-  abort(error: unknown): void {
-    this.#proposals.abort(error);
+  abort(error: unknown, failure?: unknown): void {
+    const why = `the replica stopped${describeFailure(failure)}`;
+    this.#proposals.abort(error, why);
     this.#reads.abort(error);
-    this.#changes.abort("the replica stopped");
+    this.#changes.abort(why);
     this.#transfers.abort(error);
     assert(this.isEmpty, "everybody is told");
   }
@@ -258,7 +267,11 @@ export class Proposals {
     if (this.count >= PROPOSALS_MAX) return refuse(submitter, tooManyProposals());
     if (this.#memory.isFull) return refuse(submitter, this.#memory.refusal());
     let bytes = 0;
-    for (const payload of payloads) bytes += payload.length;
+    for (const payload of payloads) {
+      if (!isBytes(payload))
+        return refuse(submitter, badArgument("payload", "a Uint8Array or a Buffer", payload));
+      bytes += payload.length;
+    }
     this.#memory.queued(bytes);
     this.#parked.push({
       payloads,
@@ -378,8 +391,8 @@ export class Proposals {
   }
 
   /** Gives everything up. What was never in the log has had no effect. */
-  abort(error: unknown): void {
-    this.#rejectWhile(() => true, "the replica stopped");
+  abort(error: unknown, why: string): void {
+    this.#rejectWhile(() => true, why);
     for (const { bytes, submitter } of this.#parked.splice(0)) {
       this.#memory.unqueued(bytes);
       submitter.reject(error);

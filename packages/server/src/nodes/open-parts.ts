@@ -200,7 +200,7 @@ export async function openParts(
   node = await raft.open({
     ...groupOptions(options, () => ({ backup, hold })),
     log: groupLog,
-    ...(!isWitness && { machine }),
+    ...(!isWitness && { machine, checksOwnState: true }),
     snapshots: new DiskSnapshotStore(environment, file.snapshotPath),
   });
   monitor = new TimingMonitor({ environment, node, log, roster });
