@@ -93,8 +93,11 @@ export class ClusterRun {
     const readsDisk = requestBytes !== undefined || hasIndexes; // these leave no room in the cache
     this.notes = new ClusterNotes(
       simulation,
-      ({ code }) =>
-        (readsDisk && code === "DISK_IO") || extension?.refusals?.includes(code) === true,
+      ({ code, message }) =>
+        // A feature needs every node if the faults begin before a new cluster has raised its format.
+        (code === "CLUSTER_VERSION" && message.includes("did not answer")) ||
+        (readsDisk && code === "DISK_IO") ||
+        extension?.refusals?.includes(code) === true,
     );
     this.driver = new RunDriver(simulation, this.notes, [this.judge]);
     this.#history = new ClusterHistory(() => simulation.nowMicros);
