@@ -69,11 +69,11 @@ test("a successor that lacks entries does not wait out a raised timeout", () => 
 });
 
 test("failed elections get more and more time, until one succeeds", () => {
-  const stage = new Stage("nodes=3 preVote=off");
+  const stage = new Stage("nodes=3");
   const { state } = stage.core(1);
 
   const extraTicks = [1, 2, 3].map(() => {
-    stage.do("campaign n1", "drop");
+    stage.do("campaign n1", "deliver to=n2", "deliver to=n1", "drop"); // only the pre-vote succeeds
     return state.voteTicks;
   });
   stage.do("campaign n1", "settle");

@@ -107,16 +107,19 @@ test("idle nodes that do not know yet that their disks are slow elect a leader",
   }
 });
 
-test("a node with a fast disk waits for the vote of one with a slow disk", async () => {
-  for (const seed of seeds(5)) {
-    const world = await calm({ seed });
-    slowDisks(world, 2000, [(world.leader!.id % 3) + 1]);
+test.each([true, false])(
+  "a fast node waits for a slow disk's vote if preVote is %s",
+  async (preVote) => {
+    for (const seed of seeds(5)) {
+      const world = await calm({ seed, settings: { preVote } });
+      slowDisks(world, 2000, [(world.leader!.id % 3) + 1]);
 
-    world.crash(world.leader!.id);
+      world.crash(world.leader!.id);
 
-    expect(await outageMs(world)).toBeLessThan(15_000);
-  }
-});
+      expect(await outageMs(world)).toBeLessThan(preVote ? 15_000 : 30_000);
+    }
+  },
+);
 
 test.each([400, 2000, 60_000])(
   "a leader whose disk alone takes %i ms hands over within a second",
@@ -221,4 +224,30 @@ test("a follower returns from partitions with the configured timeout", async () 
   }
 
   expect(world.members.get(Number(away!.slice(1)))!.node.stats().timeoutTicks).toBe(15);
+});
+
+test("without pre-votes, a long partition does not delay the election after it", async () => {
+  for (const seed of seeds(5)) {
+    const world = await calm({ seed, settings: { preVote: false } });
+    world.simulation.network.partition([["n1"], ["n2"], ["n3"]]);
+    await world.run(20_000);
+
+    world.simulation.heal();
+
+    expect(await outageMs(world)).toBeLessThan(2000);
+  }
+});
+
+test("a group that hibernates between bursts of writes adapts to pauses too", async () => {
+  const world = await calm({ settings: { quietAfterTicks: 10 } });
+  let elections = 0;
+
+  for (let burst = 0; burst < 20; burst++) {
+    await write(world, 50);
+    elections += await pauseLeaders(world, { pauseMs: 350, periodMs: 1000, count: 1 });
+  }
+  await world.run(125_000);
+
+  expect(elections).toBeLessThanOrEqual(2);
+  expect(world.leader!.node.isHibernating).toBe(true);
 });

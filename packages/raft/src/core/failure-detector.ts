@@ -62,8 +62,12 @@ export class FailureDetector {
   #ledSinceTick = 0;
   #heardTick = 0;
   #suspect: Suspect | undefined;
+  /** Whether a response to an earlier term's vote request has arrived since this node last voted. */
+  #hasLateResponse = false;
   /** For how long this node had led at its last tick; 0 if it did not lead then. */
   #ledTicks = 0;
+  /** When a leader's absence last counted towards the timeout. */
+  #absenceTick: number | undefined;
 
   constructor(settings: RaftSettings) {
     this.#settings = settings;
@@ -78,6 +82,11 @@ export class FailureDetector {
   /** The time since the leader was last heard. */
   get silentTicks(): number {
     return this.#nowTick - this.#heardTick;
+  }
+
+  /** Hibernation forgets delays, so it waits while the timeout has to outlast a leader's absences. */
+  get mayHibernate(): boolean {
+    return this.#absenceTick === undefined || this.#nowTick - this.#absenceTick >= MEMORY_TICKS;
   }
 
   /** The longest pause of this node or its leader within the last minute. */
@@ -142,8 +151,9 @@ export class FailureDetector {
     this.#leader = NOBODY;
   }
 
-  /** Any message has arrived. */
-  received(message: Message): void {
+  /** Any message has arrived. @param term This node's term. */
+  received(message: Message, term: Term): void {
+    if (message.type === "vote-response" && message.term < term) this.#hasLateResponse = true;
     const suspect = this.#suspect;
     if (suspect === undefined) return;
     // Followers do not talk to each other, so the follower of another leader would learn of the return far too late.
@@ -155,10 +165,16 @@ export class FailureDetector {
     }
   }
 
-  /** A vote of this node is durable. If the previous election has failed, this one gets twice as long. */
+  /**
+   * A vote of this node is durable. If the previous election has failed, this one gets twice as long. Without pre-votes,
+   * elections also fail throughout a partition, so only a late response shows that more time would help.
+   */
   voted(): void {
-    const doubled = 2 * this.backoffTicks + this.#settings.electionTicksMin;
-    this.backoffTicks = this.isElectionOpen ? Math.min(doubled, ADAPTED_TICKS_MAX) : 0;
+    const { preVote, electionTicksMin } = this.#settings;
+    if (!this.isElectionOpen) this.backoffTicks = 0;
+    else if (preVote || this.#hasLateResponse)
+      this.backoffTicks = Math.min(2 * this.backoffTicks + electionTicksMin, ADAPTED_TICKS_MAX);
+    this.#hasLateResponse = false;
     this.isElectionOpen = true;
   }
 
@@ -182,10 +198,12 @@ export class FailureDetector {
     const { heartbeatTicks } = this.#settings;
     const electionTicks = MARGIN * this.lastSyncTicks;
     const workedTicks = ledTicks - electionTicks;
-    if (ticks < electionTicks || ticks > workedTicks) return this.#noteDelay(ticks, ticks);
     const isCounted = ticks <= this.#quickTicks + heartbeatTicks || 1.5 * ticks > workedTicks;
     const limitTicks = isCounted ? (this.#quickTicks - heartbeatTicks) / MARGIN : 0;
-    this.#noteDelay(ticks, Math.min(ticks, limitTicks));
+    const isCountedInFull = ticks < electionTicks || ticks > workedTicks;
+    this.#noteDelay(ticks, isCountedInFull ? ticks : Math.min(ticks, limitTicks));
+    if (ticks >= this.#settings.electionTicksMin && this.raisedTicks > 0)
+      this.#absenceTick = this.#nowTick;
   }
 
   #noteDelay(ticks: number, countedTicks: number): void {

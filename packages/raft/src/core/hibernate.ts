@@ -41,6 +41,7 @@ export function tickHibernation(state: RaftState): void {
 function isIdle(state: RaftState, leading: Leadership): boolean {
   const { lastIndex } = state.log;
   return (
+    state.detector.mayHibernate &&
     state.commitIndex === lastIndex &&
     state.handedIndex === lastIndex &&
     state.pendingWrites.length === 0 &&
@@ -76,6 +77,7 @@ export function stepHibernateRequest(state: RaftState, request: HibernateRequest
     request.commitIndex === request.lastIndex &&
     log.persistedIndex === log.lastIndex &&
     log.damaged.length === 0 &&
+    state.detector.mayHibernate &&
     state.installing === undefined;
   state.isHibernating = accepted;
   const { group, self: from, term } = state;

@@ -73,7 +73,7 @@ export function step(state: RaftState, message: Message): void {
     return;
   }
   traceReceive(state, message);
-  state.detector.received(message);
+  state.detector.received(message, state.term);
   const isTermless = message.type === "fetch-request" || message.type === "fetch-response";
   if (!isTermless && !compareTerms(state, message)) return;
   if (isWaking(message) && (state.isHibernating || state.leading?.asksToHibernate === true)) {
