@@ -113,11 +113,13 @@ export class RaftAudit {
     const { judge, simulation } = this.#fleet;
     let since: { term: number | undefined; ms: number; index: number } | undefined;
     const hasProgressed = (): boolean => {
-      const term = this.#isLed() ? this.leader()?.term : undefined;
+      // Only the term tells whether the leader stays: one of two voters may give it up, but cannot replace it.
+      const term = this.leader()?.term;
       const ms = simulation.nowMicros / 1000;
       if (term === undefined || term !== since?.term)
         since = { term, ms, index: judge.maxCommitted };
-      return ms - since.ms >= steadyMs && (judge.maxCommitted > since.index || this.#isIdle());
+      const hasCommitted = judge.maxCommitted > since.index || this.#isIdle();
+      return ms - since.ms >= steadyMs && hasCommitted && this.#isLed();
     };
     this.#fleet.needsWrites = true;
     const isDone = await this.untilHolds(hasProgressed, progressMs);
