@@ -86,7 +86,7 @@ export class RaftAudit {
     await this.forMs(RECONNECT_MS + 2 * (settings.electionTicksMax ?? 30) * tickMs);
   }
 
-  /** Two election timeouts after the last process of the healed hosts is at work, somebody leads. */
+  /** Two effective election timeouts after the last process of the healed hosts is at work, somebody leads. */
   async requireLeader(promise: string): Promise<void> {
     const { judge, knobs } = this.#fleet;
     if (!(await this.untilHolds(() => this.#areOpen(), DISKS_MS))) {
@@ -94,11 +94,13 @@ export class RaftAudit {
       return;
     }
     const { electionTicksMax = 30 } = knobs.settings;
+    const detectors = [...judge.members.values()].map(({ node }) => node.core.state.detector);
+    const raisedMs = Math.max(...detectors.map(({ raisedTicks }) => raisedTicks)) * knobs.tickMs;
     // Clocks may still go wrong by one in twenty, and what is looked at in steps is seen later.
     const timeoutMs = 1.06 * electionTicksMax * knobs.tickMs + STEP_TICKS * knobs.tickMs;
     const splits = judge.splitVotes;
     const isLed = (): boolean => this.#isLed();
-    const withinMs = RECONNECT_MS + 2 * timeoutMs;
+    const withinMs = RECONNECT_MS + 2 * (timeoutMs + raisedMs);
     if (await this.untilHolds(isLed, withinMs)) return;
     // Votes that split, and were seen to, cost a timeout each.
     for (let more = 0; more < judge.splitVotes - splits; more++) {
