@@ -187,7 +187,7 @@ export class ClusterRun {
     const core = [...nodes.filter((name) => !rest.includes(name)), ...clientHosts];
     for (const name of rest) fleet.down.add(name);
     simulation.network.configure(QUIET_LINK);
-    nemesis.heal(core);
+    nemesis.heal([...core, ...this.driver.hosts]);
     if (pick(random, ["dead", "cut off"]) === "dead") {
       for (const name of rest) simulation.host(name).crash();
     } else if (rest.length > 0) simulation.network.partition([core, rest]);

@@ -35,14 +35,18 @@ export class RunDriver {
     withinMs: number,
   ): Promise<boolean> {
     const simulation = this.#simulation;
-    const isThere = simulation.hosts.some(({ name }) => name === AUDITOR);
-    const host = isThere ? simulation.host(AUDITOR) : simulation.addHost(AUDITOR);
+    const host = this.hosts.length > 0 ? simulation.host(AUDITOR) : simulation.addHost(AUDITOR);
     let isDone = false;
     host.restart(async (environment) => {
       await body(environment);
       isDone = true;
     });
     return this.until(() => isDone, withinMs);
+  }
+
+  /** The host of `perform`, once it exists. From then on, partitions affect it too. */
+  get hosts(): string[] {
+    return this.#simulation.hosts.some(({ name }) => name === AUDITOR) ? [AUDITOR] : [];
   }
 
   /** The product must find that these copies agree. */
