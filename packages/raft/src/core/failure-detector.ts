@@ -14,6 +14,8 @@
  * 3. A leader that was given up, and returns, raises it only if waiting would have been better than an election. Otherwise
  *    each real failure would slow the next failover.
  */
+import { ManyFields } from "@kvs/env";
+
 import { NOBODY, type NodeId, type Term } from "./ids.ts";
 import type { Message } from "./message.ts";
 import { type RaftSettings } from "./raft-options.ts";
@@ -42,7 +44,7 @@ interface Suspect {
 /** Shared by all idle groups. */
 const NO_DELAYS: readonly Delay[] = [];
 
-export class FailureDetector {
+export class FailureDetector extends ManyFields {
   /** The effective `electionTicksMin`. */
   timeoutTicks: number;
   lastSyncTicks = 0;
@@ -70,6 +72,7 @@ export class FailureDetector {
   #absenceTick: number | undefined;
 
   constructor(settings: RaftSettings) {
+    super();
     this.#settings = settings;
     this.timeoutTicks = settings.electionTicksMin;
   }
