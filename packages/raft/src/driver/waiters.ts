@@ -391,7 +391,7 @@ export class Proposals {
   }
 
   /** Gives everything up. What was never in the log has had no effect. */
-  abort(error: unknown, why: string): void {
+  abort(error: unknown, why = "the replica stopped"): void {
     this.#rejectWhile(() => true, why);
     for (const { bytes, submitter } of this.#parked.splice(0)) {
       this.#memory.unqueued(bytes);
