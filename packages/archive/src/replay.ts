@@ -1,12 +1,6 @@
 import { decodeUtf8, newestFormat } from "@kvs/codec";
-import {
-  type Disk,
-  type Environment,
-  isKvsError,
-  readFullyAt,
-  throwIfCanceled,
-  writeFullyAt,
-} from "@kvs/env";
+import { type Disk, type Environment, isKvsError, throwIfCanceled, writeFullyAt } from "@kvs/env";
+import { readFile } from "@kvs/env/internal";
 import {
   Store,
   type StoreOptions,
@@ -274,18 +268,6 @@ async function readNote(disk: Disk, path: string): Promise<ProgressNote | undefi
 
 function writeNote({ environment, path }: ReplayDependencies, note: ProgressNote): Promise<void> {
   return replaceFile(environment, path, `${path}/progress`, encodeRecord(note));
-}
-
-export async function readFile(disk: Disk, path: string): Promise<Uint8Array | undefined> {
-  const stat = await disk.stat(path);
-  if (stat === undefined) return undefined;
-  const file = await disk.open(path, { readOnly: true });
-  try {
-    const bytes = new Uint8Array(stat.sizeBytes);
-    return bytes.subarray(0, await readFullyAt(file, bytes, 0));
-  } finally {
-    await file.close();
-  }
 }
 
 async function writeFile(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {

@@ -1,8 +1,8 @@
 import { decodeUtf8, encodeUtf8, isUtf8 } from "@kvs/codec";
 import { type Environment, Mutex, assert } from "@kvs/env";
+import { readFile } from "@kvs/env/internal";
 import { type Store, replaceFile } from "@kvs/txn";
 import { type BackupSource, storeContents } from "./backup-source.ts";
-import { readFile } from "./replay.ts";
 
 export interface StoreSourceOptions extends Pick<
   BackupSource,

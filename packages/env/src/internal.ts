@@ -10,3 +10,4 @@ export {
   requireOneOf,
   requirePath,
 } from "./arguments.ts";
+export { readFile, replaceFile } from "./small-files.ts";

@@ -1,5 +1,7 @@
-import { type Disk, type Environment, parentOf, writeFullyAt } from "@kvs/env";
+import { type Disk, type Environment, parentOf } from "@kvs/env";
 import { checkWal } from "@kvs/wal";
+
+export { replaceFile } from "@kvs/env/internal";
 
 /** The files below a store's directory. */
 export function storePaths(path: string): { lock: string; pages: string; log: string } {
@@ -39,34 +41,4 @@ export async function findLogEnd(
 ): Promise<number | undefined> {
   const { state, endLsn } = await checkWal(environment, path);
   return state === "damaged" ? undefined : endLsn;
-}
-
-/** What has the file's new content until it takes the file's place. */
-const NEW_SUFFIX = ".new";
-
-/**
- * Gives a small file new content, durably: written under another name, synced, renamed. After a crash
- * the file is the old one or the new one, whole.
- *
- * @param directory The directory that holds `path`.
- * @throws {KvsError} of the disk: the file is then the old one or the new one.
- */
-export async function replaceFile(
-  environment: Environment,
-  directory: string,
-  path: string,
-  content: Uint8Array,
-): Promise<void> {
-  const { disk } = environment;
-  const newPath = `${path}${NEW_SUFFIX}`;
-  const file = await disk.open(newPath, { create: true });
-  try {
-    await file.truncate(0); // a crash may have left one
-    await writeFullyAt(file, content, 0);
-    await file.datasync();
-  } finally {
-    await file.close();
-  }
-  await disk.rename(newPath, path);
-  await disk.syncDirectory(directory);
 }
