@@ -31,6 +31,11 @@ export interface GroupOptions<Result = unknown> {
   readonly snapshotEntries?: number;
   /** Entries that stay in the log then. Default 10,000. */
   readonly keptEntries?: number;
+  /**
+   * Applied bytes after which the log is cut, down to about a quarter of them. A state in memory that is larger waits for as
+   * many bytes as its last snapshot had. Default: 64 MiB in `openReplica`, and no limit in `MultiRaft.open`.
+   */
+  readonly snapshotBytes?: number;
   /** Asked whenever the log is cut: the entries after this one stay, for somebody who reads them later. Default: no limit. */
   readonly truncationLimit?: () => LogIndex;
   /** How long a proposal may wait to be decided. Default 1,000. */

@@ -4,10 +4,14 @@
  */
 import { isKvsError } from "@kvs/env";
 
+import { type EntryBatch, lastIndexOf, weightOf } from "../core/entry.ts";
 import { type LogIndex } from "../core/ids.ts";
 import { type RaftCore } from "../core/raft-core.ts";
 import { type GroupOptions, KEPT_ENTRIES, SNAPSHOT_ENTRIES } from "./group-options.ts";
 import type { Snapshots } from "./snapshots.ts";
+
+/** The part of `snapshotBytes` that stays in the log, so that a peer that lags a little needs no snapshot. */
+const KEPT_SHARE = 0.25;
 
 /** Whose log it is. */
 interface ShortenerOwner {
@@ -24,6 +28,10 @@ export class LogCompaction {
   readonly #snapshots: Snapshots | undefined;
   /** What was applied when cutting was tried last. */
   #triedIndex: LogIndex = 0;
+  /** The weight of the entries that were applied since then. */
+  #appliedBytes = 0;
+  /** The last of those entries that a cut by size drops. */
+  #droppedBySize: LogIndex = 0;
 
   /** @param snapshots Absent on witnesses. */
   constructor(owner: ShortenerOwner, snapshots: Snapshots | undefined) {
@@ -36,9 +44,37 @@ export class LogCompaction {
     const { core, options } = this.#owner;
     const { snapshotEntries = SNAPSHOT_ENTRIES, keptEntries = KEPT_ENTRIES } = options;
     const cutIndex = Math.max(this.#triedIndex, core.state.log.baseIndex + keptEntries);
-    if (index - cutIndex < snapshotEntries) return;
-    this.#triedIndex = index;
-    void this.#shorten();
+    if (index - cutIndex >= snapshotEntries) void this.#shorten(0);
+  }
+
+  /** As `applied`, and also cuts the log by its size. */
+  appliedBatches(batches: readonly EntryBatch[]): void {
+    const { snapshotBytes } = this.#owner.options;
+    if (snapshotBytes !== undefined) {
+      // Saving a large state after every few entries would multiply what is written.
+      const stateBytes = this.#isInMemory ? this.#snapshots!.savedBytes : 0;
+      const limit = Math.max(snapshotBytes, stateBytes);
+      if (this.#appliedBytes <= limit - KEPT_SHARE * snapshotBytes)
+        this.#droppedBySize = batches[0]!.firstIndex - 1;
+      this.#appliedBytes += weightOf(batches);
+      if (this.#appliedBytes >= limit) return void this.#shorten(this.#droppedBySize);
+    }
+    this.applied(lastIndexOf(batches.at(-1)!));
+  }
+
+  /**
+   * Saves the state if it lacks `index` after a crash, and cuts the log down to what responding peers lack.
+   *
+   * @returns Whether the state has `index` now. It does not while another snapshot is made or sent, or the disk is full.
+   */
+  async cutOnRequest(index: LogIndex): Promise<boolean> {
+    const isSaved = (): boolean => !this.#isInMemory || this.#snapshots!.durableIndex >= index;
+    if (!isSaved()) await this.#owner.makeSnapshot();
+    if (this.#owner.isStopped || !isSaved()) return false;
+    const peers = this.#owner.core.state.leading?.others ?? [];
+    const responding = peers.filter(({ isActive, wasActive }) => isActive || wasActive);
+    this.#compact(Math.min(index, ...responding.map(({ matchIndex }) => matchIndex)));
+    return true;
   }
 
   /** The disk is full: cuts what the state has and no peer lacks, whatever `keptEntries` says. */
@@ -63,14 +99,19 @@ export class LogCompaction {
     }
   }
 
-  async #shorten(): Promise<void> {
-    const { options } = this.#owner;
-    const isInMemory = this.#snapshots !== undefined && options.machine?.durablePoint === undefined;
-    if (isInMemory) await this.#owner.makeSnapshot();
-    if (!this.#owner.isStopped) this.#compact();
+  /** @param droppedIndex Entries up to here are dropped even if fewer than `keptEntries` remain. */
+  async #shorten(droppedIndex: LogIndex): Promise<void> {
+    this.#triedIndex = this.#owner.core.appliedIndex;
+    this.#appliedBytes = 0;
+    if (this.#isInMemory) await this.#owner.makeSnapshot();
+    if (!this.#owner.isStopped) this.#compact(Math.max(droppedIndex, this.#keptFrom));
   }
 
-  #compact(limit: LogIndex = this.#keptFrom): void {
+  get #isInMemory(): boolean {
+    return this.#snapshots !== undefined && this.#owner.options.machine?.durablePoint === undefined;
+  }
+
+  #compact(limit: LogIndex): void {
     const { core, options } = this.#owner;
     const { durableIndex, floor } = this.#snapshots ?? {
       durableIndex: core.appliedIndex,

@@ -16,7 +16,7 @@
  * A failure of the disk or of the state machine, or a broken invariant, stops the node for good (`failure`): it
  * promises nothing any more. The others elect another leader.
  */
-import { assert, AssertionFailure, isKvsError, type Span, yieldTurn } from "@kvs/env";
+import { assert, AssertionFailure, isKvsError, sleep, type Span, yieldTurn } from "@kvs/env";
 import { requireArray } from "@kvs/env/internal";
 
 import { type Configuration, type MembershipOperation, membersOf } from "../core/configuration.ts";
@@ -36,7 +36,7 @@ import { type GroupOptions, makeCore, type StartPoint } from "./group-options.ts
 import { LogFlusher } from "./log-flusher.ts";
 import { LogCompaction } from "./log-compaction.ts";
 import type { NodeHost } from "./node-host.ts";
-import { Snapshots } from "./snapshots.ts";
+import { RETRY_MS, Snapshots } from "./snapshots.ts";
 import { type Submitter, Waiters } from "./waiters.ts";
 
 /**
@@ -219,6 +219,22 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     if (this.isStopped) return;
     if (upTo === undefined) this.#working.compaction.free();
     else this.#working.compaction.freeUpTo(upTo);
+  }
+
+  /**
+   * Saves a snapshot of the state, and drops the entries before it that no responding peer lacks. A state machine with
+   * `durablePoint` needs no snapshot, so only its log is cut. The call waits while the disk is full, or a peer receives
+   * an earlier snapshot.
+   *
+   * @throws {KvsError} `RAFT_STOPPED`.
+   */
+  async snapshot(): Promise<void> {
+    const index = this.appliedIndex;
+    for (;;) {
+      if (this.isStopped) throw stopped(this.failure);
+      if (await this.#working.compaction.cutOnRequest(index)) return;
+      await sleep(this.host.clock, RETRY_MS);
+    }
   }
 
   /** Why the replica stopped by itself, if it did: an error of disk or state machine, or `RAFT_BROKEN`. */
@@ -505,7 +521,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     this.#waiters?.applied(batches, index);
     this.#tellCommitted();
     this.wake();
-    this.#working.compaction.applied(index); // 10
+    this.#working.compaction.appliedBatches(batches); // 10
   }
 
   #tellCommitted(): void {

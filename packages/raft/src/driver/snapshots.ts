@@ -37,7 +37,7 @@ import { type Results, type SnapshotStream, type StateMachine } from "./state-ma
 /** Written at a time: others get a turn in between. */
 const CHUNK_BYTES: number = 1 << 20;
 /** Between two attempts on a full disk. */
-const RETRY_MS = 100;
+export const RETRY_MS = 100;
 
 export interface SnapshotDependencies {
   readonly host: Pick<NodeHost, "clock" | "budget">;
@@ -63,6 +63,8 @@ interface Arriving {
 export class Snapshots {
   readonly #deps: SnapshotDependencies;
   #savedIndex: LogIndex;
+  /** The size of the last snapshot that was made or installed since the start. */
+  savedBytes = 0;
   /** What peers may ask chunks of. */
   #snapshot: StoredSnapshot | undefined;
   #making: Making | undefined;
@@ -231,6 +233,7 @@ export class Snapshots {
       if (!making.isAborted && point.index > 0) {
         this.#snapshot = await draft.save(point);
         this.#savedIndex = point.index;
+        this.savedBytes = draft.sizeBytes;
         return this.#snapshot;
       }
     } catch (error) {
@@ -256,6 +259,7 @@ export class Snapshots {
     });
     this.#snapshot = snapshot;
     this.#savedIndex = point.index;
+    this.savedBytes = snapshot.sizeBytes;
     applier.replaced(point);
   }
 
