@@ -7,17 +7,14 @@ import {
 } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { type NodeId } from "../src/core/ids.ts";
-import { DiskSnapshotStore } from "../src/driver/disk-snapshot-store.ts";
 import { type GroupOptions } from "../src/driver/group-options.ts";
-import { MultiRaft } from "../src/driver/multi-raft.ts";
 import {
   type ListeningTransportOptions,
   NetworkTransport,
 } from "../src/driver/network-transport.ts";
 import { type RaftNode } from "../src/driver/raft-node.ts";
+import { GROUP, ReplicaFolder } from "../src/driver/replica-folder.ts";
 import { InProcessHub } from "../src/driver/transport.ts";
-import { WalLogStore } from "../src/wal/wal-log-store.ts";
-import { claimFolder } from "./claim-folder.ts";
 
 export interface OpenReplicaOptions<Result = unknown> extends Omit<
   GroupOptions<Result>,
@@ -39,10 +36,6 @@ export interface Replica<Result = unknown> extends AsyncDisposable {
   /** Stops the node, closes its sockets and files, and unlocks its folder. A second call waits for the first. */
   close(): Promise<void>;
 }
-
-const GROUP = 1;
-/** A segment is filled with zeros when it is made, so a new log begins with a short one. */
-const SMALLEST_SEGMENT_BYTES = 1 << 20;
 
 /**
  * Starts one node of one group, with its log and its snapshots in a folder. The folder stays locked until the replica is closed.
@@ -66,34 +59,16 @@ export async function openReplica<Result = unknown>(
   checkOptions(options);
   const { self, members, network, ...groupOptions } = options;
   const environment = createNodeEnvironment();
-  await environment.disk.makeDirectory(path);
-  const lock = await environment.disk.lock(`${path}/lock`);
-  // Each part that opens wraps this function, so the parts close in reverse order, also if one of them fails to close.
-  let closeParts = (): Promise<void> => lock.release();
-  const own = <Part extends { close(): Promise<void> }>(part: Part): Part => {
-    const closeEarlier = closeParts;
-    closeParts = () => part.close().finally(closeEarlier);
-    return part;
-  };
-  try {
-    await claimFolder(environment.disk, path, self);
-    const logOptions = { path: `${path}/log`, smallestSegmentBytes: SMALLEST_SEGMENT_BYTES };
-    const logs = own(await WalLogStore.open(environment, logOptions));
-    const log = await logs.group(GROUP, { incoming: members });
+  return await ReplicaFolder.open(environment, { path, self }, async (folder) => {
+    const log = await folder.logs.group(GROUP, { incoming: members });
     const transport =
       network instanceof InProcessHub
         ? network.transport(environment, self)
         : await NetworkTransport.open(environment, { ...network, self });
-    const raft = own(new MultiRaft(environment, { self, transport }));
-    const snapshots = new DiskSnapshotStore(environment, `${path}/snapshot`);
-    const node = await raft.open<Result>({ ...groupOptions, group: GROUP, log, snapshots });
-    let closing: Promise<void> | undefined;
-    const close = (): Promise<void> => (closing ??= closeParts());
+    const node = await folder.start<Result>({ transport }, { ...groupOptions, log });
+    const close = (): Promise<void> => folder.close();
     return { node, close, [Symbol.asyncDispose]: close };
-  } catch (error) {
-    await closeParts();
-    throw error;
-  }
+  });
 }
 
 /** Runs before the folder records the id and the founders, which cannot be corrected later. */

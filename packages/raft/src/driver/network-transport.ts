@@ -53,7 +53,7 @@ export interface NetworkTransportOptions {
   /** Tells clusters apart that have the same number; 0 while it is not known. */
   readonly origin?: () => number;
   /** Somebody greets this node and says where it listens: a peer, or a node of another cluster, which is refused. */
-  readonly greeted?: (cluster: number, address: string) => void;
+  readonly greeted?: (cluster: number, address: string, peer: NodeId) => void;
   /** Whether the other end of a connection is this node, as its certificate tells. Default: always true. */
   readonly isPeer?: (node: NodeId, connection: Connection) => boolean;
   readonly clientTls?: ClientTls;
@@ -83,7 +83,7 @@ export interface TransportStats {
 
 const PING_MS = 100;
 const SILENCE_MS: number = 5 * PING_MS;
-const HELLO_MAX_BYTES = 512;
+export const HELLO_MAX_BYTES = 512;
 /** Of a name with its port. Longer ones are left out. */
 const ADDRESS_MAX_BYTES = 300;
 /** Bits in the last field of a hello. */
@@ -266,7 +266,7 @@ export class NetworkTransport implements RaftTransport {
     if (hello === undefined) return undefined;
     const isSameNumber = hello.cluster === cluster;
     if (isSameNumber && areOther(hello.origin, origin?.() ?? 0)) return undefined;
-    if (hello.address !== "") greeted?.(hello.cluster, hello.address);
+    if (hello.address !== "") greeted?.(hello.cluster, hello.address, hello.peer);
     return isSameNumber && !areOther(hello.to, self) ? hello : undefined;
   }
 

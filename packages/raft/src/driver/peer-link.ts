@@ -4,6 +4,7 @@ import {
   type Environment,
   ManyFields,
   isKvsError,
+  type KvsError,
   type Timer,
 } from "@kvs/env";
 
@@ -228,8 +229,7 @@ export class PeerLink extends ManyFields {
       );
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      const { message, cause } = error;
-      this.problem = cause instanceof Error ? `${message} (${cause.message.trim()})` : message;
+      this.problem = describeNetworkError(error);
       this.#isConnecting = false;
       this.#retryLater();
     }
@@ -290,4 +290,10 @@ export class PeerLink extends ManyFields {
   #nowMs(): number {
     return this.#environment.clock.monotonicMs();
   }
+}
+
+/** The message of an error, and of its cause if that adds something, such as why a certificate was refused. */
+export function describeNetworkError({ message, cause }: KvsError): string {
+  const detail = cause instanceof Error ? cause.message.trim() : "";
+  return message.includes(detail) ? message : `${message} (${detail})`;
 }

@@ -1,7 +1,7 @@
 import { type Environment } from "@kvs/env";
 import { type NodeRecord } from "@kvs/protocol";
-import { encodeConfiguration, packPayloads } from "@kvs/raft";
-import { type WalGroupLog, WalLogStore } from "@kvs/raft/wal";
+import { writeSoleVoter } from "@kvs/raft/internal";
+import { WalLogStore } from "@kvs/raft/wal";
 import { type StoreOptions } from "@kvs/txn";
 import { serverError } from "../../base/server-error.ts";
 import { DATA_GROUP, logKeys } from "../data-log.ts";
@@ -84,27 +84,6 @@ function membersOf(
     nodeName: members.find(({ id }) => id === nodeId)?.name ?? `node ${nodeId}`,
     others: members.filter(({ id }) => id !== nodeId),
   };
-}
-
-/** Appends a configuration in which this node is the only voter. */
-async function writeSoleVoter(log: WalGroupLog, nodeId: number): Promise<void> {
-  const { hardState, lastIndex } = log.image();
-  const configuration = { incoming: [nodeId], outgoing: [], learners: [], witnesses: [] };
-  const term = hardState.term + 1;
-  log.write({
-    hardState: { ...hardState, term, votedFor: 0 },
-    newBase: undefined,
-    cutFrom: 0,
-    entries: [
-      {
-        kind: "configuration",
-        term,
-        firstIndex: lastIndex + 1,
-        ...packPayloads([encodeConfiguration(configuration)]),
-      },
-    ],
-  });
-  await log.sync();
 }
 
 function noData(path: string): Error {

@@ -1,0 +1,140 @@
+/**
+ * Sends the rare requests that need a response: to join, to remove a member, to transfer leadership, and to check an id.
+ *
+ * They are HTTP requests to the port of the Raft transport, because a node that joins or was removed has no place in that
+ * transport. Each can be repeated safely.
+ */
+import { type Environment, isKvsError, KvsError, type Outcome, withoutCode } from "@kvs/env";
+
+import { type NodeId } from "../core/ids.ts";
+import { describeNetworkError } from "../driver/peer-link.ts";
+import { type NodeIdentity } from "./entries.ts";
+import { type ServiceSettings } from "./options.ts";
+import { retry, type RetryOptions } from "./retry.ts";
+import { outcomeUnknown, timedOut } from "./service-error.ts";
+import { decodeValue, encodeValue } from "./values.ts";
+
+export const ADMIN_PATH = "/kvs-raft/1";
+/** A silent node must leave time to ask the others. */
+const ATTEMPT_MS = 2000;
+/** After these, no node has seen the request. */
+const UNSENT_CODES = ["NET_REFUSED", "NET_UNREACHABLE", "NET_TLS"];
+
+export type AdminRequest =
+  | ({ readonly type: "join" } & NodeIdentity)
+  | {
+      readonly type: "check";
+      readonly cluster: number;
+      readonly node: NodeId;
+      readonly folder: number;
+    }
+  | { readonly type: "remove"; readonly cluster: number; readonly node: NodeId }
+  /** Without `to`, any node but `node` is to lead. */
+  | {
+      readonly type: "transfer";
+      readonly cluster: number;
+      readonly node: NodeId;
+      readonly to: NodeId | undefined;
+    };
+
+export interface JoinResult {
+  readonly cluster: number;
+  readonly addresses: ReadonlyMap<NodeId, string>;
+}
+
+export type AdminResponse =
+  | { readonly type: "result"; readonly result: JoinResult | undefined }
+  | {
+      readonly type: "error";
+      readonly code: string;
+      readonly message: string;
+      readonly outcome: Outcome;
+      readonly retryable: boolean;
+      readonly leaderAddress: string | undefined;
+    };
+
+export class AdminClient {
+  readonly #environment: Environment;
+  readonly #tls: ServiceSettings["tls"];
+
+  constructor(environment: Environment, tls: ServiceSettings["tls"]) {
+    this.#environment = environment;
+    this.#tls = tls;
+  }
+
+  /**
+   * Asks the nodes in turn, and follows their hints, until the leader has executed the request.
+   *
+   * @param what Names the request in errors.
+   * @param addresses Called for each attempt. It must return at least one address.
+   * @throws {KvsError} `RAFT_TIMEOUT`, `RAFT_UNDECIDED`, or the leader's refusal.
+   */
+  callLeader(
+    request: AdminRequest,
+    {
+      what,
+      addresses,
+      ...limits
+    }: Omit<RetryOptions, "expired"> & { what: string; addresses: () => readonly string[] },
+  ): Promise<JoinResult | undefined> {
+    let attempts = 0;
+    let unknownCount = 0;
+    let hint: string | undefined;
+    const problems = new Map<string, string>();
+    const expired = (): KvsError => {
+      const why =
+        [...problems].map((problem) => problem.join(": ")).join("; ") || "no node responded";
+      if (unknownCount === 0) return timedOut(what, limits.timeoutMs, why);
+      return outcomeUnknown(`${what} timed out after ${limits.timeoutMs} ms`, why);
+    };
+    return retry(this.#environment.clock, { ...limits, expired }, async () => {
+      const known = addresses();
+      const address = hint ?? known[attempts++ % known.length]!;
+      unknownCount++;
+      const response = await this.call(address, request);
+      if (response.type === "result") return response.result;
+      const { code, message, outcome } = response;
+      if (outcome === "none") unknownCount--;
+      // A hint that led to another hint may be a circle.
+      hint = hint === undefined ? response.leaderAddress : undefined;
+      problems.set(address, message);
+      const retryable = response.retryable || outcome === "unknown" || TRY_ANOTHER.includes(code);
+      throw new KvsError(code, message, { outcome, retryable });
+    });
+  }
+
+  /** One attempt. A failure of the network comes back as a retryable error response. */
+  async call(
+    address: string,
+    request: AdminRequest,
+    timeoutMs: number = ATTEMPT_MS,
+  ): Promise<AdminResponse> {
+    const tls = this.#tls;
+    const url = `${tls === undefined ? "http" : "https"}://${address}${ADMIN_PATH}`;
+    const options = { method: "POST", body: encodeValue("a request", request), timeoutMs };
+    try {
+      const { status, body } = await this.#environment.network.request(url, {
+        ...options,
+        ...(tls && { tls }),
+      });
+      if (status === 200 && body !== undefined) return decodeValue(body) as AdminResponse;
+      const message = `the response has HTTP status ${status}; check the address, and that all nodes or none use tls`;
+      return errorResponse(
+        new KvsError("NET_REJECTED", message, { outcome: "none", retryable: true }),
+      );
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      const outcome = UNSENT_CODES.includes(error.code) ? "none" : "unknown";
+      const message = withoutCode({ code: error.code, message: describeNetworkError(error) });
+      return errorResponse(new KvsError(error.code, message, { outcome, retryable: true }));
+    }
+  }
+}
+
+/** These say something about the node that was asked, not about the request. */
+const TRY_ANOTHER = ["RAFT_STOPPED", "RAFT_OTHER_GROUP"];
+
+export function errorResponse(error: KvsError, leaderAddress?: string): AdminResponse {
+  const { code, outcome, retryable } = error;
+  return { type: "error", code, message: withoutCode(error), outcome, retryable, leaderAddress };
+}

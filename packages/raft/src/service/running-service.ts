@@ -1,0 +1,360 @@
+/**
+ * The implementation of `Service`. A command takes this path:
+ *
+ *   submit ─▶ Submissions ─▶ Forwarding ─▶ the leader's log ─▶ on every node: MachineAdapter ─▶ MemberTable ─▶ apply
+ *                  ▲                                                                                            │
+ *                  └──────────────────────── the result, on the node that submitted ────────────────────────────┘
+ *
+ * After a start, the node catches up and opens its session. Commands wait for that.
+ */
+import {
+  CancelSource,
+  type Environment,
+  isKvsError,
+  type KvsError,
+  randomId,
+  sleep,
+  throwIfCanceled,
+} from "@kvs/env";
+import { requireFunction, requireInteger, requireOneOf } from "@kvs/env/internal";
+
+import { isVoter, membersOf } from "../core/configuration.ts";
+import { NOBODY, type NodeId } from "../core/ids.ts";
+import { notLeader } from "../core/raft-error.ts";
+import { broken, stopped } from "../driver/driver-error.ts";
+import { type RaftNode } from "../driver/raft-node.ts";
+import { type ReplicaFolder } from "../driver/replica-folder.ts";
+import { type AdminClient, type AdminRequest } from "./admin-client.ts";
+import { encodeEntry } from "./entries.ts";
+import { type Forwarding } from "./forwarding.ts";
+import { askForRefusal } from "./identify.ts";
+import { type MachineAdapter } from "./machine-adapter.ts";
+import { type NodeFile } from "./node-file.ts";
+import {
+  type CallLimits,
+  type CallOptions,
+  checkCallOptions,
+  type ServiceSettings,
+} from "./options.ts";
+import { type Peers } from "./peers.ts";
+import { retry } from "./retry.ts";
+import { idInUse, timedOut } from "./service-error.ts";
+import { type Service, type ServiceEvents, type ServiceStatus } from "./service.ts";
+import { Submissions } from "./submissions.ts";
+
+/** Between two rounds of greetings, and two checks of a node without a leader. */
+const UPKEEP_MS = 1000;
+/** How long the entry that opens the session may take before it is sent again. */
+const SESSION_RETRY_MS = 250;
+
+export interface ServiceParts {
+  readonly environment: Environment;
+  readonly settings: ServiceSettings;
+  readonly folder: ReplicaFolder;
+  readonly file: NodeFile;
+  readonly node: RaftNode;
+  readonly adapter: MachineAdapter;
+  readonly peers: Peers;
+  readonly forwarding: Forwarding;
+  readonly admin: AdminClient;
+}
+
+export class RunningService implements Service {
+  readonly #parts: ServiceParts;
+  readonly #session: number;
+  readonly #submissions: Submissions;
+  readonly #stopping = new CancelSource();
+  readonly #listeners = {
+    leader: new Set<(value: never) => void>(),
+    error: new Set<(value: never) => void>(),
+  };
+  #isSessionOpen = false;
+  #isLeaving = false;
+  #failure: KvsError | undefined;
+  /** What listeners and the logger were told last. */
+  #reportedLeader: NodeId | undefined;
+  #reportedMembers = "";
+
+  constructor(parts: ServiceParts) {
+    const { environment, settings, node, adapter, forwarding } = parts;
+    this.#parts = parts;
+    this.#session = randomId(environment.random);
+    this.#submissions = new Submissions(environment.clock, {
+      self: settings.self,
+      session: this.#session,
+      canSend: () => this.#isSessionOpen && node.leader !== undefined,
+      send: (entry) => forwarding.forward(entry),
+      explainDelay: () => this.#explainDelay(),
+    });
+    adapter.listener = {
+      resultsOf: (batch) => this.#submissions.resultsOf(batch),
+      tableChanged: () => this.#tableChanged(),
+      restored: () => {
+        const record = adapter.table.recordOf(settings.self);
+        if (record?.session === this.#session) this.#submissions.skipped(record.sequence);
+        this.#tableChanged();
+      },
+    };
+    this.#tableChanged();
+    this.#inBackground(this.#openSession());
+    this.#inBackground(this.#keepUp());
+  }
+
+  get leader(): NodeId | undefined {
+    return this.#parts.node.leader;
+  }
+
+  submit(command: unknown, options?: CallOptions): Promise<unknown> {
+    try {
+      return this.#submissions.submit(command, this.#limitsOf(options));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  async read<T>(read: () => T, options?: CallOptions): Promise<Awaited<T>> {
+    requireFunction("read", read);
+    const { node, adapter } = this.#parts;
+    await this.#retry("the read", this.#limitsOf(options), () => node.readIndex());
+    return await adapter.read(read);
+  }
+
+  async waitForLeader(options?: CallOptions): Promise<NodeId> {
+    return await this.#retry("waiting for a leader", this.#limitsOf(options), () => {
+      const { leader } = this;
+      return leader === undefined ? Promise.reject(notLeader(NOBODY)) : Promise.resolve(leader);
+    });
+  }
+
+  status(): ServiceStatus {
+    const { node, peers, settings } = this.#parts;
+    const { configuration } = node;
+    const { role, leader, term, commitIndex, appliedIndex } = node.stats();
+    // A node that has just joined has no configuration in its log yet.
+    const ids =
+      configuration.incoming.length > 0 ? membersOf(configuration) : [...peers.addresses.keys()];
+    const members = ids.map((id) => ({
+      id,
+      address: peers.addressOf(id),
+      isVoter: isVoter(configuration, id),
+      problem: peers.problemWith(id),
+    }));
+    return {
+      self: settings.self,
+      role,
+      leader,
+      term,
+      commitIndex,
+      appliedIndex,
+      members,
+      failure: this.#failure,
+    };
+  }
+
+  snapshot(): Promise<void> {
+    return this.#parts.node.snapshot();
+  }
+
+  async transferLeadership(to?: NodeId, options?: CallOptions): Promise<void> {
+    if (to !== undefined) requireInteger("to", to, 1);
+    const limits = this.#limitsOf(options);
+    const node = await this.waitForLeader(limits);
+    const { cluster } = this.#parts.peers;
+    await this.#callLeader(
+      "the transfer of leadership",
+      { type: "transfer", cluster, node, to },
+      limits,
+    );
+  }
+
+  async removeMember(node: NodeId, options?: CallOptions): Promise<void> {
+    requireInteger("node", node, 1);
+    if (node === this.#parts.settings.self) return await this.leave(options);
+    await this.#remove(node, this.#limitsOf(options));
+  }
+
+  async leave(options?: CallOptions): Promise<void> {
+    const limits = this.#limitsOf(options);
+    this.#isLeaving = true;
+    try {
+      await this.#remove(this.#parts.settings.self, limits);
+    } finally {
+      this.#isLeaving = false;
+    }
+    await this.close();
+  }
+
+  on<Name extends keyof ServiceEvents>(event: Name, listener: ServiceEvents[Name]): this {
+    this.#listenersOf(event, listener).add(listener);
+    return this;
+  }
+
+  off<Name extends keyof ServiceEvents>(event: Name, listener: ServiceEvents[Name]): this {
+    this.#listenersOf(event, listener).delete(listener);
+    return this;
+  }
+
+  close(): Promise<void> {
+    this.#stop(stopped());
+    return this.#parts.folder.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** The replica's role, term or leader has changed. */
+  leaderChanged(): void {
+    const { leader } = this;
+    this.#submissions.resume();
+    if (leader === this.#reportedLeader) return;
+    this.#reportedLeader = leader;
+    const { term } = this.#parts.node.core;
+    this.#log(
+      "info",
+      leader === undefined ? "no leader is known" : `node ${leader} leads term ${term}`,
+    );
+    this.#emit("leader", leader);
+  }
+
+  /** The replica has stopped by itself. */
+  failed(error: unknown): void {
+    if (this.#stopping.signal.aborted) return;
+    const failure = isKvsError(error) ? error : broken(error);
+    this.#failure = failure;
+    this.#stop(stopped(failure));
+    this.leaderChanged();
+    this.#log("error", `node ${this.#parts.settings.self} has stopped: ${failure.message}`);
+    this.#emit("error", failure);
+  }
+
+  #stop(error: KvsError): void {
+    this.#stopping.cancel(error);
+    this.#submissions.stop(error);
+  }
+
+  #limitsOf(options: CallOptions | undefined): CallLimits {
+    const limits = checkCallOptions(options, this.#parts.settings.limits);
+    throwIfCanceled(this.#stopping.signal);
+    return limits;
+  }
+
+  #retry<T>(what: string, limits: CallLimits, attempt: () => Promise<T>): Promise<T> {
+    const expired = (): KvsError => timedOut(what, limits.timeoutMs, this.#explainDelay());
+    return retry(
+      this.#parts.environment.clock,
+      { ...limits, stopped: this.#stopping.signal, expired },
+      attempt,
+    );
+  }
+
+  #remove(node: NodeId, limits: CallLimits): Promise<void> {
+    const { cluster } = this.#parts.peers;
+    return this.#callLeader(
+      `the removal of node ${node}`,
+      { type: "remove", cluster, node },
+      limits,
+    );
+  }
+
+  async #callLeader(what: string, request: AdminRequest, limits: CallLimits): Promise<void> {
+    const { admin, peers } = this.#parts;
+    const addresses = (): string[] => {
+      const leaderAddress = peers.addressOf(this.leader ?? NOBODY);
+      return [...(leaderAddress === undefined ? [] : [leaderAddress]), ...peers.addresses.values()];
+    };
+    await admin.callLeader(request, { ...limits, what, addresses, stopped: this.#stopping.signal });
+  }
+
+  #explainDelay(): string {
+    const { leader, members } = this.status();
+    const reasons = members
+      .filter(({ problem }) => problem !== undefined)
+      .map(
+        ({ id, address, problem }) =>
+          `node ${id} at ${address ?? "an unknown address"} is unreachable: ${problem}`,
+      );
+    if (leader === undefined) reasons.unshift("no leader is known");
+    else if (!this.#isSessionOpen) reasons.unshift("this node is still catching up");
+    else reasons.unshift(`node ${leader} leads, but the group is slow`);
+    return reasons.join("; ");
+  }
+
+  /** Catches up, so that it knows the session to replace. That also keeps results from arriving in a snapshot. */
+  async #openSession(): Promise<void> {
+    const { environment, settings, file, node, adapter, forwarding } = this.#parts;
+    const { self, address } = settings;
+    const { folder } = file.content;
+    while (!this.#isSessionOpen) {
+      await this.#retry("catching up", { timeoutMs: Infinity }, () => node.readIndex());
+      const refusal = adapter.table.refusalOf(self, folder);
+      if (refusal !== undefined) throw refusal;
+      if (this.#isSessionOpen) return;
+      const previous = adapter.table.recordOf(self)?.session ?? 0;
+      const session = this.#session;
+      forwarding.forward(
+        encodeEntry({ type: "open-session", node: self, folder, address, session, previous }),
+      );
+      await sleep(environment.clock, SESSION_RETRY_MS, this.#stopping.signal);
+    }
+  }
+
+  #tableChanged(): void {
+    if (this.#stopping.signal.aborted) return;
+    const { settings, node, adapter, peers } = this.#parts;
+    const session = adapter.table.recordOf(settings.self)?.session;
+    if (this.#isSessionOpen && session !== undefined && session !== this.#session)
+      return node.fail(idInUse(settings.self));
+    if (!this.#isSessionOpen && session === this.#session) {
+      this.#isSessionOpen = true;
+      this.#submissions.resume();
+    }
+    peers.learn(adapter.table.content, this.#isSessionOpen);
+    const members = adapter.table.content.members.join(", ");
+    if (!this.#isSessionOpen || members === this.#reportedMembers) return;
+    this.#reportedMembers = members;
+    this.#log("info", `the members are ${members}`);
+  }
+
+  /** The leader stops talking to a node as soon as it removes it, so a node without a leader asks the others why. */
+  async #keepUp(): Promise<void> {
+    const { environment, file, node, peers, admin } = this.#parts;
+    for (let round = 0; ; round++) {
+      for (const [level, message] of peers.greetAll()) this.#log(level, message);
+      await sleep(environment.clock, UPKEEP_MS, this.#stopping.signal);
+      if (node.leader !== undefined || this.#isLeaving) continue;
+      const addresses = [...peers.addresses.values()];
+      const refusal = await askForRefusal(
+        admin,
+        addresses[round % addresses.length]!,
+        file.content,
+      );
+      throwIfCanceled(this.#stopping.signal);
+      if (refusal !== undefined && refusal.code !== "RAFT_OTHER_GROUP" && !this.#isLeaving)
+        throw refusal;
+    }
+  }
+
+  #inBackground(task: Promise<void>): void {
+    task.catch((error: unknown) => this.#parts.node.fail(error));
+  }
+
+  #listenersOf(event: keyof ServiceEvents, listener: unknown): Set<(value: never) => void> {
+    requireOneOf("event", event, Object.keys(this.#listeners));
+    requireFunction("listener", listener);
+    return this.#listeners[event];
+  }
+
+  /** Listeners and the logger run outside of the replica's turn, so their exceptions are the program's own. */
+  #emit(event: keyof ServiceEvents, value: unknown): void {
+    this.#parts.environment.clock.defer(() => {
+      for (const listener of Array.from(this.#listeners[event])) listener(value as never);
+    });
+  }
+
+  #log(level: "info" | "warn" | "error", message: string): void {
+    const { environment, settings } = this.#parts;
+    if (settings.logger !== undefined)
+      environment.clock.defer(() => settings.logger![level](message));
+  }
+}

@@ -1,0 +1,71 @@
+import { KvsError } from "@kvs/env";
+
+import { type NodeId } from "../core/ids.ts";
+
+/**
+ * Codes of a replicated service.
+ *
+ * - `RAFT_TIMEOUT` (retryable): a call had no effect within its `timeoutMs`. The message names the unreachable nodes.
+ * - `RAFT_RESULT_LOST`: the command was applied, but its result is not available on this node; do not submit it again.
+ * - `RAFT_MACHINE_FAILED`: a method of the state machine threw `cause`, or returned something invalid, so the node
+ *   stopped. Fix the cause and open the node again.
+ * - `RAFT_ID_IN_USE`: the node's id belongs to another folder; join with an empty folder and a new id.
+ * - `RAFT_REMOVED`: the node was removed from its group; join with an empty folder and a new id.
+ * - `RAFT_OTHER_GROUP`: the node at an address belongs to another group; check the options `members` and `join`.
+ */
+export type RaftServiceErrorCode =
+  | "RAFT_TIMEOUT"
+  | "RAFT_RESULT_LOST"
+  | "RAFT_MACHINE_FAILED"
+  | "RAFT_ID_IN_USE"
+  | "RAFT_REMOVED"
+  | "RAFT_OTHER_GROUP";
+
+type ServiceError = KvsError<RaftServiceErrorCode>;
+
+const REJOIN = "start it with an empty folder, a new id and the option `join`";
+
+export function timedOut(what: string, timeoutMs: number, why: string): ServiceError {
+  const message = `${what} timed out after ${timeoutMs} ms, without effect: ${why}`;
+  return new KvsError("RAFT_TIMEOUT", message, { outcome: "none", retryable: true });
+}
+
+/** @param event Completes "… before its outcome was known". */
+export function outcomeUnknown(event: string, why: string, cause?: unknown): KvsError {
+  const message = `${event} before its outcome was known, and may still take effect: ${why}`;
+  return new KvsError("RAFT_UNDECIDED", message, {
+    outcome: "unknown",
+    ...(cause !== undefined && { cause }),
+  });
+}
+
+export function resultLost(why: string): ServiceError {
+  const message = `the command was applied, but ${why}`;
+  return new KvsError("RAFT_RESULT_LOST", message, { outcome: "applied" });
+}
+
+export function machineFailed(method: string, cause: unknown): ServiceError {
+  const message = `machine.${method}() failed: ${messageOf(cause)}`;
+  return new KvsError("RAFT_MACHINE_FAILED", message, { outcome: "unknown", cause });
+}
+
+export function idInUse(node: NodeId): ServiceError {
+  const message = `the group knows node ${node} with another folder, or another copy of it; ${REJOIN}`;
+  return new KvsError("RAFT_ID_IN_USE", message, { outcome: "none", details: { node } });
+}
+
+export function removed(node: NodeId): ServiceError {
+  const message = `node ${node} was removed from the group; to add it again, ${REJOIN}`;
+  return new KvsError("RAFT_REMOVED", message, { outcome: "none", details: { node } });
+}
+
+export function otherGroup(address: string): ServiceError {
+  const message =
+    `the node at ${address} belongs to another group; ` +
+    "give all founders the same `members`, and later nodes the option `join`";
+  return new KvsError("RAFT_OTHER_GROUP", message, { outcome: "none" });
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

@@ -1,0 +1,86 @@
+import { type KvsError } from "@kvs/env";
+
+import { type Role } from "../core/raft-state.ts";
+import { type CallOptions } from "./options.ts";
+
+/**
+ * One node of a replicated service, as `openService` returns it. Every call works on any node.
+ *
+ * A call fails with `RAFT_TIMEOUT` if it had no effect within its timeout, and with `RAFT_UNDECIDED` if it may still take
+ * effect. Once the node is closed or has failed, calls fail with `RAFT_STOPPED`.
+ */
+export interface Service<Command = unknown, Result = unknown> extends AsyncDisposable {
+  /** The id of the leader, if this node knows one. */
+  readonly leader: number | undefined;
+  /**
+   * Applies a command on all nodes, and resolves with what `apply` returned. By then, a majority has the command on disk.
+   *
+   * The command is forwarded to the leader, retried across failovers, and applied exactly once. The commands of one node
+   * are applied in the order of their calls. If the call fails, the command is applied at most once, and the error's
+   * `outcome` says what is known: `"none"`, `"applied"` or `"unknown"`.
+   *
+   * @param command A value of at most 16 MiB. It is copied at the call.
+   * @example
+   * ```ts
+   * const total = await service.submit(5, { timeoutMs: 2000 });
+   * ```
+   */
+  submit(command: Command, options?: CallOptions): Promise<Result>;
+  /**
+   * Calls `read` once this node has applied every command that was acknowledged before, on any node, and resolves with its
+   * result. `read` runs between two commands, and must not change the state. Commands do not wait for an asynchronous `read`.
+   *
+   * @example
+   * ```ts
+   * const current = await service.read(() => total);
+   * ```
+   */
+  read<T>(read: () => T, options?: CallOptions): Promise<Awaited<T>>;
+  /** Resolves with the id of the leader as soon as this node knows one. `submit` and `read` wait for a leader by themselves. */
+  waitForLeader(options?: CallOptions): Promise<number>;
+  /** Returns this node's view of the group, which says why a member is unreachable. */
+  status(): ServiceStatus;
+  /** Saves a snapshot of this node's state, and cuts its log. That also happens by itself, after `snapshotBytes`. */
+  snapshot(): Promise<void>;
+  /** Makes the voter `to` the leader. Without `to`, the leader chooses its successor. */
+  transferLeadership(to?: number, options?: CallOptions): Promise<void>;
+  /** Removes a node from the group, whether it runs or not. Its id cannot be used again. */
+  removeMember(node: number, options?: CallOptions): Promise<void>;
+  /** Removes this node from the group, and closes it. Its folder can then be deleted. */
+  leave(options?: CallOptions): Promise<void>;
+  /** Adds a listener for one of the `ServiceEvents`. */
+  on<Name extends keyof ServiceEvents>(event: Name, listener: ServiceEvents[Name]): this;
+  /** Removes a listener. */
+  off<Name extends keyof ServiceEvents>(event: Name, listener: ServiceEvents[Name]): this;
+  /** Stops the node, which stays a member, and releases its port and folder. Pending calls fail. */
+  close(): Promise<void>;
+}
+
+export interface ServiceEvents {
+  /** This node knows another leader than before, or none. */
+  leader: (leader: number | undefined) => void;
+  /** The node has stopped by itself, because its disk or its state machine failed, or it was removed. Call `close`. */
+  error: (error: KvsError) => void;
+}
+
+export interface ServiceStatus {
+  readonly self: number;
+  readonly role: Role;
+  readonly leader: number | undefined;
+  readonly term: number;
+  /** The last log entry that this node knows to be committed, and the last that it has applied. An entry holds many commands. */
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+  readonly members: readonly MemberStatus[];
+  /** Why the node has stopped by itself, if it has. */
+  readonly failure: KvsError | undefined;
+}
+
+export interface MemberStatus {
+  readonly id: number;
+  readonly address: string | undefined;
+  /** False while a new node catches up. */
+  readonly isVoter: boolean;
+  /** Why this node cannot reach the member; `undefined` if no problem is known. */
+  readonly problem: string | undefined;
+}
