@@ -242,6 +242,22 @@ test("a peer that says hello once more is spoken to over a new connection, for t
   expect(peer.opened).toBe(2); // that one is new: two nodes that do this to each other come to an end
 });
 
+test("a hello starts another attempt to connect while the first waits for a long timeout", async () => {
+  const transport = await listen({ silenceMs: 5000 });
+  const peer = await listenAsPeer();
+  simulation.network.partition([["n1"], ["n2"]]);
+  await speak(transport);
+  await run(1000);
+  simulation.heal();
+
+  await Stranger.connect(greeting(CLUSTER, 2));
+  await speak(transport);
+
+  expect([peer.opened, transport.reaches(2)]).toEqual([1, true]);
+  await run(10_000); // the first attempt times out meanwhile
+  expect(transport.problemWith(2) ?? "").not.toContain("NET_TIMEOUT");
+});
+
 test("a peer that is spoken to and never heard is greeted again, for what it says may hang", async () => {
   const transport = await listen();
   const peer = await listenAsPeer();

@@ -255,6 +255,7 @@ export class NetworkTransport implements RaftTransport {
     before?.connection.close("discard"); // it opened another one: the old one is dead
     // A younger connection was opened since the peer gave up the one before.
     if (this.#known.has(peer)) this.#links.get(peer)?.renew(this.#silenceMs);
+    this.#links.get(peer)?.greeted();
     this.#known.set(peer, hello);
     return peer;
   }

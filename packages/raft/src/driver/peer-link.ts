@@ -32,6 +32,8 @@ const URGENT: ReadonlySet<Message["type"]> = new Set([
 const REPEAT_MS = 150;
 const RECONNECT_MS_MIN = 20;
 const RECONNECT_MS_MAX = 250;
+/** An attempt to connect that has taken this long may have begun while the network was down. */
+const STUCK_MS = 500;
 
 interface LinkOptions {
   readonly cluster: number;
@@ -69,7 +71,9 @@ export class PeerLink extends ManyFields {
   >();
   #isPieceDue = false;
   #openedMs = 0;
-  #isConnecting = false;
+  /** The attempts to connect that are under way: at most two. */
+  #attempts = 0;
+  #attemptedMs = 0;
   #isClogged = false;
   #isClosed = false;
   #hasSent = false;
@@ -116,6 +120,16 @@ export class PeerLink extends ManyFields {
   /** Gives the connection up if it was open for so long. */
   renew(olderThanMs: number): void {
     if (this.#nowMs() - this.#openedMs > olderThanMs) this.cut();
+  }
+
+  /**
+   * The peer has greeted this node, so the network works now. A stuck attempt to connect gets a second one beside it. It is
+   * not aborted, because between slow nodes every attempt may take that long.
+   */
+  greeted(): void {
+    if (this.#attempts !== 1 || this.isOpen || this.#nowMs() - this.#attemptedMs < STUCK_MS) return;
+    const address = this.#options.address();
+    if (address !== undefined) void this.#open(address);
   }
 
   /** Gives the connection up; the next message opens another one. */
@@ -206,31 +220,33 @@ export class PeerLink extends ManyFields {
   }
 
   #connect(): void {
-    if (this.#isConnecting || this.#isClosed || this.#timer !== undefined) return;
+    if (this.#attempts > 0 || this.#isClosed || this.#timer !== undefined) return;
     const address = this.#options.address();
     if (address === undefined) {
       this.problem = "addressOf returns no address for it";
       this.#forget();
       return;
     }
-    this.#isConnecting = true;
     void this.#open(address);
   }
 
   async #open(address: string): Promise<void> {
     const { tls, hello, wrap, connectTimeoutMs } = this.#options;
+    this.#attempts++;
+    this.#attemptedMs = this.#nowMs();
     try {
       const options = { timeoutMs: connectTimeoutMs(), ...(tls !== undefined && { tls }) };
       const connection = await this.#environment.network.connect(address, options);
-      this.#isConnecting = false;
+      this.#attempts--;
       this.#use(
         wrap(connection, () => this.#long?.message),
         hello,
       );
     } catch (error) {
       if (!isKvsError(error)) throw error;
+      this.#attempts--;
+      if (this.isOpen) return;
       this.problem = describeNetworkError(error);
-      this.#isConnecting = false;
       this.#retryLater();
     }
   }
@@ -244,7 +260,7 @@ export class PeerLink extends ManyFields {
         this.#flush();
       },
     });
-    if (this.#isClosed) {
+    if (this.#isClosed || this.isOpen) {
       connection.close();
       return;
     }
@@ -274,6 +290,7 @@ export class PeerLink extends ManyFields {
   #retryLater(): void {
     this.#forget();
     if (this.#isClosed) return;
+    this.#timer?.cancel();
     this.#timer = this.#environment.clock.schedule(this.#delayMs, () => {
       this.#timer = undefined;
       if (this.#queue.length > 0) this.#connect();
