@@ -20,7 +20,7 @@
  */
 import { concatBytes } from "@kvs/codec";
 import { ManyFields, assert } from "@kvs/env";
-import { requireBytes, requireInteger } from "@kvs/env/internal";
+import { badArgument, requireBytes, requireInteger, requireObject } from "@kvs/env/internal";
 import { type FragmentSealer, type SealKey } from "./fragment-seal.ts";
 import { FRAGMENT_MIN_BYTES, type Geometry, type Lsn, toLsn } from "./geometry.ts";
 import { type RecordCompressor } from "./record-compression.ts";
@@ -35,7 +35,7 @@ import {
   sealFragment,
   sealFragmentInSteps,
 } from "./record-format.ts";
-import { type BlockHeader, BlockSealer, isInBlockAt } from "./block-seal.ts";
+import { type BlockHeader, BlockSealer } from "./block-seal.ts";
 import { type LogIdentity, SEGMENT_HEADER_BYTES, encodeSegmentHeader } from "./segment-format.ts";
 import { positionsUsedUp, recordTooLarge } from "./wal-error.ts";
 
@@ -87,6 +87,7 @@ export class AppendBuffer extends ManyFields {
     this.#header.seed = identity.seed;
     this.#header.epoch = epoch;
     this.#begin(lsn);
+    this.#lastStart = options.lastStart ?? lsn;
   }
 
   /** Where the log ends, with all that is buffered. */
@@ -233,32 +234,25 @@ export class AppendBuffer extends ManyFields {
     this.#queue.release();
   }
 
-  /** Whether the buffered records before and behind `position` are sealed together. */
-  isInsideBlock(position: number): boolean {
-    const group = position < this.#lsn ? this.groupAt(position) : undefined;
-    const isBetween = group !== undefined && position > group.start;
-    // No block goes on behind the rest of a segment.
-    if (!isBetween || this.#geometry.startAfter(position) !== position) return false;
-    return isInBlockAt(group.bytes, position - group.start);
-  }
-
   /**
    * Forgets everything after `position`, the end of a record, and of a block. What follows has the next
    * epoch, so that no byte of what was cut can pass for it.
+   *
+   * @param lastStart The start of the record that ends at `position`.
    */
-  cutAfter(position: Lsn): void {
+  cutAfter(position: Lsn, lastStart: number): void {
     assert(position <= this.#lsn, "a cut lies within the log");
     this.#seal();
-    this.#queue.cutAfter(position);
+    this.#queue.cutAfter(position, lastStart);
     assert(this.#header.epoch < 0xffff_ffff, "epochs fit 32 bits");
     this.#header.epoch++;
     this.#begin(position);
+    this.#lastStart = lastStart;
   }
 
   /** Starts an empty group at `lsn`. */
   #begin(lsn: number): void {
     this.#lsn = lsn;
-    this.#lastStart = lsn;
     this.#groupStart = lsn;
     this.#segmentEnd = this.#geometry.endAfter(lsn);
     this.#distance = 0;
@@ -272,6 +266,7 @@ export class AppendBuffer extends ManyFields {
       start: this.#groupStart,
       length: this.#fill,
       lsn: this.lsn,
+      lastStart: this.#lastStart,
       unfilled,
     };
   }
@@ -279,11 +274,9 @@ export class AppendBuffer extends ManyFields {
   #seal(unfilled?: Iterator<void>): void {
     if (this.#fill === 0) return;
     this.#closeBlock();
-    const lastStart = this.#lastStart;
     this.#queue.push(this.#filling(unfilled));
     this.#useBuffer(this.#queue.takeBuffer());
     this.#begin(this.#lsn);
-    this.#lastStart = lastStart;
   }
 
   /** Everything the fast path leaves out: refusal, a new group, several fragments, sealing. */
@@ -461,6 +454,8 @@ export interface AppendBufferOptions {
   readonly identity: LogIdentity;
   /** Where the durable log ends. */
   readonly lsn: Lsn;
+  /** Where its last record begins. Default: `lsn`, which means that no record is known. */
+  readonly lastStart?: number;
   readonly epoch: number;
   /** At most `GROUP_BYTES_MAX`; less makes rare timing common. */
   readonly groupBytesMax?: number;
@@ -516,8 +511,13 @@ export interface RecordBatch {
  * @throws {KvsError} `WAL_RECORD_TOO_LARGE`.
  */
 export function checkBatch(batch: RecordBatch, maxRecordBytes: number): number {
+  requireObject("batch", batch);
   const { count, bytes, ends, kinds, starts, lsns } = batch;
   requireBytes("batch.bytes", bytes);
+  requireNumbers("batch.ends", ends);
+  requireNumbers("batch.kinds", kinds);
+  if (starts !== undefined) requireNumbers("batch.starts", starts);
+  if (lsns !== undefined) requireNumbers("batch.lsns", lsns);
   const resultsMax = Math.min(starts?.length ?? Infinity, lsns?.length ?? Infinity);
   requireInteger("batch.count", count, 0, Math.min(ends.length, kinds.length, resultsMax));
   let from = 0;
@@ -529,6 +529,11 @@ export function checkBatch(batch: RecordBatch, maxRecordBytes: number): number {
     from = to;
   }
   return from;
+}
+
+function requireNumbers(name: string, value: unknown): void {
+  if (Array.isArray(value) || (ArrayBuffer.isView(value) && "length" in value)) return;
+  throw badArgument(name, "a typed array", value);
 }
 
 /** What most groups fit into; grown by doubling. */
@@ -577,12 +582,12 @@ class GroupQueue {
   }
 
   /** Forgets everything after `position`, the end of a record. */
-  cutAfter(position: number): void {
+  cutAfter(position: number, lastStart: number): void {
     const groups = this.#groups;
     this.#groups = [];
     this.#bytes = 0;
     for (const group of groups) {
-      if (group.start < position) this.push(cutGroup(group, position));
+      if (group.start < position) this.push(cutGroup(group, position, lastStart));
     }
   }
 
@@ -604,12 +609,14 @@ export interface Group {
   readonly length: number;
   /** Where it ends: durable once it is written. */
   readonly lsn: Lsn;
+  /** Where its last record begins. */
+  readonly lastStart: number;
   /** Steps that complete its bytes, if it holds a record that was lent. */
   readonly unfilled: Iterator<void> | undefined;
 }
 
 /** What is left of a group when the log ends at `position`, which lies behind its start. */
-function cutGroup(group: Group, position: number): Group {
-  const length = Math.min(group.length, position - group.start);
-  return { ...group, length, lsn: toLsn(Math.min(group.lsn, position)) };
+function cutGroup(group: Group, position: number, lastStart: number): Group {
+  if (group.lsn <= position) return group;
+  return { ...group, length: position - group.start, lsn: toLsn(position), lastStart };
 }

@@ -177,11 +177,6 @@ export function blockDistance(payload: Uint8Array): number {
   return readU32(payload, DISTANCE_OFFSET);
 }
 
-/** Whether the fragment at `offset` is sealed together with the one before. */
-export function isInBlockAt(bytes: Uint8Array, offset: number): boolean {
-  return (bytes[offset + FLAGS_OFFSET]! & IN_BLOCK) !== 0;
-}
-
 /** Follows the blocks of a log as it is walked. */
 export class BlockWalk {
   /** Where the open block begins; -1: none is open. */

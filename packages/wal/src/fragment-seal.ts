@@ -41,9 +41,11 @@ import {
   type Random,
   assert,
 } from "@kvs/env";
+import { requireInteger } from "@kvs/env/internal";
 
 import { FRAGMENT_HEADER_BYTES, BLOCK_FLAGS, SEAL_BYTES, STEP_BYTES } from "./record-format.ts";
 import { LOG_ID_BYTES, type LogIdentity, putUint64 } from "./segment-format.ts";
+import { secretArgumentError } from "./wal-arguments.ts";
 import { currentKeyUnknown } from "./wal-error.ts";
 
 const NONCE_OFFSET = 4;
@@ -106,8 +108,8 @@ export class FragmentSealer {
    */
   currentKey(): SealKey {
     const id = this.#keys.currentId;
-    assert(id >= 1 && id <= 0xffff_ffff, "a key's number is an integer in [1, 2^32)");
-    const cipher = this.#keys.cipherOf(id);
+    requireInteger("keys.currentId", id, 1, 0xffff_ffff);
+    const cipher = findCipher(this.#keys, id);
     if (cipher === undefined) throw currentKeyUnknown(id);
     if (this.#key?.id !== id) this.#key = { id, cipher };
     return this.#key;
@@ -220,7 +222,7 @@ export class FragmentOpener {
   /** Opens the contents of a block in place. As `open`. */
   openBlock({ headers, seal, text }: SealedBlock): Uint8Array | "unknown key" | "not authentic" {
     const keyId = sealKeyId(seal);
-    const cipher = keyId === 0 ? undefined : this.#keys?.cipherOf(keyId);
+    const cipher = keyId === 0 ? undefined : findCipher(this.#keys, keyId);
     if (cipher === undefined) return "unknown key";
     const first = headers[0];
     assert(first !== undefined, "a block has a first fragment");
@@ -286,4 +288,11 @@ export class SealBinding {
     this.#bytes = larger;
     this.#view = new DataView(larger.buffer);
   }
+}
+
+/** Calls `keys.cipherOf`, and checks what it returns. */
+function findCipher(keys: DataKeys | undefined, keyId: number): Cipher | undefined {
+  const cipher = keys?.cipherOf(keyId);
+  if (cipher === undefined || typeof cipher?.seal === "function") return cipher;
+  throw secretArgumentError("the result of keys.cipherOf", "a cipher or undefined", cipher);
 }

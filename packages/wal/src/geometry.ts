@@ -1,4 +1,5 @@
 import { assert } from "@kvs/env";
+import { requireInteger } from "@kvs/env/internal";
 import { FRAGMENT_HEADER_BYTES, SEAL_BYTES } from "./record-format.ts";
 import { SEGMENT_HEADER_BYTES } from "./segment-format.ts";
 
@@ -150,8 +151,8 @@ declare const lsnBrand: unique symbol;
  */
 export type Lsn = number & { readonly [lsnBrand]: true };
 
-/** Checks that `value` is a position, and brands it. */
+/** Gives a number the type `Lsn`. Internal: every call of `Wal` accepts plain numbers. */
 export function toLsn(value: number): Lsn {
-  assert(Number.isSafeInteger(value) && value >= 0, "an LSN is an integer in [0, 2^53)");
+  requireInteger("value", value, 0);
   return value as Lsn;
 }

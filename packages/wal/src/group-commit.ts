@@ -41,10 +41,12 @@ export class GroupCommit extends ManyFields {
   readonly #buffer: AppendBuffer;
   readonly #pace: GroupPace;
   readonly #listeners: ((lsn: Lsn) => void)[] = [];
+  readonly #failureListeners: (() => void)[] = [];
   /** In the order of their calls. */
   #waiters: Waiter[] = [];
   #heldWriters: Waiter[] = [];
   #durableLsn: Lsn;
+  #durableStart: number;
   /** End of all that a write was ever attempted for: beyond it the disk holds nothing of ours. */
   #attemptedLsn: Lsn;
   /** Up to where someone waits. */
@@ -64,6 +66,7 @@ export class GroupCommit extends ManyFields {
     this.#segments = segments;
     this.#buffer = buffer;
     this.#durableLsn = buffer.lsn;
+    this.#durableStart = buffer.lastStart;
     this.#attemptedLsn = buffer.lsn;
     this.#wantedLsn = buffer.lsn;
     const isAlwaysEarly = environment.hooks.buggify("wal.early-groups");
@@ -72,6 +75,11 @@ export class GroupCommit extends ManyFields {
 
   get durableLsn(): Lsn {
     return this.#durableLsn;
+  }
+
+  /** Where the last durable record begins. Equals `durableLsn` if no such record is known. */
+  get durableStart(): number {
+    return this.#durableStart;
   }
 
   get attemptedLsn(): Lsn {
@@ -96,6 +104,10 @@ export class GroupCommit extends ManyFields {
 
   onDurable(listener: (lsn: Lsn) => void): void {
     this.#listeners.push(listener);
+  }
+
+  onFailure(listener: () => void): void {
+    this.#failureListeners.push(listener);
   }
 
   /** Resolves once everything up to `lsn` is durable. */
@@ -155,6 +167,7 @@ export class GroupCommit extends ManyFields {
 
   /** The log now ends at `lsn`; waiters for later positions are rejected. */
   cutAfter(lsn: Lsn): void {
+    if (lsn <= this.#durableLsn) this.#durableStart = this.#buffer.lastStart;
     this.#attemptedLsn = Math.min(this.#attemptedLsn, lsn) as Lsn;
     this.#durableLsn = Math.min(this.#durableLsn, lsn) as Lsn;
     this.#wantedLsn = Math.min(this.#wantedLsn, lsn);
@@ -183,6 +196,7 @@ export class GroupCommit extends ManyFields {
       code: isKvsError(cause) ? cause.code : "unknown",
     });
     this.#rejectAll(failure);
+    for (const listener of this.#failureListeners) listener();
   }
 
   #rejectAll(error: KvsError): void {
@@ -245,6 +259,7 @@ export class GroupCommit extends ManyFields {
     this.#buffer.releaseOldest();
     assert(group.lsn > this.#durableLsn, "the durable end of the log moves forward");
     this.#durableLsn = group.lsn;
+    this.#durableStart = group.lastStart;
     this.#groupCount++;
     this.#writtenBytes += group.length;
     this.#pace.noteWritten(group.lsn, group.length, this.#buffer.bufferedBytes);

@@ -3,6 +3,8 @@ export { type CheckOptions, type SegmentCheck, type WalCheck, checkWal } from ".
 export { type DumpOptions, dumpWal } from "./inspect.ts";
 export { type Lsn, toLsn } from "./geometry.ts";
 export { Wal, type WalStats } from "./wal.ts";
+export { type DurableRecord, type RecordsOptions } from "./durable-records.ts";
+export { type WriteOptions } from "./record-writer.ts";
 export { type FullSegment, type WalArchive } from "./archiver.ts";
 export { type RecordBatch } from "./append-buffer.ts";
 export { type SpaceRequest } from "./log-space.ts";

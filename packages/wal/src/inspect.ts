@@ -1,5 +1,12 @@
 import { hexdump } from "@kvs/codec";
 import { type DataKeys, type Environment, isKvsError } from "@kvs/env";
+import {
+  badArgument,
+  requireFunction,
+  requireInteger,
+  requireObject,
+  requirePath,
+} from "@kvs/env/internal";
 import { sealKeyId } from "./fragment-seal.ts";
 import { type Fragment, LogCursor, type Rejection } from "./log-cursor.ts";
 import { isCompressed } from "./record-compression.ts";
@@ -14,6 +21,7 @@ import { RecordOpener } from "./record-opener.ts";
 import { BlockCollector, type WholeBlock, contentsOf, isInBlock } from "./block-seal.ts";
 import { SEGMENT_HEADER_BYTES } from "./segment-format.ts";
 import { SegmentSet } from "./segment-set.ts";
+import { requireEnvironment, requireKeys, requireSize } from "./wal-arguments.ts";
 import { RECORD_BYTES_MAX } from "./wal-options.ts";
 
 /** Bytes of a payload shown unless asked for more: a few lines. */
@@ -54,6 +62,9 @@ export async function* dumpWal(
   path: string,
   options: DumpOptions = {},
 ): AsyncGenerator<string, void, void> {
+  requireEnvironment(environment);
+  requirePath(path);
+  checkDumpOptions(options);
   const segments = await SegmentSet.open(environment, path, true);
   if (segments === undefined) {
     yield `${path} holds no log`;
@@ -70,6 +81,23 @@ export async function* dumpWal(
   } finally {
     await segments.close();
   }
+}
+
+function checkDumpOptions(options: DumpOptions): void {
+  requireObject("options", options);
+  const { from = 0, to = 0, payloadBytes = 0, kindName, describe, keys } = options;
+  requireInteger("from", from, 0);
+  requireSize("to", to);
+  if (payloadBytes !== Infinity) requireInteger("payloadBytes", payloadBytes, 0);
+  if (kindName !== undefined) requireFunction("kindName", kindName);
+  if (describe !== undefined) requireFunction("describe", describe);
+  requireKeys(keys);
+}
+
+/** Returns the result of a callback, which must be a string. */
+function checkText(callback: string, result: unknown): string {
+  if (typeof result === "string") return result;
+  throw badArgument(`the result of ${callback}`, "a string", result);
 }
 
 async function* dumpSegments(
@@ -111,7 +139,7 @@ function describeFragment(
 ): string {
   const { start, lsn, kind, epoch, flags, syncedDistance } = fragment;
   const part = partName(flags);
-  const name = options.kindName?.(kind) ?? `kind ${kind}`;
+  const name = checkText("kindName", options.kindName?.(kind) ?? `kind ${kind}`);
   const line =
     `${start}  ${name}  ${part}  epoch ${epoch}  ${packingName(fragment)}` +
     `${fragment.payload.length - sealBytesOf(flags)} bytes  → ${lsn}  ` +
@@ -120,7 +148,7 @@ function describeFragment(
   if (typeof payload === "string") return `${line}\n  ${payload}`;
   if (payload === undefined) return line;
   if (options.describe !== undefined && part === "whole") {
-    return `${line}\n  ${options.describe(kind, payload)}`;
+    return `${line}\n  ${checkText("describe", options.describe(kind, payload))}`;
   }
   const maxBytes = options.payloadBytes ?? PAYLOAD_BYTES_SHOWN;
   const dump = hexdump(payload, { maxBytes });

@@ -5,21 +5,19 @@ import { type AppendBuffer, type Group } from "./append-buffer.ts";
 import { type Geometry, type Lsn } from "./geometry.ts";
 import { type Fragment } from "./log-cursor.ts";
 import {
-  FIRST_FRAGMENT,
-  FRAGMENT_HEADER_BYTES,
-  IN_BLOCK,
-  LAST_FRAGMENT,
-  emptyHeader,
-  readFragmentHeader,
-} from "./record-format.ts";
+  RECORD_READ_BYTES,
+  isBufferedBoundary,
+  noBoundaryError,
+  readBufferedHeader,
+  requireBoundary,
+} from "./record-boundary.ts";
+import { FIRST_FRAGMENT, FRAGMENT_HEADER_BYTES, IN_BLOCK, LAST_FRAGMENT } from "./record-format.ts";
 import { type RecordOpener } from "./record-opener.ts";
 import { BlockCollector, type WholeBlock, isInBlock, blockDistance } from "./block-seal.ts";
 import { type SegmentSet } from "./segment-set.ts";
-import { damaged, truncated } from "./wal-error.ts";
+import { truncated } from "./wal-error.ts";
 import { type WalRecord, WalReader, openBlock } from "./wal-reader.ts";
 
-/** Read at once for one record: what most records fit into. */
-const READ_BYTES = 4096;
 /** Read at once for several. Records that are no further apart are found on the way from one to the next. */
 const READ_ALL_BYTES: number = 256 << 10;
 
@@ -45,25 +43,41 @@ export class RecordLookup {
   }
 
   /** @throws {KvsError} as `Wal.read`. The payload is the caller's. */
-  async read(start: number): Promise<WalRecord> {
+  async read(position: number): Promise<WalRecord> {
     const { segments, buffer, opener, commit } = this.#deps;
-    if (start < segments.headBase) throw truncated(start, segments.headBase);
-    const known = this.#known(start);
+    const { geometry, headBase } = segments;
+    const start = geometry.startAfter(position);
+    if (start < headBase) throw truncated(position, headBase);
+    const known = this.#known(position);
     if (known !== undefined) return known;
     const group = buffer.groupAt(start);
-    if (group !== undefined) return this.#readBuffered(group, start);
+    if (group !== undefined) {
+      if (isBufferedBoundary(group, position, geometry)) return this.#readBuffered(group, start);
+      throw noBoundaryError("start", position);
+    }
+    if (start !== position) await requireBoundary(this.#deps, "start", position);
     const reader = new WalReader({
       source: segments,
       from: start,
       limit: () => commit.durableLsn,
-      chunkBytes: READ_BYTES,
+      chunkBytes: RECORD_READ_BYTES,
       opener,
       onBlock: (records) => (this.#block = records),
+      checkFrom: () => this.checkPosition("start", position),
     });
     const record = await reader.next();
     if (record?.start === start) return this.#known(start) ?? record;
-    const path = segments.pathOf(segments.geometry.baseOf(start));
-    throw damaged(`no record begins at position ${start}`, { path, position: start });
+    throw noBoundaryError("start", position);
+  }
+
+  /** Throws `BAD_ARGUMENT` if no record could be read at `position` because the position is wrong. */
+  async checkPosition(name: string, position: number): Promise<void> {
+    try {
+      await requireBoundary(this.#deps, name, position);
+    } catch (error) {
+      // The caller reports the damage at its own position.
+      if (!isKvsError(error, "WAL_DAMAGED")) throw error;
+    }
   }
 
   /** @throws {KvsError} as `Wal.read`. The payloads are the caller's. */
@@ -177,17 +191,11 @@ function blockIn(group: Group, member: Fragment, geometry: Geometry): WholeBlock
 
 /** The fragment behind `lsn`. Its payload is a copy: a sealed one is opened in place. */
 function fragmentIn(group: Group, lsn: number, geometry: Geometry): Fragment {
-  const { bytes } = group;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  const header = emptyHeader();
   const start = geometry.startAfter(lsn);
-  const offset = start - group.start;
-  const rest = geometry.endOf(start) - start;
-  assert(offset >= 0 && offset + FRAGMENT_HEADER_BYTES <= group.length, "a record is there");
-  const fault = readFragmentHeader(view, offset, rest, header);
-  assert(fault === undefined, "a record begins at this position");
-  const from = offset + FRAGMENT_HEADER_BYTES;
-  const payload = bytes.slice(from, from + header.length);
+  const header = readBufferedHeader(group, start, geometry);
+  assert(header !== undefined, "a record begins at this position");
+  const from = start - group.start + FRAGMENT_HEADER_BYTES;
+  const payload = group.bytes.slice(from, from + header.length);
   const end = start + FRAGMENT_HEADER_BYTES + header.length;
   const { kind, flags, epoch, syncedDistance } = header;
   return { type: "fragment", start, lsn: end, kind, flags, epoch, syncedDistance, payload };

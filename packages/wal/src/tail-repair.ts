@@ -36,7 +36,6 @@ import {
   FLAGS_MAX,
   FRAGMENT_HEADER_BYTES,
   type FragmentHeader,
-  IN_BLOCK,
   emptyHeader,
   readFragmentHeader,
   storedChecksum,
@@ -48,6 +47,8 @@ import { damaged } from "./wal-error.ts";
 export interface Tail {
   /** End of the last whole record. */
   readonly lsn: Lsn;
+  /** Start of that record. Undefined if it begins before the part of the log that was read. */
+  readonly lastStart: number | undefined;
   /** What the last fragment proves durable: at most `lsn`. */
   readonly provenLsn: Lsn;
   /** The highest epoch of any sound fragment, also behind the end: the next must be higher. */
@@ -80,7 +81,7 @@ export async function findTail(
   const start = await findWalkStart(source, knownRecord);
   const mayBeginInside = start.from === source.headBase + SEGMENT_HEADER_BYTES;
   const cursor = new LogCursor({ source, from: start.from, mayBeginInside });
-  const { rejection, provenLsn } = await walkToEnd(cursor, start.provenLsn);
+  const { rejection, provenLsn, lastStart } = await walkToEnd(cursor, start.provenLsn);
   const search = new Lookahead(source, cursor.position, cursor.epoch);
   const proof = await search.run();
   if (proof !== undefined) {
@@ -92,6 +93,7 @@ export async function findTail(
   assert(cursor.recordLsn <= cursor.position, "whole records end where fragments do");
   return {
     lsn: cursor.recordLsn,
+    lastStart,
     provenLsn: toLsn(Math.min(provenLsn, cursor.recordLsn)),
     epoch: Math.max(cursor.epoch, search.highestEpoch),
     isTorn,
@@ -112,18 +114,6 @@ export function damagedAt(
   const what = `the log is damaged in ${path} at offset ${offset} (${reason})${known}`;
   const details = { path, offset, position, reason, expected: expected ?? "a sound fragment" };
   return damaged(what, { ...details, found: found ?? reason });
-}
-
-/**
- * Checks that a record begins at `position`, so that one ends there, and no block goes on.
- *
- * @throws {KvsError} of the disk.
- */
-export async function assertRecordEnd(source: SegmentSource, position: number): Promise<void> {
-  const step = await new LogCursor({ source, from: position, chunkBytes: 4096 }).next();
-  const isEnd = step.type === "fragment" && (step.flags & FIRST_FRAGMENT) !== 0;
-  assert(isEnd, "a cut is at the end of a record");
-  assert((step.flags & IN_BLOCK) === 0, "a cut is where a block of sealed records ends");
 }
 
 /** Where a walk begins, and what is known to be durable before it has seen anything. */
@@ -160,11 +150,15 @@ async function isFragment(options: CursorOptions): Promise<boolean> {
 async function walkToEnd(
   cursor: LogCursor,
   provenAtStart: number,
-): Promise<{ readonly rejection: Rejection; readonly provenLsn: number }> {
+): Promise<Pick<Tail, "rejection" | "lastStart"> & { readonly provenLsn: number }> {
   let provenLsn = provenAtStart;
+  let openStart: number | undefined;
+  let lastStart: number | undefined;
   for (;;) {
     const step = cursor.step() ?? (await cursor.next());
-    if (step.type === "rejection") return { rejection: step, provenLsn };
+    if (step.type === "rejection") return { rejection: step, provenLsn, lastStart };
+    if ((step.flags & FIRST_FRAGMENT) !== 0) openStart = step.start;
+    if (cursor.recordLsn === step.lsn) lastStart = openStart;
     provenLsn = Math.max(provenLsn, step.start - step.syncedDistance);
   }
 }

@@ -1,13 +1,12 @@
-import { AssertionFailure, assert, isKvsError } from "@kvs/env";
+import { badArgument, requireInteger } from "@kvs/env/internal";
 import { type Archiver } from "./archiver.ts";
 import { type GroupCommit } from "./group-commit.ts";
 import { failureOf } from "./log-space.ts";
 import { type Lsn } from "./geometry.ts";
+import { findLastStart, requireCutPosition } from "./record-boundary.ts";
 import { applyRepair, writeRepair } from "./repair.ts";
-import { SEGMENT_HEADER_BYTES } from "./segment-format.ts";
 import { type SegmentSet } from "./segment-set.ts";
-import { assertRecordEnd } from "./tail-repair.ts";
-import { isNoSpace, truncated } from "./wal-error.ts";
+import { truncated } from "./wal-error.ts";
 import type { WalDependencies } from "./wal.ts";
 
 export interface HeadTruncationDependencies {
@@ -92,8 +91,8 @@ export const RETENTIONS_MAX = 65_536;
 export interface WalRetention {
   readonly name: string;
   /**
-   * Records from here on stay. Set it to move it forward; going back is a bug, for what lies before
-   * may be gone. Nothing is dropped before the next `truncateBefore`.
+   * Records from here on stay. Set it to move it forward. A lower value is `BAD_ARGUMENT`, because
+   * earlier records may be gone. Nothing is dropped before the next `truncateBefore`.
    */
   position: number;
   /** Gives the claim up. */
@@ -116,10 +115,18 @@ export class Retentions {
    * @throws {KvsError} `WAL_TRUNCATED` if the position is before it.
    */
   add(name: string, position: number, head: number): WalRetention {
-    assert(!this.#retentions.has(name), "a name claims one position");
-    assert(this.#retentions.size < RETENTIONS_MAX, "a log has at most RETENTIONS_MAX claims");
+    if (typeof name !== "string" || this.#retentions.has(name)) {
+      throw badArgument("name", "a string that no other claim uses", name);
+    }
+    if (this.#retentions.size >= RETENTIONS_MAX) {
+      throw badArgument("name", `one of at most ${RETENTIONS_MAX} claims`, name);
+    }
+    requireInteger("position", position, 0);
     if (position < head) throw truncated(position, head);
-    const retention = new Retention(name, position, () => this.#retentions.delete(name));
+    const retention: Retention = new Retention(name, position, () => {
+      // A second release must not remove a newer claim with the same name.
+      if (this.#retentions.get(name) === retention) this.#retentions.delete(name);
+    });
     this.#retentions.set(name, retention);
     return retention;
   }
@@ -141,8 +148,7 @@ class Retention implements WalRetention {
   }
 
   set position(position: number) {
-    assert(Number.isSafeInteger(position), "a position is an integer in [0, 2^53)");
-    assert(position >= this.#position, "a claim moves forward");
+    requireInteger("position", position, this.#position);
     this.#position = position;
   }
 }
@@ -150,42 +156,32 @@ class Retention implements WalRetention {
 /**
  * Cuts off every record after `position`: in memory, and on disk if any of it may be there.
  *
- * Groups wait meanwhile, and nobody may append.
+ * Groups wait meanwhile. The caller makes sure that nobody appends.
  *
  * @throws {KvsError} as `Wal.truncateAfter`.
  */
 export async function cutTail(deps: WalDependencies, position: Lsn): Promise<void> {
   const { segments, buffer, commit } = deps;
-  const { geometry, headBase } = segments;
-  const offset = position - geometry.baseBefore(position);
-  const isFirst = position === headBase + SEGMENT_HEADER_BYTES;
-  assert(position > headBase && position <= buffer.lsn, "a cut lies within the log");
-  assert(offset > SEGMENT_HEADER_BYTES || isFirst, "a cut is at the end of a record");
-  assert(!buffer.isInsideBlock(position), "a cut is where a block of sealed records ends");
-  if (commit.failure !== undefined) throw commit.failure;
-  buffer.refuse(() => new AssertionFailure("nobody appends while the log is cut"));
   await commit.paused(async () => {
     if (commit.failure !== undefined) throw commit.failure;
+    await requireCutPosition(deps, position);
+    const lastStart =
+      position === buffer.lsn
+        ? buffer.lastStart
+        : await findLastStart(segments, position, buffer.groupAt(position - 1));
+    if (position <= segments.headBase) throw truncated(position, segments.headBase);
     if (position < commit.attemptedLsn) await cutOnDisk(deps, position);
-    buffer.cutAfter(position);
+    buffer.cutAfter(position, lastStart);
     commit.cutAfter(position);
-    buffer.accept();
   });
 }
 
 async function cutOnDisk(deps: WalDependencies, position: Lsn): Promise<void> {
-  const { environment, segments, buffer, commit } = deps;
-  try {
-    if (position < commit.durableLsn) await assertRecordEnd(segments, position);
-  } catch (error) {
-    if (isKvsError(error)) buffer.accept(); // a failed read: nothing has changed
-    throw error;
-  }
+  const { environment, segments, commit } = deps;
   const repair = { from: position, content: new Uint8Array(0), isCut: true };
   try {
     await writeRepair(environment, segments, repair);
   } catch (error) {
-    if (isNoSpace(error)) buffer.accept();
     throw failureOf(commit, error);
   }
   try {

@@ -3,12 +3,14 @@ import { KvsError, type ErrorDetails, isKvsError, withoutCode } from "@kvs/env";
 /**
  * Codes of the log.
  *
+ * - `WAL_BUSY` (retryable): the call conflicts with an unfinished `truncateAfter`, or with another call of the same
+ *   reader; await that call first.
  * - `WAL_CLOSED`: the log is closed.
  * - `WAL_DAMAGED`: durable parts of the log are corrupt or missing, and were left unchanged; restore a backup, or
  *   replace the node.
- * - `WAL_DISCARDED`: the call waited for a record that `truncateAfter` has removed.
- * - `WAL_DISK_FULL` (retryable): there is no space for the next segment, so records stay in memory; free some space and
- *   sync again, or discard them.
+ * - `WAL_DISCARDED`: `truncateAfter` has removed a record that the call waited for, or that the reader had passed.
+ * - `WAL_DISK_FULL` (retryable): there is no space for the next segment, so `write` fails and appended records stay in
+ *   memory; free some space and try again.
  * - `WAL_KEY_UNKNOWN`: a record's encryption key is missing or destroyed; open the log with its keys.
  * - `WAL_NOT_AUTHENTIC`: an encrypted record has a valid checksum but fails authentication; it was tampered with, or
  *   the key is wrong.
@@ -19,6 +21,7 @@ import { KvsError, type ErrorDetails, isKvsError, withoutCode } from "@kvs/env";
  * - `WAL_UNSUPPORTED`: a newer program wrote the log; use that program.
  */
 export type WalErrorCode =
+  | "WAL_BUSY"
   | "WAL_CLOSED"
   | "WAL_RECORD_TOO_LARGE"
   | "WAL_DISK_FULL"
@@ -37,6 +40,12 @@ export function closed(): KvsError<WalErrorCode> {
   return new KvsError("WAL_CLOSED", message, { outcome: "none" });
 }
 
+/** @param call The unfinished call that is in the way. */
+export function busy(call: string): KvsError<WalErrorCode> {
+  const message = `an earlier call of ${call} has not finished; await it first`;
+  return new KvsError("WAL_BUSY", message, { outcome: "none", retryable: true });
+}
+
 export function recordTooLarge(length: number, max: number): KvsError<WalErrorCode> {
   const message = `a record of ${length} bytes exceeds the limit of ${max}; split it`;
   const details = { bytes: length, maxRecordBytes: max };
@@ -48,8 +57,8 @@ export function recordTooLarge(length: number, max: number): KvsError<WalErrorCo
  * are cut off, they may yet become durable.
  */
 export function diskFull(cause: unknown, outcome: "none" | "unknown"): KvsError<WalErrorCode> {
-  const message =
-    "no space for the next segment of the log; free some and sync again, or cut the records off";
+  const advice = outcome === "none" ? "try again" : "sync again, or cut the records off";
+  const message = `no space for the next segment of the log; free some and ${advice}`;
   return new KvsError("WAL_DISK_FULL", message, { outcome, retryable: true, cause });
 }
 

@@ -1,7 +1,14 @@
 import { type DataKeys } from "@kvs/env";
-import { badArgument, requireInteger, requirePath } from "@kvs/env/internal";
+import {
+  badArgument,
+  requireInteger,
+  requireObject,
+  requireOneOf,
+  requirePath,
+} from "@kvs/env/internal";
 
 import type { WalArchive } from "./archiver.ts";
+import { requireKeys, requireMethods } from "./wal-arguments.ts";
 
 /** Length of a segment unless told: long enough that changing segments costs nothing. */
 export const SEGMENT_BYTES_DEFAULT: number = 64 << 20;
@@ -31,6 +38,7 @@ export const COMPRESS_FROM_BYTES_DEFAULT = 512;
 /** Names of compressors, as in `Environment.compressors`. */
 export type CompressionMethod = "zstd" | "fast";
 
+/** The option `compression` of a log. */
 export interface WalCompression {
   readonly compressor: CompressionMethod;
   /** Shorter payloads stay as they are. Default `COMPRESS_FROM_BYTES_DEFAULT`. */
@@ -40,6 +48,7 @@ export interface WalCompression {
 /** Room kept for urgent records, at most. */
 export const RESERVE_BYTES_MAX: number = 1 << 30;
 
+/** The options of `Wal.open`. Most logs need none but `path`. */
 export interface WalOptions {
   /** The log's directory; made if absent. */
   readonly path: string;
@@ -55,7 +64,7 @@ export interface WalOptions {
   readonly smallestSegmentBytes?: number;
   /** Longest payload `append` takes, up to `RECORD_BYTES_MAX`. Default 65 MiB. */
   readonly maxRecordBytes?: number;
-  /** Where a new log begins: for tests of large positions. Default 0. */
+  /** Internal. Where a new log begins: for tests of large positions. Default 0. */
   readonly startPosition?: number;
   /**
    * A position that the caller knows to have been durable, at the start or the end of a record:
@@ -127,6 +136,7 @@ export interface ResolvedWalOptions {
 
 /** Fills in the defaults and checks the ranges. */
 export function resolveWalOptions(options: WalOptions): ResolvedWalOptions {
+  requireObject("options", options);
   const { path, readFrom, knownRecord } = options;
   const segmentBytes = options.segmentBytes ?? SEGMENT_BYTES_DEFAULT;
   const maxRecordBytes = options.maxRecordBytes ?? RECORD_BYTES_DEFAULT;
@@ -142,6 +152,7 @@ export function resolveWalOptions(options: WalOptions): ResolvedWalOptions {
   requireInteger("spareSegments", spareSegments, 0, SPARE_SEGMENTS_MAX);
   requireInteger("reserveBytes", reserveBytes, 0, RESERVE_BYTES_MAX);
   const { smallestSegmentBytes, smallestReserveBytes = reserveBytes } = options;
+  requireInteger("smallestReserveBytes", smallestReserveBytes, 0);
   const smallestBytes = smallestSegmentBytes ?? segmentBytes;
   requireSegmentBytes("smallestSegmentBytes", smallestBytes, segmentBytes);
   const sizes = {
@@ -156,6 +167,8 @@ export function resolveWalOptions(options: WalOptions): ResolvedWalOptions {
     spareSegments,
   };
   const { keys, archive, sealedFrom = Infinity } = options;
+  requireKeys(keys);
+  requireArchive(archive);
   if (sealedFrom !== Infinity) requireInteger("sealedFrom", sealedFrom, 0);
   const sealBlockBytes = resolveBlockBytes(options);
   const sealing = { keys, sealedFrom, sealBlockBytes };
@@ -172,9 +185,17 @@ function resolveBlockBytes(options: WalOptions): number {
 
 function resolveCompression({ compression }: WalOptions): Required<WalCompression> | undefined {
   if (compression === undefined) return undefined;
+  requireObject("compression", compression);
   const { compressor, fromBytes = COMPRESS_FROM_BYTES_DEFAULT } = compression;
+  requireOneOf("compression.compressor", compressor, ["zstd", "fast"]);
   requireInteger("fromBytes", fromBytes, 0, RECORD_BYTES_MAX);
   return { compressor, fromBytes };
+}
+
+function requireArchive(archive: WalArchive | undefined): void {
+  if (archive === undefined) return;
+  requireMethods("archive", archive, ["seal"]);
+  requireInteger("archive.from", archive.from ?? 0, 0);
 }
 
 function requireSegmentBytes(name: string, value: number, max: number): void {

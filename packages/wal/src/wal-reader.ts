@@ -1,5 +1,5 @@
 import { concatBytes } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { requireInteger, requireObject } from "@kvs/env/internal";
 
 import { type CursorOptions, type Fragment, LogCursor, type SegmentSource } from "./log-cursor.ts";
 import { type Lsn } from "./geometry.ts";
@@ -14,8 +14,12 @@ import {
 } from "./block-seal.ts";
 import { SEGMENT_HEADER_BYTES } from "./segment-format.ts";
 import { damagedAt } from "./tail-repair.ts";
+import { busy } from "./wal-error.ts";
 
-/** What was given to `append`. */
+/** A batch ends at this size, because one chunk of compressed records can expand to gigabytes. */
+const RESTORED_BYTES_MAX: number = 4 << 20;
+
+/** A record as `Wal.read` and `Wal.scan` return it. */
 export interface WalRecord {
   readonly kind: number;
   /** Where its first fragment begins: what `read` takes. */
@@ -31,9 +35,13 @@ export interface ReaderOptions extends CursorOptions {
   readonly limit: () => number;
   /** Gets all records of each block that was opened. */
   readonly onBlock?: (records: readonly WalRecord[]) => void;
+  /** Called before the first record is reported as damaged. Throws if `from` is wrong instead. */
+  readonly checkFrom?: (() => Promise<void>) | undefined;
 }
 
 /**
+ * The low-level reader that `Wal.scan` returns; its constructor is internal. Prefer `Wal.records`, whose payloads stay valid.
+ *
  * Reads records in order, in large chunks. Memory: one chunk of 1 MiB, or the largest record; and as much
  * again for sealed blocks.
  *
@@ -57,8 +65,13 @@ export class WalReader implements AsyncIterable<readonly WalRecord[]> {
   #batch: readonly WalRecord[] = [];
   #next = 0;
   #isReading = false;
+  /** Bytes of the current batch that were decrypted, decompressed or joined from fragments. */
+  #restoredBytes = 0;
 
   constructor(options: ReaderOptions) {
+    requireObject("options", options);
+    requireObject("options.source", options.source);
+    requireInteger("options.from", options.from, 0);
     this.#source = options.source;
     this.#options = options;
     this.#cursor = new LogCursor(options);
@@ -81,7 +94,7 @@ export class WalReader implements AsyncIterable<readonly WalRecord[]> {
    *   errors of the disk.
    */
   async nextBatch(): Promise<readonly WalRecord[] | undefined> {
-    assert(!this.#isReading, "a reader reads one batch at a time");
+    if (this.#isReading) throw busy("this reader");
     this.#isReading = true;
     try {
       return await this.#read();
@@ -110,8 +123,9 @@ export class WalReader implements AsyncIterable<readonly WalRecord[]> {
 
   async #read(): Promise<readonly WalRecord[] | undefined> {
     const batch: WalRecord[] = [];
+    this.#restoredBytes = 0;
     while (this.#cursor.position < this.#limit()) {
-      if (this.#failure !== undefined) break;
+      if (this.#failure !== undefined || this.#restoredBytes >= RESTORED_BYTES_MAX) break;
       const step = this.#cursor.step();
       if (step === undefined) {
         if (batch.length > 0) return batch;
@@ -120,6 +134,7 @@ export class WalReader implements AsyncIterable<readonly WalRecord[]> {
         this.#collect(step, batch);
       } else {
         if (batch.length > 0) return batch; // the next call meets the same bytes, and tells
+        if (this.#cursor.position === this.#options.from) await this.#options.checkFrom?.();
         throw damagedAt(this.#source, step, undefined);
       }
     }
@@ -161,6 +176,7 @@ export class WalReader implements AsyncIterable<readonly WalRecord[]> {
     for (const record of records) {
       if (record.start < this.#options.from) continue;
       batch.push(record);
+      this.#restoredBytes += record.payload.length;
       this.#position = record.lsn;
     }
   }
@@ -194,6 +210,7 @@ export class WalReader implements AsyncIterable<readonly WalRecord[]> {
     this.#parts.push(isFirst && isLast ? content : content.slice());
     if (!isLast) return undefined;
     const whole = this.#opener.restore(flags, start, concatBytes(this.#parts));
+    this.#restoredBytes += whole.length;
     this.#parts = [];
     this.#partStart = undefined;
     this.#position = fragment.lsn as Lsn;

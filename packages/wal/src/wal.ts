@@ -1,7 +1,15 @@
-import { type Environment, type KvsError, assert } from "@kvs/env";
-import { badArgument, requireBytes, requireFunction, requireInteger } from "@kvs/env/internal";
+import { type Environment, type KvsError } from "@kvs/env";
+import {
+  badArgument,
+  requireArray,
+  requireBytes,
+  requireFunction,
+  requireInteger,
+  requireObject,
+} from "@kvs/env/internal";
 import { AppendBuffer, GROUP_BYTES_MAX, type RecordBatch, checkBatch } from "./append-buffer.ts";
 import { Archiver } from "./archiver.ts";
+import { type DurableRecord, DurableRecords, type RecordsOptions } from "./durable-records.ts";
 import { HeadTruncation, Retentions, type WalRetention, cutTail } from "./truncation.ts";
 import { FragmentSealer } from "./fragment-seal.ts";
 import { GroupCommit } from "./group-commit.ts";
@@ -9,19 +17,37 @@ import { KeyUsage } from "./key-usage.ts";
 import { LogSpace, type SpaceRequest, failureOf } from "./log-space.ts";
 import { type Lsn, toLsn } from "./geometry.ts";
 import { type OpenLog, openLog } from "./open-log.ts";
+import { findLastStart } from "./record-boundary.ts";
 import { RecordCompressor } from "./record-compression.ts";
 import { FRAGMENT_HEADER_BYTES, SEAL_BYTES } from "./record-format.ts";
 import { RecordLookup } from "./record-lookup.ts";
 import { RecordOpener } from "./record-opener.ts";
+import { RecordWriter, type WriteOptions } from "./record-writer.ts";
 import { SEGMENT_HEADER_BYTES } from "./segment-format.ts";
 import { SegmentGrowth } from "./segment-growth.ts";
 import { type SegmentSet } from "./segment-set.ts";
-import { closed, recordTooLarge } from "./wal-error.ts";
-import { type ResolvedWalOptions, type WalOptions, resolveWalOptions } from "./wal-options.ts";
+import {
+  requireAtMost,
+  requireBoolean,
+  requireEnvironment,
+  requireMethods,
+  requireOptions,
+  requireSize,
+} from "./wal-arguments.ts";
+import { busy, closed, recordTooLarge } from "./wal-error.ts";
+import {
+  RECORD_BYTES_MAX,
+  type ResolvedWalOptions,
+  type WalOptions,
+  resolveWalOptions,
+} from "./wal-options.ts";
 import { WalReader, type WalRecord } from "./wal-reader.ts";
 
 /**
  * An append-only log of records, durable in order.
+ *
+ * Most programs need only `write`, `records`, `first`, `last`, `read`, `truncateBefore` and `close`.
+ * Members that are marked as internal exist for the other layers of KVS. They stay available.
  *
  * 1. Records become durable in the order of their LSNs: if one is, all before it are. After a crash
  *    the log holds every record that was acknowledged, then perhaps some that were not, in order.
@@ -41,6 +67,8 @@ export class Wal implements AsyncDisposable {
   readonly #segments: SegmentSet;
   readonly #buffer: AppendBuffer;
   readonly #commit: GroupCommit;
+  readonly #writer: RecordWriter;
+  readonly #readers: DurableRecords;
   readonly #maxRecordBytes: number;
   #closing: Promise<void> | undefined;
 
@@ -49,6 +77,8 @@ export class Wal implements AsyncDisposable {
     this.#segments = deps.segments;
     this.#buffer = deps.buffer;
     this.#commit = deps.commit;
+    this.#writer = new RecordWriter(deps);
+    this.#readers = new DurableRecords(deps);
     this.#maxRecordBytes = deps.options.maxRecordBytes;
   }
 
@@ -62,7 +92,74 @@ export class Wal implements AsyncDisposable {
    * Cost: reads the last segment, from `knownRecord` on, and the spare ones; zero-fills the first segment of a new log.
    */
   static async open(environment: Environment, options: WalOptions): Promise<Wal> {
+    requireEnvironment(environment);
     return new Wal(await openParts(environment, resolveWalOptions(options)));
+  }
+
+  /**
+   * Writes a record, and resolves once the record is durable. Records are stored in the order of the
+   * calls, and concurrent calls share one write to the disk. A caller that awaits its writes cannot
+   * get ahead of the disk, so it needs no other back-pressure.
+   *
+   * @param payload Copied during the call, so you may reuse the buffer at once.
+   * @returns The record's position, which `read` and `records` accept.
+   * @throws {KvsError} `WAL_DISK_FULL` (retryable), `WAL_RECORD_TOO_LARGE`, `WAL_SYNC_FAILED`,
+   *   `WAL_CLOSED`; `WAL_BUSY` or `WAL_DISCARDED` because of `truncateAfter`. If the error's `outcome`
+   *   is `"none"`, the record was not written. If it is `"unknown"`, the record may still appear.
+   */
+  async write(payload: Uint8Array, options?: WriteOptions): Promise<number> {
+    requireBytes("payload", payload);
+    if (options !== undefined) requireOptions(options, ["kind"]);
+    const kind = options?.kind === undefined ? 1 : options.kind;
+    requireInteger("kind", kind, 1, 255);
+    const { length } = payload;
+    if (length > this.#maxRecordBytes) throw recordTooLarge(length, this.#maxRecordBytes);
+    this.#assertOpen();
+    return await this.#writer.write(kind, payload);
+  }
+
+  /**
+   * Iterates over the durable records in order. Without `follow`, the iteration ends where the log
+   * ended at this call. With `follow`, it waits for new records, and ends when the log is closed.
+   *
+   * The iterator reads from the disk as you advance it, so a slow reader uses no extra memory and
+   * does not delay writers. It never skips a record.
+   *
+   * @throws {KvsError} While iterating: `BAD_ARGUMENT` if no record begins or ends at `from`;
+   *   `WAL_TRUNCATED` if `truncateBefore` has removed the next record; `WAL_DISCARDED` if
+   *   `truncateAfter` has removed a record before the reader's position; `WAL_CLOSED`, unless it
+   *   follows; `WAL_SYNC_FAILED`; and the errors of `read`.
+   */
+  records(options: RecordsOptions = {}): AsyncGenerator<DurableRecord, void> {
+    requireOptions(options, ["from", "follow", "signal"]);
+    const { from, follow, signal } = options;
+    if (from !== undefined) requireInteger("from", from, 0, this.endLsn);
+    if (follow !== undefined) requireBoolean("follow", follow);
+    if (signal !== undefined) {
+      requireMethods("signal", signal, ["addEventListener", "removeEventListener"]);
+    }
+    this.#assertOpen();
+    return this.#readers.records(options);
+  }
+
+  /**
+   * Returns the oldest record, or `undefined` if the log has no durable record.
+   *
+   * @throws {KvsError} as `read`.
+   */
+  async first(): Promise<DurableRecord | undefined> {
+    this.#assertOpen();
+    return this.#readers.first();
+  }
+
+  /**
+   * Returns the newest durable record, or `undefined` if there is none. It does not scan the log.
+   *
+   * @throws {KvsError} as `read`.
+   */
+  async last(): Promise<DurableRecord | undefined> {
+    this.#assertOpen();
+    return this.#readers.last();
   }
 
   /** End of the newest record, durable or not. */
@@ -75,7 +172,7 @@ export class Wal implements AsyncDisposable {
     return this.#commit.durableLsn;
   }
 
-  /** Where the record appended last begins: what `read` takes. */
+  /** The position of the newest record, durable or not. Equals `endLsn` if there is no record. */
   get lastStart(): Lsn {
     return this.#buffer.lastStart;
   }
@@ -96,14 +193,14 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Appends a record. It is durable once `durableLsn` has reached the LSN returned; nothing is
-   * written before `sync` is called, or a group is full.
+   * Adds a record to the log's buffer without waiting. The record is durable only after `sync`, when
+   * `durableLsn` has reached the returned number. Use `write` unless you batch records yourself.
    *
    * @param kind 1 to 255, the caller's.
    * @param payload Copied before this returns.
    * @param length How many bytes of `payload`, from its start; default all. 0 to `maxRecordBytes`.
-   * @returns The position just past the record.
-   * @throws {KvsError} `WAL_RECORD_TOO_LARGE`, `WAL_CLOSED`, `WAL_POSITIONS_USED_UP`,
+   * @returns The end of the record, for `sync`. To `read` the record, use `lastStart` instead.
+   * @throws {KvsError} `WAL_RECORD_TOO_LARGE`, `WAL_CLOSED`, `WAL_BUSY`, `WAL_POSITIONS_USED_UP`,
    *   `WAL_SYNC_FAILED` if the log failed before: nothing was appended.
    *
    * Cost: one copy and a checksum, some 0.3 µs for 150 bytes; allocates nothing for most records.
@@ -120,7 +217,7 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * As `append` of `head` and `body` as one payload, for long records. One of more than 4 MiB gets its LSN at once,
+   * Internal. As `append` of `head` and `body` as one payload, for long records. One of more than 4 MiB gets its LSN at once,
    * and is copied over several turns of the event loop before it is written, unless the log compresses.
    *
    * @param head Copied before this returns.
@@ -148,8 +245,8 @@ export class Wal implements AsyncDisposable {
    * Cost: as `append` for each; no object is made for records of up to 48 bytes, a view for others.
    */
   appendBatch(batch: RecordBatch): Lsn {
-    const { count, bytes, ends, kinds, starts, lsns } = batch;
     const total = checkBatch(batch, this.#maxRecordBytes);
+    const { count, bytes, ends, kinds, starts, lsns } = batch;
     const buffer = this.#buffer;
     buffer.assertAccepts(count, total);
     let from = 0;
@@ -180,23 +277,26 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Says, after each record, that `sync` will be called at the end of this turn. If computing a turn's
+   * Internal. Says, after each record, that `sync` will be called at the end of this turn. If computing a turn's
    * records takes longer than the disk does, what is buffered is written as soon as it is half of a
    * turn's. Call `turnOver` at the end. Cost: two comparisons mostly.
    *
    * @param mayBlock As for `File.writeDurableAt`.
    */
   willSync(mayBlock: boolean = false): void {
+    requireBoolean("mayBlock", mayBlock);
     this.#commit.willSync(mayBlock);
   }
 
-  /** Says that the turn is over: what somebody waits for is written now, not when others had their turn. */
+  /** Internal. Says that the turn is over: what somebody waits for is written now, not when others had their turn. */
   turnOver(mayBlock: boolean = false): void {
+    requireBoolean("mayBlock", mayBlock);
     this.#commit.turnOver(mayBlock);
   }
 
   /** @deprecated Call `willSync`, and at the end of the turn `turnOver`. */
   syncEarly(isTurnOver: boolean = false, mayBlock: boolean = false): void {
+    requireBoolean("isTurnOver", isTurnOver);
     if (isTurnOver) this.turnOver(mayBlock);
     else this.willSync(mayBlock);
   }
@@ -235,16 +335,17 @@ export class Wal implements AsyncDisposable {
    * the file system, and zeros only if that has room for them.
    */
   ensureSpace(bytes: number, request: SpaceRequest = {}): Promise<void> | undefined {
-    assert(bytes >= 0, "space is asked for in bytes");
+    requireSpaceRequest(bytes, request);
     if (this.#closing !== undefined) return Promise.reject(closed());
     return this.#deps.space.ensure(bytes, request);
   }
 
   /**
-   * What `ensureSpace` would have to ask the file system for: bytes of new segments, 0 if all are there. This lets a
+   * Internal. What `ensureSpace` would have to ask the file system for: bytes of new segments, 0 if all are there. This lets a
    * caller check that records will fit before it commits to writing them. Cost: a few comparisons.
    */
   missingBytes(bytes: number, request: SpaceRequest = {}): number {
+    requireSpaceRequest(bytes, request);
     return this.#deps.space.missing(bytes, request);
   }
 
@@ -253,14 +354,17 @@ export class Wal implements AsyncDisposable {
     return FRAGMENT_HEADER_BYTES + this.#deps.space.sealBytes;
   }
 
-  /** Where a record of `length` bytes behind `lsn` ends, uncompressed: to scan on behind damage. */
+  /** Internal. Where a record of `length` bytes behind `lsn` ends, uncompressed: to scan on behind damage. */
   endOfNext(lsn: number, length: number): Lsn {
+    requireInteger("lsn", lsn, 0);
+    requireInteger("length", length, 0, RECORD_BYTES_MAX);
     const { sealBytes } = this.#deps.space;
     return toLsn(this.#segments.geometry.recordEnd(lsn, length, sealBytes));
   }
 
   /**
-   * Reads records in order.
+   * Reads the durable records in batches, without copying them. Each payload is valid only until the
+   * next batch is read. Use `records` unless the copy is too slow for you.
    *
    * @param from The start or the end of a record, as `start`, `lsn` or `lastStart` told it; or `headPosition`. Default:
    *   the first whole record of the log.
@@ -271,21 +375,28 @@ export class Wal implements AsyncDisposable {
     this.#assertOpen();
     const head = this.#segments.headBase + SEGMENT_HEADER_BYTES;
     if (from !== undefined) requireInteger("from", from, 0, this.endLsn);
+    if (chunkBytes !== undefined) requireSize("chunkBytes", chunkBytes);
+    const isFromHead = from === undefined || from === head || from === this.headPosition;
+    // The caller has vouched for `knownRecord`. If no record begins there, the log is at fault.
+    const isTrusted = isFromHead || from === this.#deps.options.knownRecord;
     return new WalReader({
       source: this.#segments,
-      from: from ?? head,
-      mayBeginInside: from === undefined || from === head || from === this.headPosition,
+      from: isFromHead ? head : from,
+      mayBeginInside: isFromHead,
       limit: () => this.durableLsn,
       opener: this.#deps.opener,
-      ...(chunkBytes === undefined ? {} : { chunkBytes }),
+      checkFrom: isTrusted ? undefined : () => this.#deps.lookup.checkPosition("from", from),
+      ...(chunkBytes === undefined ? {} : { chunkBytes: Math.ceil(chunkBytes) }),
     });
   }
 
   /**
-   * Reads the record that begins at `start`, durable or not.
+   * Reads the record at a position, whether or not the record is durable yet. The payload is a copy.
    *
-   * @param start As `lastStart` told it after its `append`, or `start` of a record that was read.
-   * @throws {KvsError} `WAL_TRUNCATED` if it was dropped; `WAL_DAMAGED`; `WAL_KEY_UNKNOWN`,
+   * @param start A position from `write`, `lastStart` or a record. The end of a record, which is what
+   *   `append` returns, reads the record after it.
+   * @throws {KvsError} `BAD_ARGUMENT` if there is no record at this position; `WAL_TRUNCATED` if
+   *   `truncateBefore` has removed it; `WAL_DAMAGED`; `WAL_KEY_UNKNOWN`,
    *   `WAL_NOT_AUTHENTIC`; errors of the disk.
    */
   async read(start: number): Promise<WalRecord> {
@@ -301,15 +412,18 @@ export class Wal implements AsyncDisposable {
    */
   async readAll(starts: readonly number[]): Promise<WalRecord[]> {
     this.#assertOpen();
+    requireArray("starts", starts);
+    for (const start of starts) requireInteger("each of starts", start, 0, this.endLsn - 1);
     return this.#deps.lookup.readAll(starts);
   }
 
   /**
-   * Drops the segments that hold nothing but records before `position`; recycles some of them.
-   * Durable when this returns. `headPosition` tells what is left.
+   * Frees the disk space of the records before `position`. It removes only whole segment files, so
+   * some earlier records may stay readable. It keeps the records that are claimed with `retain` or
+   * not yet archived. The removal is durable when the call resolves.
    *
-   * What somebody retains stays (`retain`).
-   * @param position At most `durableLsn`, the default: where reading will begin from now on.
+   * @param position Usually the `next` of the last record that you no longer need. At most
+   *   `durableLsn`, which is the default.
    * @param spareSegments How many are kept for reuse this time. Default: as in `WalOptions`.
    * @throws {KvsError} `WAL_DISK_FULL` (retryable): some are left, drop them later.
    *   `WAL_SYNC_FAILED`: the log is unusable from now on.
@@ -317,6 +431,7 @@ export class Wal implements AsyncDisposable {
   async truncateBefore(position: number = this.durableLsn, spareSegments?: number): Promise<void> {
     this.#assertOpen();
     requireAtMost("position", position, this.durableLsn);
+    if (spareSegments !== undefined) requireInteger("spareSegments", spareSegments, 0);
     void this.#deps.archiver?.start(); // what it takes later is dropped then
     const restarting = this.#deps.growth.restart();
     await this.#deps.truncation.dropBefore(position, spareSegments);
@@ -324,29 +439,31 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Gives spare segments back, but for the reserve and room for `keptBytes`. What `ensureSpace` granted counts no more: call
+   * Internal. Gives spare segments back, but for the reserve and room for `keptBytes`. What `ensureSpace` granted counts no more: call
    * it while nobody is about to append. @throws {KvsError} as `truncateBefore`.
    */
   dropSpares(keptBytes: number = 0): Promise<void> {
     this.#assertOpen();
+    requireSize("keptBytes", keptBytes);
     return this.#deps.space.dropSpares(keptBytes);
   }
 
   /**
-   * Says which length of segments suits the owner's data: the longest that is at most `bytes`. The log grows to it at its
+   * Internal. Says which length of segments suits the owner's data: the longest that is at most `bytes`. The log grows to it at its
    * next truncation, and `shortenSegments` returns to it. Has an effect only with `WalOptions.smallestSegmentBytes`.
    */
   preferSegments(bytes: number): void {
+    requireSize("bytes", bytes);
     this.#deps.growth.prefer(bytes);
   }
 
-  /** Whether the log is written to a longer segment than is preferred, and nobody holds that length. */
+  /** Internal. Whether the log is written to a longer segment than is preferred, and nobody holds that length. */
   get canShortenSegments(): boolean {
     return this.#deps.growth.canShorten;
   }
 
   /**
-   * Goes on in segments of the preferred length, so that a truncation can drop the long ones. Others may append meanwhile.
+   * Internal. Goes on in segments of the preferred length, so that a truncation can drop the long ones. Others may append meanwhile.
    *
    * @param pad Appends a record of about so many bytes that means nothing, and returns true; or gives up.
    * @throws {KvsError} as `sync` and `truncateBefore`.
@@ -355,6 +472,7 @@ export class Wal implements AsyncDisposable {
    */
   async shortenSegments(pad: (bytes: number) => boolean): Promise<void> {
     this.#assertOpen();
+    requireFunction("pad", pad);
     const { growth, space } = this.#deps;
     if (!growth.canShorten) return;
     const end = await growth.planShorter().catch(this.#rethrow);
@@ -362,13 +480,19 @@ export class Wal implements AsyncDisposable {
     await space.ensureTo(end + PADDING_BYTES_MIN);
     while (this.endLsn <= end && growth.canShorten) {
       const bytes = Math.min(PADDING_BYTES_MAX, Math.max(PADDING_BYTES_MIN, end - this.endLsn));
-      if (!pad(bytes)) return;
+      const { endLsn } = this;
+      const hasPadded = pad(bytes);
+      requireBoolean("the result of pad", hasPadded);
+      if (!hasPadded) return;
+      if (this.endLsn === endLsn) {
+        throw badArgument("the result of pad", "false if it appended nothing", hasPadded);
+      }
       await this.sync();
     }
   }
 
   /**
-   * Gives all new segments the length of the one that is being written, until the returned function is called. Spare
+   * Internal. Gives all new segments the length of the one that is being written, until the returned function is called. Spare
    * segments of another length are removed.
    *
    * @throws {KvsError} as `truncateBefore`.
@@ -378,28 +502,33 @@ export class Wal implements AsyncDisposable {
     return this.#deps.growth.hold().catch(this.#rethrow);
   }
 
-  /** From this position to the end of the log, all segments have one length. At least `headPosition`. */
+  /** Internal. From this position to the end of the log, all segments have one length. At least `headPosition`. */
   get sameLengthFrom(): number {
     return Math.max(this.headPosition, this.#segments.geometry.stepBefore(this.endLsn - 1));
   }
 
-  /** Where the segment that holds the byte at `position` ends. */
+  /** Internal. Where the segment that holds the byte at `position` ends. */
   segmentEndOf(position: number): number {
+    requireInteger("position", position, 0);
     return this.#segments.geometry.endOf(position);
   }
 
-  /** The file of the segment that begins at `base`: it can be copied while it is claimed. */
+  /** Internal. The file of the segment that begins at `base`: it can be copied while it is claimed. */
   pathOf(base: number): string {
+    requireInteger("base", base, 0);
+    if (this.#segments.has(base) && !this.#segments.geometry.isBase(base)) {
+      throw badArgument("base", "the position at which a segment begins", base);
+    }
     return this.#segments.pathOf(base);
   }
 
   /**
-   * Claims the records from a position on, by a name: `truncateBefore` drops nothing that somebody
-   * claims. For users who share a log, each with a place of its own up to which it needs nothing more.
-   * Claims are not stored: make them anew after an open, before anyone truncates.
+   * Protects the records from `position` on against `truncateBefore`, so that several readers can
+   * share a log. Advance the claim's `position` as its reader advances. Claims are not stored: after
+   * reopening the log, make them again before you truncate.
    *
-   * @param name No other claim has it.
-   * @param position Default: all that there is.
+   * @param name A name that no other claim has.
+   * @param position Default: `headPosition`, which protects all records.
    * @throws {KvsError} `WAL_TRUNCATED` if the log begins after it.
    */
   retain(name: string, position: number = this.headPosition): WalRetention {
@@ -437,21 +566,40 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Cuts off every record after `position`. When this returns they are gone for good; after a crash
-   * before that, either all of them are or none. `endLsn` and `durableLsn` go back.
+   * Removes every record after `position`, and lowers `endLsn` and `durableLsn`. The removal is durable
+   * when the call resolves. After a crash during the call, either all of those records are gone or none.
    *
-   * Nobody may append meanwhile, nor read what is cut.
-   * @param position The LSN of the last record to stay, at least `headPosition`; a block ends there.
+   * Writes fail with `WAL_BUSY` meanwhile. Readers from `records` wait; do not use `read` or `scan` on
+   * the removed records. New records reuse the removed positions, so forget any that you have saved.
+   *
+   * @param position The `next` of the last record to keep, or what `append` returned for it. With
+   *   `sealBlockBytes`, a block must end there.
    * @throws {KvsError} `WAL_DISK_FULL` (retryable, outcome none); `WAL_SYNC_FAILED` (outcome
    *   unknown): the log is unusable from now on; `DISK_IO` if it could not be read: nothing changed.
+   *
+   * Cost: reads the segment in which the log will end.
    */
   async truncateAfter(position: number): Promise<void> {
     this.#assertOpen();
     requireInteger("position", position, this.headPosition + 1, this.endLsn);
+    if (this.#readers.cutting !== undefined) throw busy("truncateAfter");
+    if (this.failure !== undefined) throw this.failure;
+    const cutting = this.#cutAfter(toLsn(position));
+    this.#readers.noteCut(position, cutting);
+    await cutting;
+  }
+
+  async #cutAfter(position: Lsn): Promise<void> {
     const { archiver, truncation, lookup } = this.#deps;
     const note = (): void => truncation.cutAfter(position);
-    const cut = (): Promise<void> => cutTail(this.#deps, toLsn(position)).then(note);
-    await (archiver?.paused(cut) ?? cut()).finally(() => lookup.forget());
+    const cut = (): Promise<void> => cutTail(this.#deps, position).then(note);
+    this.#buffer.refuse(() => busy("truncateAfter"));
+    try {
+      await (archiver?.paused(cut) ?? cut());
+    } finally {
+      lookup.forget();
+      if (this.failure === undefined) this.#buffer.accept();
+    }
   }
 
   /**
@@ -467,12 +615,14 @@ export class Wal implements AsyncDisposable {
     return this.#deps.keyUsage.inUse();
   }
 
+  /** Returns the log's sizes, positions and counters. */
   stats(): WalStats {
     return collectWalStats(this.#deps);
   }
 
   /**
-   * Makes everything durable and closes the files. A second call waits for the first.
+   * Completes the pending writes, ends the readers that follow the log, and closes the files. A second
+   * call waits for the first.
    *
    * @throws {KvsError} as `sync`; the files are closed all the same.
    */
@@ -486,6 +636,9 @@ export class Wal implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
+    this.#readers.close();
+    if (this.#readers.cutting !== undefined) await this.#readers.cutting;
+    if (this.#writer.draining !== undefined) await this.#writer.draining;
     const hasFailed = this.#commit.failure !== undefined;
     if (!hasFailed) this.#buffer.refuse(closed);
     try {
@@ -507,10 +660,10 @@ export class Wal implements AsyncDisposable {
   }
 }
 
-/** For a bound that need not be a record's position: a computed one may be negative, or have a fraction. */
-function requireAtMost(name: string, position: number, max: number): void {
-  if (typeof position === "number" && position <= max) return;
-  throw badArgument(name, `a number up to ${max}`, position);
+function requireSpaceRequest(bytes: number, request: SpaceRequest): void {
+  requireSize("bytes", bytes, Number.MAX_SAFE_INTEGER);
+  requireObject("request", request);
+  if (request.urgent !== undefined) requireBoolean("request.urgent", request.urgent);
 }
 
 /** A record of padding: other records wait behind one of them at most. */
@@ -546,7 +699,8 @@ async function openParts(
   const { segments, tail } = log;
   try {
     const keyUsage: KeyUsage = new KeyUsage(segments, () => Math.min(tail.lsn, commit.durableLsn));
-    const buffer = newBuffer({ environment, options, keyUsage }, log);
+    const lastStart = tail.lastStart ?? (await findLastStart(segments, tail.lsn));
+    const buffer = newBuffer({ environment, options, keyUsage }, log, lastStart);
     const commit: GroupCommit = new GroupCommit(environment, segments, buffer);
     const base = { environment, options, segments, buffer, commit, keyUsage };
     const endLsn = (): number => buffer.lsn;
@@ -608,6 +762,7 @@ function newTruncation(
 function newBuffer(
   setting: Pick<WalDependencies, "environment" | "options" | "keyUsage">,
   { segments, tail }: OpenLog,
+  lastStart: number,
 ): AppendBuffer {
   const { environment, options, keyUsage } = setting;
   const { keys, compression } = options;
@@ -617,6 +772,7 @@ function newBuffer(
     geometry,
     identity,
     lsn: tail.lsn,
+    lastStart,
     epoch: tail.epoch + 1,
     groupBytesMax: isSmall ? SMALL_GROUP_BYTES : GROUP_BYTES_MAX,
     sealer: keys && new FragmentSealer(keys, environment.random, identity),

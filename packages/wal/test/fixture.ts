@@ -76,6 +76,12 @@ export async function readAll(wal: Wal, from?: number): Promise<WalRecord[]> {
   return records;
 }
 
+export async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
 /** Bytes that tell which record they belong to. */
 export function payloadOf(index: number, length: number): Uint8Array {
   const payload = new Uint8Array(length);

@@ -1,4 +1,3 @@
-import { AssertionFailure } from "@kvs/env";
 import { expect, test } from "vitest";
 
 import { type Wal } from "../src/index.ts";
@@ -42,18 +41,29 @@ test("a claim has a name of its own, moves forward, and lies within the log", as
   const wal = await filled();
   const claim = wal.retain("one", 500);
   expect(claim.name).toBe("one");
-  expect(() => wal.retain("one")).toThrow(AssertionFailure);
+  expect(() => wal.retain("one")).toThrow("BAD_ARGUMENT");
   expect(() => {
     claim.position = 400;
-  }).toThrow(AssertionFailure);
+  }).toThrow("BAD_ARGUMENT");
   expect(() => {
     claim.position = 600.5;
-  }).toThrow(AssertionFailure);
+  }).toThrow("BAD_ARGUMENT");
   claim.position = 3000;
   expect(claim.position).toBe(3000);
   await wal.truncateBefore();
   expect(() => wal.retain("two", 100)).toThrow(walErrorObject("WAL_TRUNCATED"));
   await wal.close();
+});
+
+test("releasing a claim twice leaves a newer claim with the same name in place", async () => {
+  const wal = await filled();
+  const old = wal.retain("one");
+  old.release();
+  wal.retain("one", 500);
+
+  old.release();
+
+  expect(wal.heldFrom).toBe(500);
 });
 
 function walErrorObject(code: string): Error {

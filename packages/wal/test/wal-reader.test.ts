@@ -29,6 +29,16 @@ test("a sealed record cannot be hidden by making it look like the rest of a drop
   await expect(readAll(forged)).rejects.toEqual(walError("WAL_NOT_AUTHENTIC"));
 });
 
+test("a second call on a reader fails with WAL_BUSY until the first has finished", async () => {
+  const wal = await openWal(newStorage());
+  await wal.write(payloadOf(1, 60));
+  const reader = wal.scan();
+
+  const results = await Promise.allSettled([reader.nextBatch(), reader.nextBatch()]);
+
+  expect(results).toMatchObject([{ value: [{ kind: 1 }] }, { reason: { code: "WAL_BUSY" } }]);
+});
+
 test("a sealed log whose head continues a dropped record reads from the next one", async () => {
   const storage = newStorage();
   const keys = new TestKeys();

@@ -1,4 +1,3 @@
-import { AssertionFailure } from "@kvs/env";
 import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { expect, test } from "vitest";
 
@@ -96,7 +95,8 @@ test("truncateAfter cuts what is durable and what is buffered, for good", async 
   const lost = wal.append(8, payloadOf(8, 10));
   const waiting = wal.sync(lost);
   const cutting = wal.truncateAfter(lsns[1]!);
-  expect(() => wal.append(9, payloadOf(9, 10))).toThrow(AssertionFailure);
+  expect(() => wal.append(9, payloadOf(9, 10))).toThrow("WAL_BUSY");
+  await expect(wal.truncateAfter(lsns[0]!)).rejects.toEqual(walError("WAL_BUSY"));
   await Promise.allSettled([waiting]);
   await cutting;
   expect(wal.endLsn).toBe(lsns[1]);
@@ -124,7 +124,19 @@ test("who waits for a record that is cut off is told so", async () => {
   expect((await readAll(wal)).map(({ kind }) => kind)).toEqual([1]);
 });
 
-test("an empty log can be cut to nothing, and a cut inside a record is a bug", async () => {
+test("close waits for a running truncateAfter", async () => {
+  const storage = newStorage();
+  const wal = await openWal(storage);
+  const kept = wal.append(1, payloadOf(1, 100));
+  await wal.write(payloadOf(2, 100));
+
+  await Promise.all([wal.truncateAfter(kept), wal.close()]);
+
+  expect(() => wal.append(1, payloadOf(3, 100))).toThrow("WAL_CLOSED");
+  expect((await openWal(storage)).endLsn).toBe(kept);
+});
+
+test("an empty log can be cut to nothing, and a cut inside a record is refused", async () => {
   const wal = await openWal(newStorage());
   const origin = wal.endLsn;
   wal.append(1, payloadOf(1, 100));
@@ -134,5 +146,5 @@ test("an empty log can be cut to nothing, and a cut inside a record is a bug", a
   wal.append(2, payloadOf(2, 100));
   await wal.sync();
   expect((await readAll(wal)).map(({ kind }) => kind)).toEqual([2]);
-  await expect(wal.truncateAfter(origin + 50)).rejects.toThrow(AssertionFailure);
+  await expect(wal.truncateAfter(origin + 50)).rejects.toThrow("BAD_ARGUMENT");
 });

@@ -1,5 +1,4 @@
 import { compareBytes } from "@kvs/codec";
-import { AssertionFailure } from "@kvs/env";
 import { type DiskCall } from "@kvs/sim";
 import { expect, test } from "vitest";
 
@@ -102,8 +101,8 @@ test("kinds outside 1 to 255 and lengths outside the payload are refused", async
   expect(() => wal.append(256, new Uint8Array(1))).toThrow("BAD_ARGUMENT");
   expect(() => wal.append(1, new Uint8Array(1), 2)).toThrow("BAD_ARGUMENT");
   await expect(async () => wal.sync(wal.endLsn + 1)).rejects.toThrow("BAD_ARGUMENT");
-  expect(() => toLsn(-1)).toThrow(AssertionFailure);
-  expect(() => toLsn(2 ** 53)).toThrow(AssertionFailure);
+  expect(() => toLsn(-1)).toThrow("BAD_ARGUMENT");
+  expect(() => toLsn(2 ** 53)).toThrow("BAD_ARGUMENT");
 });
 
 test("options outside their ranges are refused", async () => {
@@ -233,7 +232,7 @@ test("a record can be read by its start, before it is durable and after", async 
   await check();
   await wal.sync();
   await check();
-  await expect(wal.read(starts[3]! + 1)).rejects.toEqual(walError("WAL_DAMAGED"));
+  await expect(wal.read(starts[3]! + 1)).rejects.toEqual(walError("BAD_ARGUMENT"));
 });
 
 test("a reader ends at the durable end, and goes on when it has moved", async () => {

@@ -1,8 +1,9 @@
-import { requirePath } from "@kvs/env/internal";
+import { requireObject } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
-import { type WalOptions } from "../src/wal-options.ts";
+import { type WalOptions, resolveWalOptions } from "../src/wal-options.ts";
 import { Wal } from "../src/wal.ts";
 
+/** The options of `openWal`. */
 export type OpenWalOptions = Omit<WalOptions, "path">;
 
 /** A segment is filled with zeros when it is made, so a new log begins with a short one. */
@@ -18,19 +19,20 @@ const GROWING_SEGMENTS = { smallestSegmentBytes: 64 << 10 };
  * @example
  * ```ts
  * const wal = await openWal("./log");
- * wal.append(1, new TextEncoder().encode("deposit 100"));
- * await wal.sync();
+ * await wal.write(new TextEncoder().encode("deposit 100"));
  * await wal.close();
  * ```
  */
 export async function openWal(path: string, options: OpenWalOptions = {}): Promise<Wal> {
-  requirePath(path);
+  requireObject("options", options);
+  const defaults = options.segmentBytes === undefined ? GROWING_SEGMENTS : {};
+  const walOptions = { ...defaults, ...options, path };
+  resolveWalOptions(walOptions); // rejects wrong options before the folder is created
   const environment = createNodeEnvironment();
   await environment.disk.makeDirectory(path);
   const lock = await environment.disk.lock(`${path}/lock`);
   try {
-    const defaults = options.segmentBytes === undefined ? GROWING_SEGMENTS : {};
-    const wal = await Wal.open(environment, { ...defaults, ...options, path });
+    const wal = await Wal.open(environment, walOptions);
     const closeFiles = wal.close.bind(wal);
     wal.close = () => closeFiles().finally(() => lock.release());
     return wal;
