@@ -98,17 +98,21 @@ export async function findStartBefore(
   return undefined;
 }
 
-/** Returns the value of `Wal.lastStart` for a log that ends at `end`: `end` itself if no record is found. */
+/**
+ * Returns the value of `Wal.lastStart` after a cut at `end`, which is `end` itself if no record is found.
+ *
+ * @param group The group that holds the byte before `end`, if that byte is still buffered.
+ */
 export async function findLastStart(
   segments: SegmentSet,
   end: number,
-  group?: Group,
+  group: Group | undefined,
 ): Promise<number> {
   if (group !== undefined) return findBufferedStartBefore(group, end, segments.geometry);
   try {
     return (await findStartBefore(segments, end)) ?? end;
   } catch (error) {
-    // An unreadable old record must not prevent an open or a cut. `Wal.last` reports the error.
+    // An unreadable old record must not prevent a cut. `Wal.last` reports the error.
     if (isKvsError(error)) return end;
     throw error;
   }

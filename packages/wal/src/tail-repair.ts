@@ -78,10 +78,7 @@ export async function findTail(
   hooks: TestHooks,
   knownRecord?: number,
 ): Promise<Tail> {
-  const start = await findWalkStart(source, knownRecord);
-  const mayBeginInside = start.from === source.headBase + SEGMENT_HEADER_BYTES;
-  const cursor = new LogCursor({ source, from: start.from, mayBeginInside });
-  const { rejection, provenLsn, lastStart } = await walkToEnd(cursor, start.provenLsn);
+  const { cursor, rejection, provenLsn, lastStart } = await walkTail(source, knownRecord);
   const search = new Lookahead(source, cursor.position, cursor.epoch);
   const proof = await search.run();
   if (proof !== undefined) {
@@ -116,6 +113,29 @@ export function damagedAt(
   return damaged(what, { ...details, found: found ?? reason });
 }
 
+/** What a walk to the end of the log has found. */
+interface Walk extends Pick<Tail, "rejection" | "lastStart"> {
+  readonly cursor: LogCursor;
+  readonly provenLsn: number;
+}
+
+/**
+ * Walks to the end of the log. If the walk begins a segment and finds only a torn record or block,
+ * it is repeated from an earlier segment. The log must not end right behind a segment's header: the
+ * header names the end of the previous record, so a record appended there would be unreadable.
+ */
+async function walkTail(source: TailSource, knownRecord: number | undefined): Promise<Walk> {
+  const { geometry, headBase } = source;
+  for (let lastBase = source.lastBegunBase(); ;) {
+    const { from, provenLsn } = await findWalkStart(source, lastBase, knownRecord);
+    const isHead = from === headBase + SEGMENT_HEADER_BYTES;
+    const cursor = new LogCursor({ source, from, mayBeginInside: isHead });
+    const walk = await walkToEnd(cursor, provenLsn);
+    if (isHead || !geometry.isFirstInSegment(cursor.recordLsn)) return walk;
+    lastBase = geometry.baseBefore(geometry.baseOf(from));
+  }
+}
+
 /** Where a walk begins, and what is known to be durable before it has seen anything. */
 interface WalkStart {
   readonly from: number;
@@ -126,9 +146,13 @@ interface WalkStart {
  * The known record, or else the newest segment whose first fragment begins a record: what lies before it was durable
  * before that segment was begun. Else the head.
  */
-async function findWalkStart(source: TailSource, knownRecord = -1): Promise<WalkStart> {
+async function findWalkStart(
+  source: TailSource,
+  lastBase: number,
+  knownRecord = -1,
+): Promise<WalkStart> {
   const { geometry, headBase } = source;
-  for (let base = source.lastBegunBase(); ; base = geometry.baseBefore(base)) {
+  for (let base = lastBase; ; base = geometry.baseBefore(base)) {
     const from = base + SEGMENT_HEADER_BYTES;
     const isKnownHere = knownRecord > from && knownRecord < geometry.endOf(base);
     // A walk from the middle of a segment does not look at its header.
@@ -147,16 +171,13 @@ async function isFragment(options: CursorOptions): Promise<boolean> {
   return step.type === "fragment";
 }
 
-async function walkToEnd(
-  cursor: LogCursor,
-  provenAtStart: number,
-): Promise<Pick<Tail, "rejection" | "lastStart"> & { readonly provenLsn: number }> {
+async function walkToEnd(cursor: LogCursor, provenAtStart: number): Promise<Walk> {
   let provenLsn = provenAtStart;
   let openStart: number | undefined;
   let lastStart: number | undefined;
   for (;;) {
     const step = cursor.step() ?? (await cursor.next());
-    if (step.type === "rejection") return { rejection: step, provenLsn, lastStart };
+    if (step.type === "rejection") return { cursor, rejection: step, provenLsn, lastStart };
     if ((step.flags & FIRST_FRAGMENT) !== 0) openStart = step.start;
     if (cursor.recordLsn === step.lsn) lastStart = openStart;
     provenLsn = Math.max(provenLsn, step.start - step.syncedDistance);

@@ -17,7 +17,6 @@ import { KeyUsage } from "./key-usage.ts";
 import { LogSpace, type SpaceRequest, failureOf } from "./log-space.ts";
 import { type Lsn, toLsn } from "./geometry.ts";
 import { type OpenLog, openLog } from "./open-log.ts";
-import { findLastStart } from "./record-boundary.ts";
 import { RecordCompressor } from "./record-compression.ts";
 import { FRAGMENT_HEADER_BYTES, SEAL_BYTES } from "./record-format.ts";
 import { RecordLookup } from "./record-lookup.ts";
@@ -699,8 +698,7 @@ async function openParts(
   const { segments, tail } = log;
   try {
     const keyUsage: KeyUsage = new KeyUsage(segments, () => Math.min(tail.lsn, commit.durableLsn));
-    const lastStart = tail.lastStart ?? (await findLastStart(segments, tail.lsn));
-    const buffer = newBuffer({ environment, options, keyUsage }, log, lastStart);
+    const buffer = newBuffer({ environment, options, keyUsage }, log);
     const commit: GroupCommit = new GroupCommit(environment, segments, buffer);
     const base = { environment, options, segments, buffer, commit, keyUsage };
     const endLsn = (): number => buffer.lsn;
@@ -762,7 +760,6 @@ function newTruncation(
 function newBuffer(
   setting: Pick<WalDependencies, "environment" | "options" | "keyUsage">,
   { segments, tail }: OpenLog,
-  lastStart: number,
 ): AppendBuffer {
   const { environment, options, keyUsage } = setting;
   const { keys, compression } = options;
@@ -772,7 +769,7 @@ function newBuffer(
     geometry,
     identity,
     lsn: tail.lsn,
-    lastStart,
+    lastStart: tail.lastStart ?? tail.lsn,
     epoch: tail.epoch + 1,
     groupBytesMax: isSmall ? SMALL_GROUP_BYTES : GROUP_BYTES_MAX,
     sealer: keys && new FragmentSealer(keys, environment.random, identity),

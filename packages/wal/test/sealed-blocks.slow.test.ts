@@ -181,7 +181,7 @@ test("a cut between records of a block is refused, and one at its end is not", a
   const storage = newStorage();
   const wal = await openWal(storage, inBlocks());
   const records = appendAll(wal, 4);
-  const between = "a cut is where a block of sealed records ends";
+  const between = "position must be the end of a block";
   await expect(wal.truncateAfter(records[1]!.lsn)).rejects.toThrow(between);
   await wal.sync();
   appendAll(wal, 2);

@@ -138,3 +138,23 @@ test("leftovers of interrupted work are removed at open", async () => {
   await wal.close();
   expect(await checkWal(environmentOn(storage), PATH)).toMatchObject({ state: "clean" });
 });
+
+test("after a crash tears the first record of a segment, later records survive reopening", async () => {
+  const storage = newStorage();
+  const first = await openWal(storage, SMALL_SEGMENTS);
+  const kept = first.append(1, payloadOf(1, 900));
+  await first.sync();
+  first.append(2, payloadOf(2, 1500)); // begins the second segment, and ends in the third
+  await first.close();
+  storage.overwrite("log/00000000000000002048.wal", 0, new Uint8Array(1024));
+
+  const { state } = await checkWal(environmentOn(storage), PATH);
+  const second = await openWal(storage, SMALL_SEGMENTS);
+  const { endLsn } = second;
+  second.append(3, payloadOf(3, 50));
+  await second.close();
+
+  const records = await readAll(await openWal(storage, SMALL_SEGMENTS));
+  expect(records.map(({ kind }) => kind)).toEqual([1, 3]);
+  expect([state, endLsn]).toEqual(["torn", kept]);
+});
