@@ -25,7 +25,7 @@ export function closestName(name: string, known: readonly string[]): string | un
  * Source: Damerau, "A technique for computer detection and correction of spelling errors" (1964),
  * as optimal string alignment.
  */
-function editDistance(left: string, right: string): number {
+export function editDistance(left: string, right: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: right.length + 1 }, (_, column) => column);
   for (let line = 1; line <= left.length; line++) {

@@ -10,4 +10,23 @@ export {
   requireOneOf,
   requirePath,
 } from "./arguments.ts";
+export {
+  type CallChecks,
+  type Check,
+  type Checks,
+  aBoolean,
+  aString,
+  aSynchronousFunction,
+  anIterable,
+  definedOptions,
+  integerFrom,
+  numberFrom,
+  objectWith,
+  oneOf,
+  optional,
+  optionsOf,
+  satisfying,
+  secretObjectWith,
+  withChecks,
+} from "./call-checks.ts";
 export { readFile, replaceFile } from "./small-files.ts";
