@@ -101,7 +101,7 @@ const LONG_OFFSETS = [
   SWEPT_OFFSET,
 ];
 /** Regions that page ids can count. */
-const REGIONS_MAX: number = Math.ceil(TWO_32 / BITMAP_BITS);
+export const REGIONS_MAX: number = Math.ceil(TWO_32 / BITMAP_BITS);
 
 /** The page that the copy with this sequence number is written to. */
 export function headerPageOf(sequence: number): PageId {

@@ -97,6 +97,11 @@ export class FrameCache extends ManyFields {
     return this.#table.get(id);
   }
 
+  /** The page in a frame; `undefined` if the frame holds none, or does not exist. */
+  pageIn(frame: Frame): PageId | undefined {
+    return this.#state[frame] === RESIDENT ? (this.pageOf[frame] as PageId) : undefined;
+  }
+
   get freeCount(): number {
     return this.#listedCount + this.frameCount - this.#touchedCount;
   }

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { badArgument } from "@kvs/env/internal";
 
 declare const pageIdBrand: unique symbol;
 declare const lsnBrand: unique symbol;
@@ -18,14 +18,15 @@ export const NO_PAGE: PageId = 0 as PageId;
 /** Page ids are 32 bits wide. */
 export const FILE_PAGES_MAX: number = 2 ** 32;
 
-/** Names the page with this number. */
+/** Names the page with this number. @throws {KvsError} `BAD_ARGUMENT`. */
 export function toPageId(value: number): PageId {
-  assert(value >>> 0 === value, "a page id is an integer in [0, 2^32)");
+  if (value >>> 0 !== value) throw badArgument("a page id", "an integer in [0, 2^32)", value);
   return value as PageId;
 }
 
-/** Names this position of the log. */
+/** Names this position of the log. @throws {KvsError} `BAD_ARGUMENT`. */
 export function toPageLsn(value: number): PageLsn {
-  assert(Number.isSafeInteger(value) && value >= 0, "an LSN is an integer in [0, 2^53)");
+  if (!Number.isSafeInteger(value) || value < 0)
+    throw badArgument("an LSN", "an integer in [0, 2^53)", value);
   return value as PageLsn;
 }

@@ -176,6 +176,11 @@ export class Pager {
     return this.#cache.fetch(id, view) !== ABSENT;
   }
 
+  /** The id of the page in this frame; `undefined` if the frame holds none. */
+  pageIn(frame: Frame): PageId | undefined {
+    return this.#cache.pageIn(frame);
+  }
+
   /** Points `view` at the page in this frame. */
   point(frame: Frame, view: PageView): void {
     this.#cache.memory.point(frame, view);

@@ -35,9 +35,9 @@ test("a pageLsn is a safe integer of any size", () => {
 
 test("what is no page id or no LSN is refused", () => {
   for (const value of [-1, 0.5, 2 ** 32, Number.NaN]) {
-    expect(() => toPageId(value)).toThrow("a page id is an integer in [0, 2^32)");
+    expect(() => toPageId(value)).toThrow("a page id must be an integer in [0, 2^32)");
   }
   for (const value of [-1, 0.5, 2 ** 53, Number.NaN]) {
-    expect(() => toPageLsn(value)).toThrow("an LSN is an integer in [0, 2^53)");
+    expect(() => toPageLsn(value)).toThrow("an LSN must be an integer in [0, 2^53)");
   }
 });

@@ -1,11 +1,13 @@
 import { type Environment, syncParents } from "@kvs/env";
-import { requirePath } from "@kvs/env/internal";
+import { definedOptions, requirePath } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { noLog } from "../src/log-gate.ts";
 import { createPageFile } from "../src/page-file.ts";
 import { NO_PAGE, toPageLsn } from "../src/page-id.ts";
+import { closed } from "../src/pager-error.ts";
 import { type PagerOptions } from "../src/pager-options.ts";
 import { Pager } from "../src/pager.ts";
+import { checkOpenOptions, checkPager, checkedGate } from "./pager-checks.ts";
 
 /** By default pages wait for no log, and `fileId` and `epoch` are 1. */
 export type OpenPagerOptions = Partial<Omit<PagerOptions, "path" | "readOnly">>;
@@ -14,7 +16,7 @@ export type OpenPagerOptions = Partial<Omit<PagerOptions, "path" | "readOnly">>;
  * Opens the page file in a folder, or makes one that holds only its header. The folder stays locked until the pager is closed.
  *
  * @param path A folder of its own, made if absent. The file in it is called `pages`.
- * @throws {KvsError} `DISK_LOCKED` if the file is open, in this process or another; as `Pager.open`.
+ * @throws {KvsError} `DISK_LOCKED` if the file is open, in this process or another; `BAD_ARGUMENT`; as `Pager.open`.
  *
  * @example
  * ```ts
@@ -25,9 +27,11 @@ export type OpenPagerOptions = Partial<Omit<PagerOptions, "path" | "readOnly">>;
  */
 export async function openPager(path: string, options: OpenPagerOptions = {}): Promise<Pager> {
   requirePath(path);
+  checkOpenOptions("options", options);
   const environment = createNodeEnvironment();
   const { disk } = environment;
-  const settings = { gate: noLog, fileId: 1, epoch: 1, ...options, path: `${path}/pages` };
+  const gate = options.gate === undefined ? noLog : checkedGate(options.gate);
+  const settings = { fileId: 1, epoch: 1, ...definedOptions(options), gate, path: `${path}/pages` };
   await disk.makeDirectory(path);
   const lock = await disk.lock(`${path}/lock`);
   try {
@@ -40,6 +44,9 @@ export async function openPager(path: string, options: OpenPagerOptions = {}): P
     let closing: Promise<void> | undefined;
     // A second `Pager.close` returns at once, and must not release the lock while the first still waits for writes.
     pager.close = () => (closing ??= closeFile().finally(() => lock.release()));
+    checkPager(pager, environment.hooks, () => {
+      if (closing !== undefined) throw closed(settings.path);
+    });
     return pager;
   } catch (error) {
     await lock.release();
