@@ -1,5 +1,5 @@
 import { ByteWriter } from "@kvs/codec";
-import { requireBytes } from "@kvs/env/internal";
+import { requireBytes, requireObject } from "@kvs/env/internal";
 import { btreeError } from "./btree-error.ts";
 import { type BulkLoad } from "./bulk-load.ts";
 import { TREE_VALUE_BYTES_MAX, isLongValue, writeOverflow } from "./overflow-value.ts";
@@ -66,6 +66,7 @@ class RowFeed {
 
   /** Takes an entry. Returns false if `goOn` has to follow. */
   take(entry: MapEntry): boolean {
+    requireObject("each entry", entry);
     const { key, value } = entry;
     requireBytes("key", key);
     requireBytes("value", value);

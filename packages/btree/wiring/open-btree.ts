@@ -1,4 +1,13 @@
-import { NO_PAGE } from "@kvs/pager";
+import { KvsError } from "@kvs/env";
+import {
+  aBoolean,
+  anIterable,
+  numberFrom,
+  optionsOf,
+  requireBytes,
+  withChecks,
+} from "@kvs/env/internal";
+import { NO_PAGE, Pager } from "@kvs/pager";
 import { type OpenPagerOptions, openPager } from "@kvs/pager/node";
 import { BTree } from "../src/btree.ts";
 
@@ -8,6 +17,7 @@ export type OpenBTreeOptions = Pick<OpenPagerOptions, "memoryBytes">;
 export interface OpenedBTree extends BTree, AsyncDisposable {
   /**
    * Flushes the tree, closes its file and unlocks its folder. A second call waits for the first.
+   * Changes that were called before are saved, and later calls fail with `PAGER_CLOSED`.
    *
    * @throws {KvsError} as `flush`; the file is closed all the same.
    */
@@ -19,7 +29,7 @@ export interface OpenedBTree extends BTree, AsyncDisposable {
  *
  * @param path A folder of its own, made if absent.
  * @throws {KvsError} `DISK_LOCKED` if the tree is open, in this process or another; `BTREE_NOT_CLEAN` if a process ended
- *   between a change and the next `flush` or `close`; as `Pager.open`.
+ *   between a change and the next `flush` or `close`; `BAD_ARGUMENT`; as `Pager.open`.
  *
  * @example
  * ```ts
@@ -33,14 +43,42 @@ export async function openBTree(
   options: OpenBTreeOptions = {},
 ): Promise<OpenedBTree> {
   const pager = await openPager(path, options);
+  // The tree passes only valid arguments, and calls the pager for each page that it visits.
+  Object.setPrototypeOf(pager, Pager.prototype);
   try {
     const isNew = pager.header.catalogRoot === NO_PAGE;
     const tree = await (isNew ? BTree.create(pager) : BTree.open(pager));
     let closing: Promise<void> | undefined;
     const close = (): Promise<void> => (closing ??= tree.flush().finally(() => pager.close()));
+    addChecks(tree, () => {
+      if (closing !== undefined) throw closedError(path);
+    });
     return Object.assign(tree, { close, [Symbol.asyncDispose]: close });
   } catch (error) {
     await pager.close();
     throw error;
   }
+}
+
+const scanOptions = optionsOf(
+  { gte: requireBytes, lt: requireBytes, reverse: aBoolean, limit: numberFrom(0) },
+  { start: ["gte"], from: ["gte"], prefix: ["gte"], end: ["lt"], to: ["lt"] },
+);
+
+/**
+ * Adds the checks that `BTree` does not make itself. A change after `close` would mark the file as
+ * unfinished behind the last flush, and the tree could not be opened again.
+ */
+function addChecks(tree: BTree, requireOpen: () => void): void {
+  const prototype = withChecks(BTree.prototype, {
+    requireOpen,
+    throwing: { scan: { options: scanOptions } },
+    rejecting: { get: {}, put: {}, delete: {}, load: { entries: anIterable }, check: {} },
+  });
+  Object.setPrototypeOf(tree, prototype);
+}
+
+function closedError(path: string): KvsError {
+  const message = `the tree in ${path} is closed; open it again`;
+  return new KvsError("PAGER_CLOSED", message, { outcome: "none", details: { path } });
 }
