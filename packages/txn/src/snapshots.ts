@@ -26,6 +26,11 @@ export class Snapshot {
     return this.#registry.share(this.timestamp);
   }
 
+  /** Whether both are views of one store, opened since it was opened last. */
+  hasSameStore(other: Snapshot): boolean {
+    return this.#registry === other.#registry;
+  }
+
   /** Lets its versions go. A second call does nothing. */
   close(): void {
     if (!this.#isOpen) return;

@@ -1,5 +1,5 @@
-import { type KeyProvider, assert } from "@kvs/env";
-import { badArgument, requirePath } from "@kvs/env/internal";
+import { type KeyProvider } from "@kvs/env";
+import { badArgument, requireInteger, requirePath } from "@kvs/env/internal";
 import { type WalArchive } from "@kvs/wal";
 import type { CommitStreamOptions } from "./commit/commit-stream.ts";
 import { HISTORY_MS_MAX } from "./history.ts";
@@ -122,17 +122,13 @@ export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions
   };
   if (!(resolved.memoryBytes >= 4 * 4096))
     throw badArgument("memoryBytes", "a number of at least 16384", resolved.memoryBytes);
-  const { historyMs = 0 } = options;
-  const isWindow = Number.isInteger(historyMs) && historyMs >= 0 && historyMs <= HISTORY_MS_MAX;
-  assert(isWindow, "history lasts whole milliseconds, and at most a year");
-  assert((options.historyBytes ?? 1) > 0, "history may take some bytes");
-  const hasOwnLog = !resolved.isReplicated || options.commitStream === undefined;
-  assert(hasOwnLog, "the commit stream of a replicated store is the log that it follows");
-  const passesCommits =
-    resolved.isReplicated || (options.archive ?? options.commitStream) !== undefined;
-  assert(
-    !resolved.readOnly || !passesCommits,
-    "a store that only reads has no commits to take or to pass on",
-  );
+  const { historyMs = 0, historyBytes = Infinity, commitStream } = options;
+  requireInteger("historyMs", historyMs, 0, HISTORY_MS_MAX);
+  if (!(historyBytes > 0)) throw badArgument("historyBytes", "a positive number", historyBytes);
+  if (resolved.isReplicated && commitStream !== undefined)
+    throw badArgument("commitStream", "absent with `isReplicated`", commitStream);
+  const passesCommits = resolved.isReplicated || (options.archive ?? commitStream) !== undefined;
+  if (resolved.readOnly && passesCommits)
+    throw badArgument("readOnly", "false with `archive`, `commitStream` or `isReplicated`", true);
   return resolved;
 }

@@ -249,6 +249,9 @@ export class Store implements CommitPipe, AsyncDisposable {
   /**
    * Applies mutations, all or nothing. Of several mutations of one key the last one counts.
    *
+   * On a store from `openStore`, the batch waits for the locks of transactions, and can fail with `TXN_LOCK_TIMEOUT`.
+   * A store from `Store.open` knows no transactions: once you add `Transactions`, write only through them.
+   *
    * @returns When they are durable: the timestamp under which they are visible from now on.
    * @throws {KvsError} `TXN_KEY_TOO_LARGE`, `TXN_VALUE_TOO_LARGE`, `TXN_BATCH_TOO_LARGE`,
    *   `TXN_UNKNOWN_TREE`, `TXN_CLOSED`; `TXN_OVERLOADED`, `DISK_FULL`, `WAL_DISK_FULL` (retryable);
@@ -432,7 +435,7 @@ export class Store implements CommitPipe, AsyncDisposable {
    * Fills an empty tree from entries in ascending order of their keys: several times faster than
    * batches, and pages are nearly full. One batch: all or nothing. Writers of the whole store wait until
    * it is done, so a source that is slow holds them up; readers do not wait, and see nothing of it
-   * before.
+   * before. It treats transactions as `batch` does, as if it wrote every key of the tree.
    *
    * @throws {KvsError} `TXN_TREE_NOT_EMPTY`, `BTREE_NOT_SORTED`; as `batch`. Nothing changed.
    */

@@ -17,7 +17,7 @@ import { type TimestampSource } from "./timestamp.ts";
 import { withoutEffect } from "./txn-error.ts";
 
 /** The longest name of a tree, in UTF-8. */
-const NAME_BYTES_MAX = 256;
+export const NAME_BYTES_MAX = 256;
 /** What making a tree writes, counted as a batch: a row with its name. */
 const TREE_BYTES_MAX = 2 * NAME_BYTES_MAX;
 

@@ -18,9 +18,9 @@ import { txnError, withoutEffect } from "../txn-error.ts";
 type ApplyListener = Pick<CommitListener, "onApplied">;
 
 /** Batches that wait for their turn hold so many bytes at most: two of the longest. */
-const WAITING_BYTES_MAX: number = 2 * BATCH_BYTES_MAX;
+export const WAITING_BYTES_MAX: number = 2 * BATCH_BYTES_MAX;
 /** What a waiting batch holds besides its bytes. */
-const WAITING_BATCH_BYTES = 512;
+export const WAITING_BATCH_BYTES = 512;
 
 export interface BatchQueueDependencies {
   readonly clock: Clock;
@@ -315,7 +315,7 @@ export class BatchQueue {
   }
 }
 
-function overloaded(): Error {
+export function overloaded(): Error {
   const message = "too many batches wait for their turn; repeat this one later";
   return txnError("TXN_OVERLOADED", message, { retryable: true });
 }

@@ -89,6 +89,7 @@ import {
   evaluationResult,
   isLong,
   outdatedCatalog,
+  secondaryLockKey,
 } from "../transactions/evaluation.ts";
 import type { HotKeys } from "../transactions/hot-keys.ts";
 import {
@@ -122,8 +123,8 @@ export class CommitPipeline {
   readonly inFlight: InFlightWrites = new InFlightWrites();
   /** See `Transactions.observeWrites`. */
   observers: readonly ((lockKeys: readonly string[]) => void)[] = [];
+  readonly blindWrites: BlindWrites;
   readonly #deps: CommitPipelineDependencies;
-  readonly #blindWrites: BlindWrites;
   readonly #turns: TurnBudget;
   readonly #encoder = new ByteWriter({ initialBytes: 4096 });
   /** Up to this timestamp a crash may take back what is applied, though no writer waits for it any more. */
@@ -131,7 +132,7 @@ export class CommitPipeline {
 
   constructor(deps: CommitPipelineDependencies) {
     this.#deps = deps;
-    this.#blindWrites = new BlindWrites(deps);
+    this.blindWrites = new BlindWrites(deps);
     this.#turns = TurnBudget.of(deps.clock);
   }
 
@@ -324,7 +325,7 @@ export class CommitPipeline {
     if (!locks.isEmpty && !locks.isFree(lockKeyOf(MAIN_TREE, key))) return undefined;
     shortcut.noteTaken();
     const listener = new BlindWrite(this, key, this.inFlight.begin());
-    this.#blindWrites.add(listener);
+    this.blindWrites.add(listener);
     const keys = NO_KEYS;
     const commit = { batch, keys, number, dependency: undefined, history: undefined, listener };
     log.appendBlind(withSpans(commit, span));
@@ -338,7 +339,7 @@ export class CommitPipeline {
 
   /** Gives the blind writes in flight the locks and the entries in the conflict window that they have skipped. */
   lockBlindWrites(): void {
-    this.#blindWrites.lockAll();
+    this.blindWrites.lockAll();
   }
 
   // Stage: order
@@ -495,7 +496,7 @@ export class CommitPipeline {
     const lockKeys = [...write.lockKeys];
     try {
       for (const key of secondary.keys) {
-        const lockKey = lockKeyOf(MAIN_TREE, key);
+        const lockKey = secondaryLockKey(secondary, key);
         if (lockKeys.push(lockKey) % SLICE_KEYS === 0) await this.#turns.wait();
         const locking = write.lockSecondary(lockKey);
         if (locking !== undefined) await this.#untilLocked(write, locking);
@@ -719,7 +720,7 @@ export class CommitPipeline {
       this.#fail(write.locked!.entry, error);
     } else if (write.locked !== undefined) this.#publish(write.locked.entry, version);
     this.inFlight.end(write.isCounted);
-    this.#blindWrites.remove(write);
+    this.blindWrites.remove(write);
     if (write.locked !== undefined) this.#deps.onEnded();
   }
 

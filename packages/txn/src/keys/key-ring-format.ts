@@ -63,8 +63,8 @@ export interface RingSeal {
 export const RING_ENTRIES_MAX = 256;
 /** A ring of so many entries is far below this. */
 export const RING_BYTES_MAX: number = 1 << 20;
-const MASTER_NAME_BYTES_MAX = 64;
-const WRAPPED_BYTES_MAX = 1024;
+export const MASTER_NAME_BYTES_MAX = 64;
+export const WRAPPED_BYTES_MAX = 1024;
 const VERSION = 1;
 const FLAG_ALL_SEALED = 1;
 const MAGIC: readonly number[] = [0x4b, 0x56, 0x53, 0x4b, 0x45, 0x59, 0x53, 0x0a];

@@ -1,3 +1,4 @@
+import { utf8Length } from "@kvs/codec";
 import {
   type Cipher,
   type DataKeys,
@@ -9,7 +10,15 @@ import {
   NonceSequence,
   assert,
   readFullyAt,
+  type WrappedKey,
 } from "@kvs/env";
+import {
+  badArgument,
+  isBytes,
+  requireInteger,
+  satisfying,
+  secretObjectWith,
+} from "@kvs/env/internal";
 import { Pager } from "@kvs/pager";
 import {
   type KeyState,
@@ -21,6 +30,8 @@ import {
   damagedKeys,
   decodeRing,
   encodeRing,
+  MASTER_NAME_BYTES_MAX,
+  WRAPPED_BYTES_MAX,
 } from "./key-ring-format.ts";
 import { replaceFile, storePaths } from "../store-files.ts";
 import { txnError } from "../txn-error.ts";
@@ -153,7 +164,7 @@ export class KeyRing implements DataKeys {
       if (live.length >= LIVE_KEYS_MAX) throw tooManyKeys(live.length);
       const { random, ciphers, clock } = this.#environment;
       const key = random.fill(new Uint8Array(KEY_BYTES));
-      const wrapped = await this.#options.provider.wrap(key, this.#contextOf(id));
+      const wrapped = await this.#wrap(key, this.#contextOf(id));
       const cipher = ciphers.aes256Gcm(key);
       key.fill(0);
       const retired = entries.map((entry) =>
@@ -215,7 +226,7 @@ export class KeyRing implements DataKeys {
         const context = this.#contextOf(entry.id);
         const key = await provider.unwrap(entry.wrapped, context);
         try {
-          entries.push({ ...entry, wrapped: await provider.wrap(key, context) });
+          entries.push({ ...entry, wrapped: await this.#wrap(key, context) });
         } finally {
           key.fill(0);
         }
@@ -224,6 +235,13 @@ export class KeyRing implements DataKeys {
       await this.#replace({ ...this.#content, entries }, this.#currentId);
       return count;
     });
+  }
+
+  /** A wrong result would be stored in place of the only copy of the key, and the data would be lost at the next open. */
+  async #wrap(key: Uint8Array, context: KeyContext): Promise<WrappedKey> {
+    const wrapped = await this.#options.provider.wrap(key, context);
+    checkWrappedKey("the result of wrap", wrapped);
+    return wrapped;
   }
 
   #contextOf(keyId: number): KeyContext {
@@ -351,3 +369,15 @@ function tooManyKeys(count: number): Error {
     "let the rotations before come to their end, then repeat this one";
   return txnError("TXN_TOO_MANY_KEYS", message, { retryable: true });
 }
+
+const checkWrappedKey = secretObjectWith({
+  masterKeyName: satisfying(
+    `a string of at most ${MASTER_NAME_BYTES_MAX} bytes`,
+    (name) => typeof name === "string" && utf8Length(name) <= MASTER_NAME_BYTES_MAX,
+  ),
+  // The messages show only the type or the length, because the value may be a key.
+  bytes: (name, bytes) => {
+    if (!isBytes(bytes)) throw badArgument(name, "a Uint8Array or a Buffer", typeof bytes);
+    requireInteger(`${name}.length`, bytes.length, 1, WRAPPED_BYTES_MAX);
+  },
+});

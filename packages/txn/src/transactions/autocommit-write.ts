@@ -1,9 +1,8 @@
 import { type Clock, type KvsError, ManyFields, type Span, isKvsError, yieldTurn } from "@kvs/env";
-import { MAIN_TREE } from "../commit/batch-format.ts";
 import type { Commit, CommitDependency, CommitLog, Route } from "../commit/commit-log.ts";
 import type { Timestamp } from "../timestamp.ts";
 import type { TreeKey } from "./evaluation.ts";
-import { type LockKeySet, SEPARATE_LOCKS_MAX, type WrittenKeys, lockKeyOf } from "./lock-key.ts";
+import { type LockKeySet, SEPARATE_LOCKS_MAX, type WrittenKeys, lockKeyIn } from "./lock-key.ts";
 import type { LockOwner, LockTable } from "./lock-table.ts";
 import type { CallSite, Requester } from "./lock-wait.ts";
 import type { Proposal, ProposedRows } from "./proposed-rows.ts";
@@ -22,6 +21,9 @@ export interface WriteCall {
 
 /** The call of a write that no caller asked for, or that a caller's write needs. Other writes do not queue behind it. */
 export const UNORDERED: WriteCall = { isCounted: false, place: undefined };
+
+/** The route of a write that reads nothing. It may follow an undecided write even without `readsNewest`. */
+export const BLIND_ROUTE: Route = { number: undefined, log: undefined };
 
 /** What an autocommit write uses of the `CommitPipelineDependencies`. */
 export interface AutocommitWriteDependencies {
@@ -121,7 +123,7 @@ export class AutocommitWrite
 
   /** Following takes an entry for each key. A large write waits for the disk instead. */
   get mayFollow(): boolean {
-    return this.#deps.readsNewest && this.lockKeySet === undefined;
+    return (this.#deps.readsNewest || this.route === BLIND_ROUTE) && this.lockKeySet === undefined;
   }
 
   onVictim(error: KvsError): void {
@@ -261,10 +263,6 @@ export class AutocommitWrite
     this.#order?.forgetVictim(this);
     return true;
   }
-}
-
-function lockKeyIn({ tree, key }: TreeKey): string {
-  return lockKeyOf(tree ?? MAIN_TREE, key);
 }
 
 /** Noting a call site takes some microseconds, and all keys of a write have the same. */

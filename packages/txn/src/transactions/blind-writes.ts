@@ -1,7 +1,8 @@
 /**
  * Blind writes: puts of one key that have read nothing. Two of them cannot conflict, and the commit log keeps their order. So
  * while they are among themselves they need neither a lock nor an entry in the conflict window, and get both only when
- * somebody comes who could tell. This file keeps that account; their path is `CommitPipeline.writeBlind`.
+ * somebody comes who could tell. This file keeps that account; their path is `CommitPipeline.writeBlind`. The batches of
+ * direct-writes.ts are blind writes of several keys.
  *
  *   proposed ─────────────────────▶ committed: answered ──────────────────▶ published
  *       └── another asks for a lock, proposes, begins or watches ──▶ locked ──┘
@@ -46,23 +47,30 @@ export class BlindWrites {
   /** Gives the writes in flight their locks and their entries in the window. */
   lockAll(): void {
     if (this.#unlocked.length === 0) return;
-    const { locks, window, nextAge } = this.#deps;
     const writes = this.#unlocked;
     this.#unlocked = []; // first: asking for a lock calls this again
     this.#endedCount = 0;
     const holders = new Map<string, KeyHolder>();
     for (const write of writes) {
       if (write.isEnded) continue;
-      const lockKey = lockKeyOf(MAIN_TREE, write.key);
-      let holder = holders.get(lockKey);
-      if (holder === undefined) {
-        holders.set(lockKey, (holder = new KeyHolder(nextAge())));
-        const waiting = locks.acquire({ owner: holder, key: lockKey, timeoutMs: 0 });
-        assert(waiting === undefined, "the key of a blind write is free until it is locked");
-      }
-      holder.writeCount++;
-      write.locked = { holder, entry: window.note([lockKey]) };
+      const { keys } = write;
+      const lockKeys = typeof keys === "function" ? keys() : [lockKeyOf(MAIN_TREE, keys)];
+      const own = lockKeys.map((lockKey) => this.#hold(lockKey, holders));
+      write.locked = { holders: own, entry: this.#deps.window.note(lockKeys) };
     }
+  }
+
+  /** Counts one more write of a key, and locks the key for the first. */
+  #hold(lockKey: string, holders: Map<string, KeyHolder>): KeyHolder {
+    const { locks, nextAge } = this.#deps;
+    let holder = holders.get(lockKey);
+    if (holder === undefined) {
+      holders.set(lockKey, (holder = new KeyHolder(nextAge())));
+      const waiting = locks.acquire({ owner: holder, key: lockKey, timeoutMs: 0 });
+      assert(waiting === undefined, "the key of a blind write is free until it is locked");
+    }
+    holder.writeCount++;
+    return holder;
   }
 
   /** Forgets a write that is published or has failed, and unlocks its key if it was the last write of that key. */
@@ -71,7 +79,7 @@ export class BlindWrites {
     const { locked } = write;
     write.isEnded = true;
     if (locked !== undefined) {
-      if (--locked.holder.writeCount === 0) locks.releaseAll(locked.holder);
+      for (const holder of locked.holders) if (--holder.writeCount === 0) locks.releaseAll(holder);
     } else if (2 * ++this.#endedCount > this.#unlocked.length) {
       this.#unlocked = this.#unlocked.filter(isInFlight);
       this.#endedCount = 0;
@@ -83,18 +91,20 @@ export class BlindWrites {
 export class BlindWrite implements CommitListener {
   readonly #answer = Promise.withResolvers<Timestamp>();
   readonly answer: Promise<Timestamp> = this.#answer.promise;
-  readonly key: Uint8Array;
+  /** Its key in the main tree, or a function that computes the lock keys of its batch. */
+  readonly keys: Uint8Array | (() => readonly string[]);
   /** See `InFlightWrites.begin`. */
   readonly isCounted: boolean;
-  locked: { readonly holder: KeyHolder; readonly entry: WindowEntry } | undefined = undefined;
+  locked: { readonly holders: readonly KeyHolder[]; readonly entry: WindowEntry } | undefined =
+    undefined;
   isEnded = false;
   readonly #pipeline: CommitPipeline;
   /** Node.js reports a promise that is settled twice, which costs more than the first time. */
   #isAnswered = false;
 
-  constructor(pipeline: CommitPipeline, key: Uint8Array, isCounted: boolean) {
+  constructor(pipeline: CommitPipeline, keys: BlindWrite["keys"], isCounted: boolean) {
     this.#pipeline = pipeline;
-    this.key = key;
+    this.keys = keys;
     this.isCounted = isCounted;
   }
 

@@ -1,7 +1,13 @@
 import { FreshMap, assert, fairLevel } from "@kvs/env";
 import { type Timestamp } from "../timestamp.ts";
 import { ForgottenWrites, type KeySpaces, NO_SPACES } from "./forgotten-writes.ts";
-import { type LockKeyRange, type LockKeySet, isInRange, spaceOfLockKey } from "./lock-key.ts";
+import {
+  type LockKeyRange,
+  type LockKeySet,
+  isInRange,
+  spaceOfLockKey,
+  treeOfLockKey,
+} from "./lock-key.ts";
 import type { ReadSet } from "./read-set.ts";
 import { type WriteSet } from "./write-set.ts";
 
@@ -56,6 +62,8 @@ export class ConflictWindow {
   readonly #pinned = new Map<string, number>();
   /** Those of large prepared transactions. */
   readonly #pinnedSets = new Set<LockKeySet>();
+  /** By tree: the timestamp of its load, which counts as a write of all its keys. Undefined until the first load. */
+  #loads: Map<number, Timestamp> | undefined;
   #keyCount = 0;
   #sequence = 0;
   /** Whoever reads below it cannot be validated any more. */
@@ -128,6 +136,17 @@ export class ConflictWindow {
     }
   }
 
+  /**
+   * Notes that a tree was loaded at a timestamp, which is `Infinity` while the load is in progress.
+   *
+   * @returns The timestamp that was noted before, or 0.
+   */
+  noteLoad(tree: number, timestamp: Timestamp): Timestamp {
+    const before = this.#loads?.get(tree) ?? 0;
+    (this.#loads ??= new Map()).set(tree, timestamp);
+    return before;
+  }
+
   /** Keys that may be written at any time, until `unpin`: of a transaction that waits for a decision. */
   pin(lockKeys: readonly string[], lockKeySet?: LockKeySet): void {
     if (lockKeySet !== undefined) this.#pinnedSets.add(lockKeySet);
@@ -150,6 +169,7 @@ export class ConflictWindow {
   isWrittenAfter(lockKey: string, timestamp: Timestamp): boolean {
     if (this.#pinned.size > 0 && this.#pinned.has(lockKey)) return true;
     if (this.#forgotten.covers(lockKey, timestamp)) return true;
+    if (this.#isLoadedAfter(lockKey, timestamp)) return true;
     if (this.#sets.size + this.#pinnedSets.size > 0) {
       for (const lockKeys of this.#pinnedSets) if (lockKeys.has(lockKey)) return true;
       for (const [large, lockKeys] of this.#sets) {
@@ -163,6 +183,7 @@ export class ConflictWindow {
 
   /** A key of the range that was written after this timestamp, `undefined` if there is none. */
   writtenInRange(range: LockKeyRange, timestamp: Timestamp): string | undefined {
+    if ((this.#loads?.get(range.tree) ?? 0) > timestamp) return range.from;
     for (const pinned of [this.#pinned, ...this.#pinnedSets]) {
       for (const lockKey of pinned.keys()) if (isInRange(lockKey, range)) return lockKey;
     }
@@ -226,6 +247,10 @@ export class ConflictWindow {
     this.#floor = timestamp;
     this.#forgotten.trim(timestamp);
     this.#shrinksAbove = Math.min(this.#shrinksAbove, this.#nextLimit);
+  }
+
+  #isLoadedAfter(lockKey: string, timestamp: Timestamp): boolean {
+    return this.#loads !== undefined && (this.#loads.get(treeOfLockKey(lockKey)) ?? 0) > timestamp;
   }
 
   #index(): void {

@@ -51,10 +51,16 @@ export function outdatedCatalog(
 
 /** Writes whose keys are known only after evaluation, such as the entries of indexes. */
 export interface SecondaryWrites {
-  /** In the main tree. */
+  /** In the main tree, unless there is `treeOf`. */
   readonly keys: readonly Uint8Array[];
+  /** The tree of one of the arrays in `keys`. */
+  readonly treeOf?: (key: Uint8Array) => number | undefined;
   /** Called when the keys are locked: reads them if it needs to, and returns their mutations. */
   mutations(holder?: LockHolder): readonly Mutation[] | Promise<readonly Mutation[]>;
+}
+
+export function secondaryLockKey(secondary: SecondaryWrites, key: Uint8Array): string {
+  return lockKeyOf(secondary.treeOf?.(key) ?? MAIN_TREE, key);
 }
 
 /** The autocommit write that holds the locks. */

@@ -23,6 +23,17 @@ export function lockKeyOf(tree: number, key: Uint8Array): string {
   return String.fromCharCode.apply(undefined, codes);
 }
 
+/** The lock key of a mutation, or of a key whose tree may be left out. */
+export function lockKeyIn({
+  tree,
+  key,
+}: {
+  readonly tree?: number;
+  readonly key: Uint8Array;
+}): string {
+  return lockKeyOf(tree ?? MAIN_TREE, key);
+}
+
 function listOf(length: number): number[] {
   const list: number[] = [];
   while (list.length < length) list.push(0);

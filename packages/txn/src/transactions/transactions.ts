@@ -24,6 +24,7 @@ import { type ReadOptions, type VersionedValue } from "../store-reads.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { type InFlightWrites, UNORDERED, type WriteCall } from "./autocommit-write.ts";
 import { ConflictWindow, type FoundConflict } from "./conflict-window.ts";
+import { DirectWrites } from "./direct-writes.ts";
 import { DraftedWrite } from "./drafted-write.ts";
 import { type Evaluator, type TreeKey } from "./evaluation.ts";
 import {
@@ -116,6 +117,8 @@ export interface TransactionsConfig {
  * [commit-pipeline.ts](../commit/commit-pipeline.ts).
  */
 export class Transactions extends ManyFields {
+  /** Internal to KVS: `openStore` sends the batches and loads of its store through this. */
+  readonly directWrites: DirectWrites;
   readonly #environment: Environment;
   readonly #options: Omit<TransactionsConfig, "log">;
   readonly #locks: LockTable;
@@ -176,6 +179,7 @@ export class Transactions extends ManyFields {
         ? undefined
         : new RewriteMemory(memory, clock, this.#locks);
     this.#pipeline = this.#makePipeline(log);
+    this.directWrites = this.#makeDirectWrites(log);
     this.#context = this.#makeContext();
     this.#prepared =
       tree === undefined
@@ -574,10 +578,29 @@ export class Transactions extends ManyFields {
       callSite,
       readsNewest,
       nextAge: () => ++this.#lastAge,
-      isUnobserved: () => this.#open.size + this.#watches.size + (this.#prepared?.count ?? 0) === 0,
+      isUnobserved: () => this.#isUnobserved(),
       conflict: (transaction, found) => this.#conflict(transaction, found),
       onEnded: () => this.#trimSometimes(),
     });
+  }
+
+  #makeDirectWrites(log: CommitLog): DirectWrites {
+    const { source, changes } = this.#options;
+    return new DirectWrites({
+      clock: this.#environment.clock,
+      source,
+      log,
+      pipeline: this.#pipeline,
+      locks: this.#locks,
+      window: this.#window,
+      order: this.#order,
+      nextAge: () => ++this.#lastAge,
+      isUnobserved: () => changes === undefined && this.#isUnobserved(),
+    });
+  }
+
+  #isUnobserved(): boolean {
+    return this.#open.size + this.#watches.size + (this.#prepared?.count ?? 0) === 0;
   }
 
   #makeRetries(): Retries {

@@ -355,7 +355,7 @@ export const mutants = [
     id: "txn.blind-write-unlocks-early",
     breaks: "the first blind write of a key that ends unlocks it for all",
     file: "packages/txn/src/transactions/blind-writes.ts",
-    find: "if (--locked.holder.writeCount === 0) locks",
+    find: "if (--holder.writeCount === 0) locks",
     replace: "locks",
     tests: {
       "packages/txn/test/transactions/blind-writes.test.ts":
