@@ -20,7 +20,7 @@ import {
 import { type TreeState } from "./tree-state.ts";
 import { type IsSeen, prunableSlots } from "./vacuum.ts";
 
-/** Fewer rows for a leaf are cheaper to insert one by one. */
+/** Internal to KVS. Fewer rows for a leaf are cheaper to insert one by one. */
 export const BULK_ROWS_MIN = 8;
 /** So are rows that fit the leaf and take fewer bytes, because they need no image of it in the log. */
 const BULK_BYTES_MIN: number = PAGE_BYTES >>> 1;

@@ -77,7 +77,7 @@ export class OverflowReader {
   }
 }
 
-/** Finds the extents of a long value, which may be listed in pages of their own. */
+/** Internal to KVS. Finds the extents of a long value, which may be listed in pages of their own. */
 export class RunList {
   readonly #value: OverflowValue;
   readonly #bytes: ExtentBytes | undefined;

@@ -7,10 +7,11 @@ import { setChildAt, setNextPage } from "./tree-page.ts";
 import { type TreeState } from "./tree-state.ts";
 import { writePageAs } from "./write-page-as.ts";
 
-/** Pages that must be resident at once: more than any other change of a tree needs. */
+/** Internal to KVS. Pages that must be resident at once: more than any other change of a tree needs. */
 export const PAGE_MOVE_FRAMES = 6;
 
 /**
+ * Internal to KVS.
  * Moves a page of a tree to a lower place in the file, so that the file's tail becomes free. One
  * mini-transaction changes the parent, the left sibling, the new page and one or two bitmap pages: see
  * that there are more than `PAGE_MOVE_FRAMES` frames. A root keeps its place.

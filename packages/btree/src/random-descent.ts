@@ -24,6 +24,7 @@ export interface DrawnKey {
 }
 
 /**
+ * Internal to KVS.
  * One way from the root to a row between two positions, which takes a random child of each page. If pages split or merge
  * meanwhile, it may end outside the positions.
  *

@@ -29,6 +29,7 @@ export interface RangeEstimate {
 }
 
 /**
+ * Internal to KVS.
  * Estimates how many rows lie between two positions, from the ways down to them and a few between.
  * What lies beside the ways is counted in children, each taken to be as full as the pages seen.
  *

@@ -26,7 +26,10 @@ import { hasSameKey } from "./vacuum.ts";
  */
 export type ReplacedRowListener = (untilVersion: number, bytes: number) => void;
 
-/** Finds the replaced versions and the tombstones in the leaves of one tree, which it is shown from left to right. */
+/**
+ * Internal to KVS.
+ * Finds the replaced versions and the tombstones in the leaves of one tree, which it is shown from left to right.
+ */
 export class ReplacedRows {
   readonly #listener: ReplacedRowListener;
   /** The last row of the leaf before, whose older versions may follow in the next. No key is as short as -1. */

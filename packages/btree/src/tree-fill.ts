@@ -35,6 +35,7 @@ const FULL_ENOUGH_BYTES: number = BODY_BYTES - (BODY_BYTES >>> 3);
 const KEY_BOUNDARY_SLOTS = 8;
 
 /**
+ * Internal to KVS.
  * Makes the leaves of a tree full again, from left to right, a few at a time: rows move from a leaf
  * into the one on its left until that is full, and a leaf that became empty is given back. Each step
  * is one mini-transaction of at most four pages: parent, two leaves, a bitmap page. Leaves under

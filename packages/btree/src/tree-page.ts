@@ -55,7 +55,7 @@ export const ENTRY_BYTES = 8;
 /** Key bytes that the head holds, so that cells leave them out. */
 export const HEAD_BYTES = 4;
 export const VERSION_BYTES = 7;
-/** Where the rest of the key begins in a leaf's cell: behind version and value length. */
+/** Internal to KVS. Where the rest of the key begins in a leaf's cell: behind version and value length. */
 export const LEAF_REST_OFFSET: number = VERSION_BYTES + 2;
 /** Where the rest of the key begins in an interior page's cell: behind the child. */
 export const INTERIOR_REST_OFFSET = 4;

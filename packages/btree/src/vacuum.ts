@@ -106,7 +106,7 @@ function seesAll(): boolean {
   return true;
 }
 
-/** Whether two rows of one leaf have the same key. */
+/** Internal to KVS. Whether two rows of one leaf have the same key. */
 export function hasSameKey(page: PageView, a: number, b: number): boolean {
   const wordA = entryWord(page, a);
   const wordB = entryWord(page, b);
@@ -121,7 +121,10 @@ export function hasSameKey(page: PageView, a: number, b: number): boolean {
   return true;
 }
 
-/** How many keys of the rows [from, to) of a leaf have a value at a version. No newer row of the first key is visible. */
+/**
+ * Internal to KVS.
+ * How many keys of the rows [from, to) of a leaf have a value at a version. No newer row of the first key is visible.
+ */
 export function countValues(page: PageView, from: number, to: number, version: number): number {
   const { u8, u16, u32, base } = page;
   const high = Math.floor(version / 0x1_0000_0000);

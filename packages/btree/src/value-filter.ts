@@ -14,7 +14,7 @@ import { hasSameKey } from "./vacuum.ts";
 /** The words of a line in the processor's cache. */
 const LINE_WORDS = 16;
 
-/** Tests the values that the keys of a leaf have at one version, where they lie. */
+/** Internal to KVS. Tests the values that the keys of a leaf have at one version, where they lie. */
 export class ValueFilter {
   /** The values that the test has not kept. */
   droppedCount = 0;

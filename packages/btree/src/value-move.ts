@@ -52,6 +52,7 @@ interface Move {
 }
 
 /**
+ * Internal to KVS.
  * Moves the pages of a tree's long values to the start of the file, so that its tail becomes free.
  *
  * Each step is one mini-transaction, which copies a few pages, names the copies in the row, and frees the originals. So a
@@ -200,7 +201,7 @@ function isLiveLongValue(leaf: PageView, slot: number): boolean {
   return (entryInfo(leaf, slot) & (INFO_OVERFLOW | INFO_TOMBSTONE)) === INFO_OVERFLOW;
 }
 
-/** How often pages of the tree's long values have moved. */
+/** Internal to KVS. How often pages of the tree's long values have moved. */
 export function valueMovesOf(tree: TreeState): number {
   return tree.valueMoveCount ?? 0;
 }
@@ -217,6 +218,7 @@ export interface FoundLongValue {
 }
 
 /**
+ * Internal to KVS.
  * Reads a long value over several turns. A snapshot keeps the row, but not the place of its pages: after each move in its
  * tree the reader looks at the row again, and begins anew if the row names other pages.
  */

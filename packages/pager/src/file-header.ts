@@ -55,7 +55,7 @@ export interface PageFileHeader {
   readonly history?: HeaderHistory | undefined;
 }
 
-/** Which old versions the trees have. history.ts of `@kvs/txn` explains the fields. */
+/** Internal to KVS. Which old versions the trees have. history.ts of `@kvs/txn` explains the fields. */
 export interface HeaderHistory {
   /** At least 1. */
   readonly logEpoch: number;
@@ -139,6 +139,7 @@ export function encodeFileHeader(header: PageFileHeader): Uint8Array {
 }
 
 /**
+ * Internal to KVS.
  * Reads one copy.
  *
  * @param page Its bytes, perhaps fewer than a page.

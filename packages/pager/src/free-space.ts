@@ -178,7 +178,7 @@ export class FreeSpace {
     this.#tail = this.usedEnd;
   }
 
-  /** The file could not grow: take what there is. Or it did. */
+  /** Internal to KVS. The file could not grow: take what there is. Or it did. */
   noteGrowth(hasGrown: boolean): void {
     this.#isDiskFull = !hasGrown;
   }

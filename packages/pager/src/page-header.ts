@@ -28,8 +28,10 @@ export const PAGE_HEADER_BYTES = 64;
 /** The size of every page. */
 export const PAGE_BYTES = 4096;
 
+/** Internal to KVS. */
 export const PAGE_TYPE_OFFSET = 4;
 export const PAGE_FLAGS_OFFSET = 5;
+/** Internal to KVS. */
 export const PAGE_LSN_OFFSET = 8;
 export const PAGE_ID_OFFSET = 16;
 export const PAGE_FILE_ID_OFFSET = 20;

@@ -58,7 +58,7 @@ export function readPageEpoch(page: Uint8Array): number {
   return readU32(page, PAGE_EPOCH_OFFSET);
 }
 
-/** The key that a page on the disk was sealed with, 0 if it is plain. */
+/** Internal to KVS. The key that a page on the disk was sealed with, 0 if it is plain. */
 export function sealedKeyOf(page: Uint8Array): number {
   if ((page[PAGE_FLAGS_OFFSET]! & (FLAG_SEALED | FLAG_AUTHENTICATED)) === 0) return 0;
   return readU32(page, PAGE_KEY_ID_OFFSET);
@@ -71,6 +71,7 @@ export interface PageExpectation {
 }
 
 /**
+ * Internal to KVS.
  * Looks at a page as it came from the disk, `page.length` bytes of it.
  *
  * @returns What is wrong, or `undefined`.

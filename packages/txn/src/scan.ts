@@ -570,7 +570,10 @@ export class EntryBatch {
   }
 }
 
-/** Where the key and the value of a row lie: in [keyFrom, keyTo) of `key`, and [valueFrom, valueTo) of `value`. */
+/**
+ * Internal to KVS.
+ * Where the key and the value of a row lie: in [keyFrom, keyTo) of `key`, and [valueFrom, valueTo) of `value`.
+ */
 export class RowBytes {
   key: Uint8Array = NO_BYTES;
   keyFrom = 0;

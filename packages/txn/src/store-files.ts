@@ -8,12 +8,16 @@ export function storePaths(path: string): { lock: string; pages: string; log: st
   return { lock: `${path}/lock`, pages: `${path}/pages.kvs`, log: `${path}/log` };
 }
 
-/** The file that vouches that the store in this directory has lost no commit. A copy never holds it, and a restore removes it. */
+/**
+ * Internal to KVS.
+ * The file that vouches that the store in this directory has lost no commit. A copy never holds it, and a restore removes it.
+ */
 export function timelinePath(path: string): string {
   return `${path}/timeline`;
 }
 
 /**
+ * Internal to KVS.
  * Makes a directory and the missing ones above it. When this resolves, no crash takes the directory away, nor
  * what is made durable in it.
  */
@@ -25,7 +29,7 @@ export async function makeDirectory({ disk }: Environment, path: string): Promis
   for (const holder of holders) await disk.syncDirectory(holder);
 }
 
-/** Removes a file, or a directory with all that is in it, if it is there. */
+/** Internal to KVS. Removes a file, or a directory with all that is in it, if it is there. */
 export async function removeTree(disk: Disk, path: string): Promise<void> {
   const stat = await disk.stat(path);
   if (stat === undefined) return;
@@ -34,7 +38,10 @@ export async function removeTree(disk: Disk, path: string): Promise<void> {
   await disk.removeDirectory(path);
 }
 
-/** Where the log in this directory ends, which nobody has open; `undefined` if it is damaged. Cost: reads the log once. */
+/**
+ * Internal to KVS.
+ * Where the log in this directory ends, which nobody has open; `undefined` if it is damaged. Cost: reads the log once.
+ */
 export async function findLogEnd(
   environment: Environment,
   path: string,

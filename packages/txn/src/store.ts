@@ -203,7 +203,7 @@ export class Store implements CommitPipe, AsyncDisposable {
     return this.#deps.stream;
   }
 
-  /** The way in for batches of the log that a store with `isReplicated` follows. */
+  /** Internal to KVS. The way in for batches of the log that a store with `isReplicated` follows. */
   get replicated(): ReplicatedWrites {
     return this.#deps.replicated;
   }

@@ -23,6 +23,7 @@ import { txnError } from "../txn-error.ts";
  * is the caller's. Format: docs/formats/batch.md.
  */
 const MUTATION_PUT = 1;
+/** Internal to KVS. */
 export const MUTATION_DELETE = 2;
 
 /** The longest key of a store, in bytes: 1 KB, and a prefix for layers above. */
@@ -50,6 +51,7 @@ export function encodeBatch(writer: ByteWriter, mutations: readonly Mutation[]):
 }
 
 /**
+ * Internal to KVS.
  * A batch of one put into the main tree, whose value is its last `valueBytes` bytes. They are zero, and the caller
  * fills them: so the value is copied once.
  *
@@ -82,6 +84,7 @@ export async function encodeBatchInTurns(
 }
 
 /**
+ * Internal to KVS.
  * As `encodeBatchInTurns`, of mutations whose keys all differ. The batch has headroom: see `takeHeadroom`.
  *
  * @param size How many they are, and about what they take.
@@ -123,6 +126,7 @@ const HEADROOM_BYTES = 64;
 const WITH_HEADROOM: WeakSet<Uint8Array> = new WeakSet();
 
 /**
+ * Internal to KVS.
  * A view of a batch and of `headBytes` free bytes before it, so that a commit log can add a head without copying
  * the batch. `undefined` unless it has that much headroom: long batches have 64 bytes, which are given out once.
  */
@@ -170,6 +174,7 @@ export function writeMutation(
 }
 
 /**
+ * Internal to KVS.
  * Encodes puts into the main tree as a batch, without an object for each. Their keys must all differ.
  *
  * @param bounds Three numbers for each put: where in `bytes` its key begins, where its value begins, and where that ends.

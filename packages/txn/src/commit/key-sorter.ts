@@ -4,6 +4,7 @@ const INSERTION_KEYS_MAX = 16;
 const BUCKETS = 257;
 
 /**
+ * Internal to KVS.
  * Sorts keys that lie in one array of bytes, without an object or a call for each. Equal keys keep their order.
  *
  * It is a radix sort from the first byte on: a group of keys that begin alike is divided by the next byte in which they

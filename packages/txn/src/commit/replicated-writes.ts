@@ -22,6 +22,7 @@ export interface ReplicatedWritesDependencies {
 const ONE_ROW: Demand = { batchBytes: 0, rows: 1, isUrgent: false };
 
 /**
+ * Internal to KVS.
  * How a replicated store changes: by the batches of a log that others keep, in its order, each with
  * the timestamp that stands there.
  *

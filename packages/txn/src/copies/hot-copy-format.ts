@@ -132,6 +132,7 @@ export async function* readFrames(source: AsyncIterable<Uint8Array>): AsyncGener
 }
 
 /**
+ * Internal to KVS.
  * Passes a copy on that came over a network, frame by frame, each checked.
  *
  * @throws {KvsError} `TXN_DAMAGED_COPY` also if the source ends before the copy does: what was passed on is no copy then.

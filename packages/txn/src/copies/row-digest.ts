@@ -54,6 +54,7 @@ export interface DigestOptions {
 }
 
 /**
+ * Internal to KVS.
  * Hashes the rows behind a position, in parts. It holds one batch of a scan and one run in memory, and yields to the turn's
  * budget. As with every scan, its pages pass through the tenth of the cache that is for pages on trial.
  *

@@ -62,6 +62,7 @@ export interface KeyRingOptions {
 }
 
 /**
+ * Internal to KVS.
  * The data keys of one store, and the file that keeps them, wrapped.
  *
  * 1. A key seals nothing before the ring that holds it is durable.
@@ -308,6 +309,7 @@ export async function listKeys(
 }
 
 /**
+ * Internal to KVS.
  * The data keys of a store, for whoever reads its files without opening it.
  *
  * @param directory The store's.

@@ -23,7 +23,7 @@ import { type Vacuum } from "./vacuum.ts";
 import { type MutationGuard } from "../commit/mutation-guard.ts";
 import { type Timestamp } from "../timestamp.ts";
 
-/** The pause between two looks. */
+/** Internal to KVS. The pause between two looks. */
 export const RECLAIM_LOOK_MS = 2000;
 /** A full vacuum visits at most so many pages for each delete that `Vacuum` has forgotten, */
 const PAGES_PER_DELETE = 64;
@@ -181,7 +181,7 @@ export interface LogUse {
   readonly dataBytes: number;
 }
 
-/** Decides when a log has been quiet for long enough, and is long enough, to be shortened. */
+/** Internal to KVS. Decides when a log has been quiet for long enough, and is long enough, to be shortened. */
 export class IdleLog {
   readonly #delay: ShrinkDelay;
   #endLsn = 0;

@@ -48,7 +48,7 @@ const KIND_NAMES = [
   "BATCH",
 ];
 
-/** What a kind of record is called, for people who look into a log. */
+/** Internal to KVS. What a kind of record is called, for people who look into a log. */
 export function recordKindName(kind: number): string {
   return KIND_NAMES[kind - RECORD_MINI] ?? `unknown kind ${kind}`;
 }

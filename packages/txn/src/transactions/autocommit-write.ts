@@ -19,7 +19,10 @@ export interface WriteCall {
   readonly nameSet?: ReadonlySet<string>;
 }
 
-/** The call of a write that no caller asked for, or that a caller's write needs. Other writes do not queue behind it. */
+/**
+ * Internal to KVS.
+ * The call of a write that no caller asked for, or that a caller's write needs. Other writes do not queue behind it.
+ */
 export const UNORDERED: WriteCall = { isCounted: false, place: undefined };
 
 /** The route of a write that reads nothing. It may follow an undecided write even without `readsNewest`. */

@@ -41,7 +41,10 @@ export interface DraftedWriteDependencies {
   readonly settleDoubts: () => Promise<unknown>;
 }
 
-/** Give `evaluate`, or the result of `asFallbackOf`, to `Transactions.write`. Call `end` however that write ends. */
+/**
+ * Internal to KVS.
+ * Give `evaluate`, or the result of `asFallbackOf`, to `Transactions.write`. Call `end` however that write ends.
+ */
 export class DraftedWrite {
   readonly #deps: DraftedWriteDependencies;
   readonly #body: (draft: Transaction) => Promise<void>;

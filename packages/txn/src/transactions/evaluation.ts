@@ -76,7 +76,7 @@ export interface DerivedWrite {
   readonly further?: SecondaryWrites | undefined;
 }
 
-/** What an evaluation has returned, with a `DerivedWrite` turned into a `DependentWrite`. */
+/** Internal to KVS. What an evaluation has returned, with a `DerivedWrite` turned into a `DependentWrite`. */
 export function evaluationResult(evaluated: Evaluation): readonly Mutation[] | DependentWrite {
   if (!("basis" in evaluated)) return evaluated;
   return { catalog: evaluated.basis, mutations: evaluated.mutations, secondary: evaluated.further };

@@ -60,7 +60,7 @@ export function encodePreparedRow(row: PreparedRow): Uint8Array {
   return writer.toBytes();
 }
 
-/** @throws {KvsError} `TXN_DAMAGED_PREPARED`. */
+/** Internal to KVS. @throws {KvsError} `TXN_DAMAGED_PREPARED`. */
 export function decodePreparedRow(bytes: Uint8Array): PreparedRow {
   const reader = new ByteReader(bytes);
   try {

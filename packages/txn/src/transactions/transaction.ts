@@ -226,6 +226,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
+   * Internal to KVS.
    * Notes a query whose answer depends only on the rows that a filter matches. What is read for that query conflicts only
    * with writes of rows that match, before or after the write.
    *
@@ -240,6 +241,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
+   * Internal to KVS.
    * As `noteFilter`, for a query that reads derived rows which others rewrite without changing their meaning, such as the
    * segments of a search index. Only a write of a row that matches is a conflict, whatever the query reads.
    *
@@ -371,6 +373,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
+   * Internal to KVS.
    * Locks a row of the main tree that the caller checks by its newest value, not as of the snapshot, and will change. The row
    * ceases to be a catalog dependency of this transaction. Others may wait for the change in their queue positions, so the
    * commit takes no position behind them.
@@ -406,6 +409,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
+   * Internal to KVS.
    * Notes a catalog that its writes depend on. At every isolation level, it commits only while that catalog is current.
    *
    * @throws {KvsError} `TXN_CONFLICT` (retryable) if it is not, or is newer than what the transaction reads: it is
@@ -416,19 +420,22 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.checkCatalog();
   }
 
-  /** Attaches a text to its latest write of a key of the main tree. The change log finds it in `Commit.history`. */
+  /**
+   * Internal to KVS.
+   * Attaches a text to its latest write of a key of the main tree. The change log finds it in `Commit.history`.
+   */
   annotate(key: Uint8Array, note: string): void {
     this.#writes.annotate(lockKeyOf(MAIN_TREE, key), note);
   }
 
-  /** @throws {KvsError} as `dependOn`, for all that it was given. */
+  /** Internal to KVS. @throws {KvsError} as `dependOn`, for all that it was given. */
   checkCatalog(): void {
     const lockKey = outdatedCatalog(this.#catalogs, this.readTimestamp);
     if (lockKey !== undefined) this.abort(this.#context.conflict(this, { lockKey }));
     this.#use();
   }
 
-  /** What it has read and written. Of its queries, only those that are in conflict count. */
+  /** Internal to KVS. What it has read and written. Of its queries, only those that are in conflict count. */
   dependencies(): Footprint {
     const queries = this.#queries?.conflicting() ?? [];
     const all = this.#reads === undefined ? [] : [...queries, this.#reads.exactFootprint()];
@@ -487,7 +494,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     return this.#context.pipeline.commit(this, routeOf(via));
   }
 
-  /** For the commit pipeline. From now on the transaction refuses calls, and waits for `endCommit` or `handOver`. */
+  /**
+   * Internal to KVS.
+   * For the commit pipeline. From now on the transaction refuses calls, and waits for `endCommit` or `handOver`.
+   */
   beginCommit(): CommittingTransaction {
     this.#use();
     this.#state = "committing";
@@ -508,7 +518,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     };
   }
 
-  /** For the commit pipeline: ends the transaction, and releases its locks. */
+  /** Internal to KVS. For the commit pipeline: ends the transaction, and releases its locks. */
   endCommit(isCommitted: boolean): void {
     this.#end(undefined, isCommitted);
   }
@@ -524,7 +534,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     await this.rollback();
   }
 
-  /** It is the youngest of a deadlock. */
+  /** Internal to KVS. It is the youngest of a deadlock. */
   onVictim(error: KvsError): void {
     this.abort(error);
   }
@@ -536,7 +546,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.#end(error);
   }
 
-  /** The transaction lives on under this id, with its locks: here it has ended. */
+  /** Internal to KVS. The transaction lives on under this id, with its locks: here it has ended. */
   handOver(globalId: string): void {
     this.#endedBy = preparedError(this.id, globalId);
     this.#state = "ended";

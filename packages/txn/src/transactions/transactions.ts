@@ -254,6 +254,7 @@ export class Transactions extends ManyFields {
   }
 
   /**
+   * Internal to KVS.
    * Has a retry that has just begun reserve what its earlier attempts conflicted on: see retries.ts. Make no call of the
    * transaction meanwhile.
    *
@@ -293,7 +294,10 @@ export class Transactions extends ManyFields {
     return this.#pipeline.write(keys, evaluate, routeOf(via), call, requester);
   }
 
-  /** Makes an evaluation for `write` that runs `body` in a transaction. @param shareOwner As in `TransactionOptions`. */
+  /**
+   * Internal to KVS.
+   * Makes an evaluation for `write` that runs `body` in a transaction. @param shareOwner As in `TransactionOptions`.
+   */
   draft(body: (draft: Transaction) => Promise<void>, shareOwner?: string): DraftedWrite {
     const deps = {
       context: this.#context,
@@ -303,7 +307,10 @@ export class Transactions extends ManyFields {
     return new DraftedWrite(deps, body);
   }
 
-  /** A row of the main tree as the write before has left it, durable or not: for a write that holds its lock. */
+  /**
+   * Internal to KVS.
+   * A row of the main tree as the write before has left it, durable or not: for a write that holds its lock.
+   */
   readNewest(key: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined> {
     const { source } = this.#options;
     const row = this.#proposed.find(key);
@@ -318,6 +325,7 @@ export class Transactions extends ManyFields {
   }
 
   /**
+   * Internal to KVS.
    * As `readNewest`, the first row of a range: a list of one, or none. It tells a write which of its locked keys are absent.
    *
    * @returns `undefined` if that is not known at once. Read the keys one by one then.
@@ -337,6 +345,7 @@ export class Transactions extends ManyFields {
   }
 
   /**
+   * Internal to KVS.
    * Commits a put that has read nothing on the fast path, if it can: see blind-writes.ts. Others see no difference to `write`.
    *
    * @param key In the main tree; must stay unchanged until the promise settles.
@@ -355,6 +364,7 @@ export class Transactions extends ManyFields {
   }
 
   /**
+   * Internal to KVS.
    * Notes that a caller's write begins, before its first wait: it keeps its queue position, and whoever closes
    * the store waits for it. Give it to `write`, and to `endCall` however it ends.
    *
@@ -366,6 +376,7 @@ export class Transactions extends ManyFields {
   }
 
   /**
+   * Internal to KVS.
    * Computes the lock keys of very many keys of the main tree over several turns, which `write` would do in one. Nothing is locked yet.
    *
    * @returns The call to give to `write`, with the same keys.
@@ -375,12 +386,14 @@ export class Transactions extends ManyFields {
     return { ...call, nameSet: await lockKeySetOf(lockKeysIn(keys), turns) };
   }
 
+  /** Internal to KVS. */
   endCall({ isCounted, place }: WriteCall): void {
     if (place !== undefined) this.#order!.leave(place);
     this.inFlight.end(isCounted);
   }
 
   /**
+   * Internal to KVS.
    * Gives a transaction priority by range locks: others cannot lock keys of the ranges until it ends. The call waits a
    * short while for those who hold such keys.
    * It is for a transaction that would otherwise conflict again and again; what it reads is validated as always. Call
@@ -407,6 +420,7 @@ export class Transactions extends ManyFields {
   }
 
   /**
+   * Internal to KVS.
    * Runs work that reads without locks, and writes only if what it has read is unchanged. A transaction would do the
    * same, but locks and notes each key that it writes.
    *
@@ -435,6 +449,7 @@ export class Transactions extends ManyFields {
   }
 
   /**
+   * Internal to KVS.
    * Encodes and proposes a batch within this call, for work that is `watching`. Its keys are neither locked nor noted in
    * the conflict window, so no transaction may read them.
    *
@@ -445,6 +460,7 @@ export class Transactions extends ManyFields {
   }
 
   /**
+   * Internal to KVS.
    * Tells a listener of the locked keys that commits have written, or may have written, until the returned function is
    * called. The listener must not use the store.
    *
@@ -460,7 +476,10 @@ export class Transactions extends ManyFields {
     });
   }
 
-  /** As `observeWrites`, for keys of any length. The listener gets the first four bytes of each as a big-endian number. */
+  /**
+   * Internal to KVS.
+   * As `observeWrites`, for keys of any length. The listener gets the first four bytes of each as a big-endian number.
+   */
   observeSpaces(listener: (space: number) => void): () => void {
     return this.#observe((lockKeys) => {
       for (const lockKey of lockKeys)
@@ -484,7 +503,10 @@ export class Transactions extends ManyFields {
     return !this.#locks.isFree(lockKeyOf(MAIN_TREE, key));
   }
 
-  /** A key of the range that a prepared transaction has read or may write at any time, as people call it; else `undefined`. */
+  /**
+   * Internal to KVS.
+   * A key of the range that a prepared transaction has read or may write at any time, as people call it; else `undefined`.
+   */
   preparedIn(range: KeyRange): string | undefined {
     const lockKeys = lockKeyRangeOf(range);
     const lockKey =
@@ -493,6 +515,7 @@ export class Transactions extends ManyFields {
   }
 
   /**
+   * Internal to KVS.
    * Fails the requests outside of callers' transactions that wait for a key of a space, as `observeSpaces` numbers it. A
    * transaction that was begun for such a request gets a conflict instead of `error`, so that it is repeated as a whole.
    */

@@ -10,6 +10,7 @@ export interface WriteWatchDependencies {
 }
 
 /**
+ * Internal to KVS.
  * Tells work that has read without locks which keys others have written since: see `Transactions.watching`. It reads the
  * conflict window, which has each batch from its proposal on. So a batch that is proposed in the turn in which `next` has
  * returned `undefined` follows only writes that were told, or that were published before the watch began.
