@@ -6,7 +6,7 @@
  * The document codec does not fit, because it returns a Map as an object and a small bigint as a number. A state machine
  * would then behave differently after a restore. `v8.serialize` writes bytes that older versions of Node.js may not read.
  */
-import { ByteReader, ByteWriter, crc32, isDate, setMember, toDate } from "@kvs/codec";
+import { ByteReader, ByteWriter, crc32, setMember, toDate } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { badArgument, isBytes } from "@kvs/env/internal";
 
@@ -70,11 +70,11 @@ function writeObject(writer: ByteWriter, name: string, value: object, depth: num
     writer.u8(bufferClass()?.isBuffer(value) === true ? Tag.buffer : Tag.bytes);
     return writer.varBytes(value);
   }
-  if (isDate(value)) {
-    writer.u8(Tag.date);
-    return writer.f64(value.getTime());
-  }
   const kind = containerKindOf(value);
+  if (kind === undefined && Object.prototype.toString.call(value) === "[object Date]") {
+    writer.u8(Tag.date);
+    return writer.f64(Number(value));
+  }
   if (kind === undefined) throw badArgument(name, SUPPORTED, value);
   const { count, children } = contentOf(kind, value);
   writer.u8(Tag[kind]);
@@ -156,7 +156,7 @@ const READERS: readonly ((reader: ByteReader) => unknown)[] = [
   () => true,
   (reader) => reader.varint(),
   (reader) => reader.f64(),
-  (reader) => BigInt(reader.varString()),
+  readBigInt,
   (reader) => reader.varString(),
   (reader) => readAll(reader.varint(), () => String.fromCharCode(reader.u16())).join(""),
   (reader) => new Uint8Array(reader.varBytes()),
@@ -173,7 +173,17 @@ export function readValue(reader: ByteReader): unknown {
   const tag = reader.u8();
   const read = READERS[tag];
   if (read !== undefined) return read(reader);
-  throw new KvsError("CODEC_MALFORMED", `a value has the unknown tag ${tag}`, { outcome: "none" });
+  throw malformed(`a value has the unknown tag ${tag}`);
+}
+
+function readBigInt(reader: ByteReader): bigint {
+  const digits = reader.varString();
+  if (!/^-?\d+$/u.test(digits)) throw malformed("a bigint has other characters than digits");
+  return BigInt(digits);
+}
+
+function malformed(message: string): KvsError {
+  return new KvsError("CODEC_MALFORMED", message, { outcome: "none" });
 }
 
 function readContainer(reader: ByteReader, kind: ContainerKind): unknown {
