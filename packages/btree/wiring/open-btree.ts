@@ -1,14 +1,6 @@
-import { KvsError } from "@kvs/env";
-import {
-  aBoolean,
-  anIterable,
-  numberFrom,
-  optionsOf,
-  requireBytes,
-  withChecks,
-} from "@kvs/env/internal";
 import { NO_PAGE, Pager } from "@kvs/pager";
 import { type OpenPagerOptions, openPager } from "@kvs/pager/node";
+import { addChecks } from "../src/btree-checks.ts";
 import { BTree } from "../src/btree.ts";
 
 export type OpenBTreeOptions = Pick<OpenPagerOptions, "memoryBytes">;
@@ -50,35 +42,10 @@ export async function openBTree(
     const tree = await (isNew ? BTree.create(pager) : BTree.open(pager));
     let closing: Promise<void> | undefined;
     const close = (): Promise<void> => (closing ??= tree.flush().finally(() => pager.close()));
-    addChecks(tree, () => {
-      if (closing !== undefined) throw closedError(path);
-    });
+    addChecks(tree, path, () => closing !== undefined);
     return Object.assign(tree, { close, [Symbol.asyncDispose]: close });
   } catch (error) {
     await pager.close();
     throw error;
   }
-}
-
-const scanOptions = optionsOf(
-  { gte: requireBytes, lt: requireBytes, reverse: aBoolean, limit: numberFrom(0) },
-  { start: ["gte"], from: ["gte"], prefix: ["gte"], end: ["lt"], to: ["lt"] },
-);
-
-/**
- * Adds the checks that `BTree` does not make itself. A change after `close` would mark the file as
- * unfinished behind the last flush, and the tree could not be opened again.
- */
-function addChecks(tree: BTree, requireOpen: () => void): void {
-  const prototype = withChecks(BTree.prototype, {
-    requireOpen,
-    throwing: { scan: { options: scanOptions } },
-    rejecting: { get: {}, put: {}, delete: {}, load: { entries: anIterable }, check: {} },
-  });
-  Object.setPrototypeOf(tree, prototype);
-}
-
-function closedError(path: string): KvsError {
-  const message = `the tree in ${path} is closed; open it again`;
-  return new KvsError("PAGER_CLOSED", message, { outcome: "none", details: { path } });
 }

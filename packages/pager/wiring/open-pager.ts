@@ -7,7 +7,7 @@ import { NO_PAGE, toPageLsn } from "../src/page-id.ts";
 import { closed } from "../src/pager-error.ts";
 import { type PagerOptions } from "../src/pager-options.ts";
 import { Pager } from "../src/pager.ts";
-import { checkOpenOptions, checkPager, checkedGate } from "./pager-checks.ts";
+import { checkOpenOptions, checkPager, checkedGate } from "../src/pager-checks.ts";
 
 /** By default pages wait for no log, and `fileId` and `epoch` are 1. */
 export type OpenPagerOptions = Partial<Omit<PagerOptions, "path" | "readOnly">>;

@@ -1,1 +1,2 @@
-export { type OpenStoreOptions, type OpenedStore, openStore } from "./open-store.ts";
+export { type OpenStoreOptions, type OpenedStore } from "../src/opened-store.ts";
+export { openStore } from "./open-store.ts";

@@ -1,4 +1,4 @@
-import { FreshMap, assert, fairLevel } from "@kvs/env";
+import { FreshMap, ManyFields, assert, fairLevel } from "@kvs/env";
 import { type Timestamp } from "../timestamp.ts";
 import { ForgottenWrites, type KeySpaces, NO_SPACES } from "./forgotten-writes.ts";
 import {
@@ -40,7 +40,7 @@ export interface WindowEntry {
  * Source: Kung & Robinson, "On Optimistic Methods for Concurrency Control" (1981), backward
  * validation; with the ranges it also covers phantoms.
  */
-export class ConflictWindow {
+export class ConflictWindow extends ManyFields {
   readonly #keysMax: number;
   readonly #spaces: KeySpaces;
   readonly #forgotten: ForgottenWrites;
@@ -70,6 +70,7 @@ export class ConflictWindow {
   #floor: Timestamp = 0;
 
   constructor(keysMax: number = WINDOW_KEYS_MAX, spaces: KeySpaces = NO_SPACES) {
+    super();
     this.#keysMax = keysMax;
     this.#shrinksAbove = keysMax;
     this.#spaces = spaces;

@@ -19,10 +19,10 @@ import {
   secretObjectWith,
   withChecks,
 } from "@kvs/env/internal";
-import { BITMAP_BITS, type Extent, bitmapPageOf } from "../src/bitmap.ts";
-import { HEADER_COPIES, REGIONS_MAX } from "../src/file-header.ts";
-import { type FreeSpace } from "../src/free-space.ts";
-import { type LogGate } from "../src/log-gate.ts";
+import { BITMAP_BITS, type Extent, bitmapPageOf } from "./bitmap.ts";
+import { HEADER_COPIES, REGIONS_MAX } from "./file-header.ts";
+import { type FreeSpace } from "./free-space.ts";
+import { type LogGate } from "./log-gate.ts";
 import {
   PAGE_BITMAP,
   PAGE_BYTES,
@@ -30,11 +30,11 @@ import {
   PAGE_OVERFLOW,
   pageIdOf,
   pageType,
-} from "../src/page-header.ts";
-import { type PageId } from "../src/page-id.ts";
-import { type Frame } from "../src/page-miss.ts";
-import { PageView } from "../src/page-view.ts";
-import { Pager } from "../src/pager.ts";
+} from "./page-header.ts";
+import { type PageId } from "./page-id.ts";
+import { type Frame } from "./page-miss.ts";
+import { PageView } from "./page-view.ts";
+import { Pager } from "./pager.ts";
 
 const UINT32_MAX: number = 2 ** 32 - 1;
 

@@ -24,17 +24,17 @@ import {
   secretObjectWith,
   withChecks,
 } from "@kvs/env/internal";
-import { type Mutation, requireMutation } from "../src/commit/batch-format.ts";
-import { HISTORY_MS_MAX } from "../src/history.ts";
-import { Snapshot } from "../src/snapshots.ts";
-import { type Store } from "../src/store.ts";
-import { TIMESTAMP_MAX } from "../src/timestamp.ts";
-import { UNORDERED } from "../src/transactions/autocommit-write.ts";
-import type { CatalogDependency, Evaluation, TreeKey } from "../src/transactions/evaluation.ts";
-import { lockKeyIn } from "../src/transactions/lock-key.ts";
-import { Transaction } from "../src/transactions/transaction.ts";
-import { Transactions } from "../src/transactions/transactions.ts";
-import { NAME_BYTES_MAX } from "../src/tree-maker.ts";
+import { type Mutation, requireMutation } from "./commit/batch-format.ts";
+import { HISTORY_MS_MAX } from "./history.ts";
+import { Snapshot } from "./snapshots.ts";
+import { type Store } from "./store.ts";
+import { TIMESTAMP_MAX } from "./timestamp.ts";
+import { UNORDERED } from "./transactions/autocommit-write.ts";
+import type { CatalogDependency, Evaluation, TreeKey } from "./transactions/evaluation.ts";
+import { lockKeyIn } from "./transactions/lock-key.ts";
+import { Transaction } from "./transactions/transaction.ts";
+import { Transactions } from "./transactions/transactions.ts";
+import { NAME_BYTES_MAX } from "./tree-maker.ts";
 
 const UINT32_MAX: number = 2 ** 32 - 1;
 
