@@ -1,6 +1,6 @@
 import { concatBytes } from "@kvs/codec";
 import { type DataKeys, type Environment, type KvsError, isKvsError } from "@kvs/env";
-import { requireObject, requirePath } from "@kvs/env/internal";
+import { optionsOf, requirePath } from "@kvs/env/internal";
 
 import { sealKeyId } from "./fragment-seal.ts";
 import { type Fragment, LogCursor } from "./log-cursor.ts";
@@ -11,7 +11,7 @@ import { BlockCollector, contentsOf, isInBlock } from "./block-seal.ts";
 import { REPAIR_NAME, SEGMENT_HEADER_BYTES, pathIn } from "./segment-format.ts";
 import { SegmentSet } from "./segment-set.ts";
 import { damagedAt, findTail } from "./tail-repair.ts";
-import { requireEnvironment, requireKeys } from "./wal-arguments.ts";
+import { anEnvironment, dataKeys } from "./wal-arguments.ts";
 import { RECORD_BYTES_MAX } from "./wal-options.ts";
 
 /** What the records of one segment are. */
@@ -84,10 +84,9 @@ export async function checkWal(
   path: string,
   options: CheckOptions = {},
 ): Promise<WalCheck> {
-  requireEnvironment(environment);
+  anEnvironment("environment", environment);
   requirePath(path);
-  requireObject("options", options);
-  requireKeys(options.keys);
+  optionsOf({ keys: dataKeys })("options", options);
   let segments: SegmentSet | undefined;
   try {
     segments = await SegmentSet.open(environment, path, true);

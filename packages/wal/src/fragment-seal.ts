@@ -45,7 +45,7 @@ import { requireInteger } from "@kvs/env/internal";
 
 import { FRAGMENT_HEADER_BYTES, BLOCK_FLAGS, SEAL_BYTES, STEP_BYTES } from "./record-format.ts";
 import { LOG_ID_BYTES, type LogIdentity, putUint64 } from "./segment-format.ts";
-import { secretArgumentError } from "./wal-arguments.ts";
+import { aCipher } from "./wal-arguments.ts";
 import { currentKeyUnknown } from "./wal-error.ts";
 
 const NONCE_OFFSET = 4;
@@ -293,6 +293,6 @@ export class SealBinding {
 /** Calls `keys.cipherOf`, and checks what it returns. */
 function findCipher(keys: DataKeys | undefined, keyId: number): Cipher | undefined {
   const cipher = keys?.cipherOf(keyId);
-  if (cipher === undefined || typeof cipher?.seal === "function") return cipher;
-  throw secretArgumentError("the result of keys.cipherOf", "a cipher or undefined", cipher);
+  if (cipher !== undefined) aCipher("keys.cipherOf()", cipher);
+  return cipher;
 }

@@ -1,10 +1,12 @@
 import { hexdump } from "@kvs/codec";
 import { type DataKeys, type Environment, isKvsError } from "@kvs/env";
 import {
-  badArgument,
+  type Check,
+  aString,
+  integerFrom,
+  numberFrom,
+  optionsOf,
   requireFunction,
-  requireInteger,
-  requireObject,
   requirePath,
 } from "@kvs/env/internal";
 import { sealKeyId } from "./fragment-seal.ts";
@@ -21,7 +23,7 @@ import { RecordOpener } from "./record-opener.ts";
 import { BlockCollector, type WholeBlock, contentsOf, isInBlock } from "./block-seal.ts";
 import { SEGMENT_HEADER_BYTES } from "./segment-format.ts";
 import { SegmentSet } from "./segment-set.ts";
-import { requireEnvironment, requireKeys, requireSize } from "./wal-arguments.ts";
+import { anEnvironment, dataKeys } from "./wal-arguments.ts";
 import { RECORD_BYTES_MAX } from "./wal-options.ts";
 
 /** Bytes of a payload shown unless asked for more: a few lines. */
@@ -62,9 +64,9 @@ export async function* dumpWal(
   path: string,
   options: DumpOptions = {},
 ): AsyncGenerator<string, void, void> {
-  requireEnvironment(environment);
+  anEnvironment("environment", environment);
   requirePath(path);
-  checkDumpOptions(options);
+  dumpOptions("options", options);
   const segments = await SegmentSet.open(environment, path, true);
   if (segments === undefined) {
     yield `${path} holds no log`;
@@ -83,21 +85,19 @@ export async function* dumpWal(
   }
 }
 
-function checkDumpOptions(options: DumpOptions): void {
-  requireObject("options", options);
-  const { from = 0, to = 0, payloadBytes = 0, kindName, describe, keys } = options;
-  requireInteger("from", from, 0);
-  requireSize("to", to);
-  if (payloadBytes !== Infinity) requireInteger("payloadBytes", payloadBytes, 0);
-  if (kindName !== undefined) requireFunction("kindName", kindName);
-  if (describe !== undefined) requireFunction("describe", describe);
-  requireKeys(keys);
-}
+const dumpOptions: Check = optionsOf({
+  from: integerFrom(0),
+  to: numberFrom(0),
+  payloadBytes: numberFrom(0),
+  kindName: requireFunction,
+  keys: dataKeys,
+  describe: requireFunction,
+});
 
 /** Returns the result of a callback, which must be a string. */
-function checkText(callback: string, result: unknown): string {
-  if (typeof result === "string") return result;
-  throw badArgument(`the result of ${callback}`, "a string", result);
+function checkText(callback: string, result: string): string {
+  aString(`the result of ${callback}`, result);
+  return result;
 }
 
 async function* dumpSegments(

@@ -84,7 +84,7 @@ export class HeadTruncation {
   }
 }
 
-/** As many users as one log may have: a Raft group each. */
+/** Internal. The limit on the claims of one log, which is enough for one for each Raft group. */
 export const RETENTIONS_MAX = 65_536;
 
 /** Keeps records from `truncateBefore`: one user's claim on a shared log. */

@@ -1,6 +1,15 @@
 /** Checks for the arguments of the log's public calls. Each throws `BAD_ARGUMENT`. */
-import { type DataKeys, type Environment } from "@kvs/env";
-import { badArgument, requireFunction, requireObject } from "@kvs/env/internal";
+import {
+  type Check,
+  aBoolean,
+  badArgument,
+  integerFrom,
+  objectWith,
+  optionsOf,
+  requireFunction,
+  satisfying,
+  secretObjectWith,
+} from "@kvs/env/internal";
 
 /** Checks an upper bound that need not be a record's position: it may be negative, or have a fraction. */
 export function requireAtMost(name: string, position: number, max: number): void {
@@ -8,45 +17,36 @@ export function requireAtMost(name: string, position: number, max: number): void
   throw badArgument(name, `a number up to ${max}`, position);
 }
 
-/** Checks an estimate of bytes, which may have a fraction. */
-export function requireSize(name: string, bytes: number, max: number = Infinity): void {
-  if (typeof bytes === "number" && bytes >= 0 && bytes <= max) return;
-  throw badArgument(name, max === Infinity ? "at least 0" : `a number from 0 to ${max}`, bytes);
-}
+/** An estimate of bytes may have a fraction. An infinite one would fill the disk with segments. */
+export const aSize: Check = satisfying(
+  "a finite number of at least 0",
+  (value) => Number.isFinite(value) && (value as number) >= 0,
+);
 
-export function requireBoolean(name: string, value: unknown): void {
-  if (typeof value !== "boolean") throw badArgument(name, "a boolean", value);
-}
+export const anEnvironment: Check = objectWith({ disk: objectWith({ open: requireFunction }) });
 
-/** Rejects unknown options, because a misspelled `from` would replay the whole log. */
-export function requireOptions(options: object, known: readonly string[]): void {
-  requireObject("options", options);
-  for (const name of Object.keys(options)) {
-    if (known.includes(name)) continue;
-    throw badArgument("each name in options", `one of "${known.join('", "')}"`, name);
-  }
-}
+/** `currentId` may change at any time, so it is checked whenever a record is encrypted. */
+export const dataKeys: Check = secretObjectWith({ cipherOf: requireFunction });
 
-/** Checks that `value` is an object with these methods. */
-export function requireMethods(name: string, value: unknown, methods: readonly string[]): void {
-  requireObject(name, value);
-  for (const method of methods) {
-    requireFunction(`${name}.${method}`, Reflect.get(value as object, method));
-  }
-}
+export const aCipher: Check = secretObjectWith({ seal: requireFunction, open: requireFunction });
 
-export function requireEnvironment(environment: Environment): void {
-  requireObject("environment", environment);
-  requireMethods("environment.disk", environment.disk, ["open"]);
-}
+export const writeOptions: Check = optionsOf({ kind: integerFrom(1, 255) }, { type: ["kind"] });
 
-/** Checks the option `keys`. The message never shows the value, which may be a key. */
-export function requireKeys(keys: DataKeys | undefined): void {
-  if (keys === undefined || typeof keys?.cipherOf === "function") return;
-  throw secretArgumentError("keys", "an object with `currentId` and `cipherOf`", keys);
-}
-
-/** Like `badArgument`, but shows only the type of the value. */
-export function secretArgumentError(name: string, expected: string, value: unknown): Error {
-  return badArgument(name, expected, typeof value === "string" ? Object(value) : value);
-}
+/** An ignored start position would replay the whole log, so the likely names for it are refused. */
+export const recordsOptions: Check = optionsOf(
+  {
+    from: integerFrom(0),
+    follow: aBoolean,
+    signal: objectWith({ addEventListener: requireFunction, removeEventListener: requireFunction }),
+  },
+  {
+    after: ["from"],
+    next: ["from"],
+    offset: ["from"],
+    position: ["from"],
+    since: ["from"],
+    start: ["from"],
+    live: ["follow"],
+    tail: ["follow"],
+  },
+);

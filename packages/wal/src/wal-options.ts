@@ -1,14 +1,20 @@
 import { type DataKeys } from "@kvs/env";
 import {
+  type Check,
   badArgument,
+  integerFrom,
+  objectWith,
+  oneOf,
+  optional,
+  optionsOf,
+  requireFunction,
   requireInteger,
   requireObject,
-  requireOneOf,
   requirePath,
 } from "@kvs/env/internal";
 
 import type { WalArchive } from "./archiver.ts";
-import { requireKeys, requireMethods } from "./wal-arguments.ts";
+import { dataKeys } from "./wal-arguments.ts";
 
 /** Length of a segment unless told: long enough that changing segments costs nothing. */
 export const SEGMENT_BYTES_DEFAULT: number = 64 << 20;
@@ -24,7 +30,7 @@ export const RECORD_BYTES_MAX: number = 256 << 20;
 export const SPARE_SEGMENTS_DEFAULT = 2;
 /** More spare segments would only fill the disk, and be searched at every open. */
 export const SPARE_SEGMENTS_MAX = 64;
-/** Beyond this many bytes that are not durable, `room` asks writers to wait: a few groups. */
+/** Internal. Beyond this many bytes that are not durable, `room` asks writers to wait: a few groups. */
 export const BUFFERED_BYTES_MAX: number = 16 << 20;
 
 /** Blocks of sealed records are at least this long, if there are any: two records fit in. */
@@ -134,9 +140,35 @@ export interface ResolvedWalOptions {
   readonly compression: Required<WalCompression> | undefined;
 }
 
+const walOptions: Check = optionsOf(
+  {
+    segmentBytes: integerFrom(SEGMENT_BYTES_MIN, SEGMENT_BYTES_MAX),
+    smallestSegmentBytes: integerFrom(SEGMENT_BYTES_MIN, SEGMENT_BYTES_MAX),
+    maxRecordBytes: integerFrom(1, RECORD_BYTES_MAX),
+    startPosition: integerFrom(0),
+    readFrom: integerFrom(0),
+    knownRecord: integerFrom(0),
+    spareSegments: integerFrom(0, SPARE_SEGMENTS_MAX),
+    keys: dataKeys,
+    sealBlockBytes: integerFrom(0, SEAL_BLOCK_BYTES_MAX),
+    sealedFrom: (name, value) => {
+      if (value !== Infinity) requireInteger(name, value as number, 0);
+    },
+    reserveBytes: integerFrom(0, RESERVE_BYTES_MAX),
+    smallestReserveBytes: integerFrom(0),
+    archive: objectWith({ seal: requireFunction, from: optional(integerFrom(0)) }),
+    compression: objectWith({
+      compressor: oneOf(["zstd", "fast"]),
+      fromBytes: optional(integerFrom(0, RECORD_BYTES_MAX)),
+    }),
+  },
+  { encryption: ["keys"] }, // if it were ignored, the records would be stored in plaintext
+);
+
 /** Fills in the defaults and checks the ranges. */
 export function resolveWalOptions(options: WalOptions): ResolvedWalOptions {
   requireObject("options", options);
+  walOptions("options", options);
   const { path, readFrom, knownRecord } = options;
   const segmentBytes = options.segmentBytes ?? SEGMENT_BYTES_DEFAULT;
   const maxRecordBytes = options.maxRecordBytes ?? RECORD_BYTES_DEFAULT;
@@ -145,14 +177,7 @@ export function resolveWalOptions(options: WalOptions): ResolvedWalOptions {
   const reserveBytes = options.reserveBytes ?? 0;
   requirePath(path);
   requireSegmentBytes("segmentBytes", segmentBytes, SEGMENT_BYTES_MAX);
-  requireInteger("maxRecordBytes", maxRecordBytes, 1, RECORD_BYTES_MAX);
-  requireInteger("startPosition", startPosition, 0);
-  requireInteger("readFrom", readFrom ?? 0, 0);
-  requireInteger("knownRecord", knownRecord ?? 0, 0);
-  requireInteger("spareSegments", spareSegments, 0, SPARE_SEGMENTS_MAX);
-  requireInteger("reserveBytes", reserveBytes, 0, RESERVE_BYTES_MAX);
   const { smallestSegmentBytes, smallestReserveBytes = reserveBytes } = options;
-  requireInteger("smallestReserveBytes", smallestReserveBytes, 0);
   const smallestBytes = smallestSegmentBytes ?? segmentBytes;
   requireSegmentBytes("smallestSegmentBytes", smallestBytes, segmentBytes);
   const sizes = {
@@ -167,9 +192,6 @@ export function resolveWalOptions(options: WalOptions): ResolvedWalOptions {
     spareSegments,
   };
   const { keys, archive, sealedFrom = Infinity } = options;
-  requireKeys(keys);
-  requireArchive(archive);
-  if (sealedFrom !== Infinity) requireInteger("sealedFrom", sealedFrom, 0);
   const sealBlockBytes = resolveBlockBytes(options);
   const sealing = { keys, sealedFrom, sealBlockBytes };
   return { path, ...sizes, ...sealing, archive, compression: resolveCompression(options) };
@@ -185,17 +207,8 @@ function resolveBlockBytes(options: WalOptions): number {
 
 function resolveCompression({ compression }: WalOptions): Required<WalCompression> | undefined {
   if (compression === undefined) return undefined;
-  requireObject("compression", compression);
   const { compressor, fromBytes = COMPRESS_FROM_BYTES_DEFAULT } = compression;
-  requireOneOf("compression.compressor", compressor, ["zstd", "fast"]);
-  requireInteger("fromBytes", fromBytes, 0, RECORD_BYTES_MAX);
   return { compressor, fromBytes };
-}
-
-function requireArchive(archive: WalArchive | undefined): void {
-  if (archive === undefined) return;
-  requireMethods("archive", archive, ["seal"]);
-  requireInteger("archive.from", archive.from ?? 0, 0);
 }
 
 function requireSegmentBytes(name: string, value: number, max: number): void {

@@ -1,6 +1,8 @@
 import { type Environment, type KvsError } from "@kvs/env";
 import {
+  aBoolean,
   badArgument,
+  numberFrom,
   requireArray,
   requireBytes,
   requireFunction,
@@ -26,12 +28,11 @@ import { SEGMENT_HEADER_BYTES } from "./segment-format.ts";
 import { SegmentGrowth } from "./segment-growth.ts";
 import { type SegmentSet } from "./segment-set.ts";
 import {
+  aSize,
+  anEnvironment,
+  recordsOptions,
   requireAtMost,
-  requireBoolean,
-  requireEnvironment,
-  requireMethods,
-  requireOptions,
-  requireSize,
+  writeOptions,
 } from "./wal-arguments.ts";
 import { busy, closed, recordTooLarge } from "./wal-error.ts";
 import {
@@ -91,7 +92,7 @@ export class Wal implements AsyncDisposable {
    * Cost: reads the last segment, from `knownRecord` on, and the spare ones; zero-fills the first segment of a new log.
    */
   static async open(environment: Environment, options: WalOptions): Promise<Wal> {
-    requireEnvironment(environment);
+    anEnvironment("environment", environment);
     return new Wal(await openParts(environment, resolveWalOptions(options)));
   }
 
@@ -108,13 +109,11 @@ export class Wal implements AsyncDisposable {
    */
   async write(payload: Uint8Array, options?: WriteOptions): Promise<number> {
     requireBytes("payload", payload);
-    if (options !== undefined) requireOptions(options, ["kind"]);
-    const kind = options?.kind === undefined ? 1 : options.kind;
-    requireInteger("kind", kind, 1, 255);
+    writeOptions("options", options);
     const { length } = payload;
     if (length > this.#maxRecordBytes) throw recordTooLarge(length, this.#maxRecordBytes);
     this.#assertOpen();
-    return await this.#writer.write(kind, payload);
+    return await this.#writer.write(options?.kind ?? 1, payload);
   }
 
   /**
@@ -130,13 +129,8 @@ export class Wal implements AsyncDisposable {
    *   follows; `WAL_SYNC_FAILED`; and the errors of `read`.
    */
   records(options: RecordsOptions = {}): AsyncGenerator<DurableRecord, void> {
-    requireOptions(options, ["from", "follow", "signal"]);
-    const { from, follow, signal } = options;
-    if (from !== undefined) requireInteger("from", from, 0, this.endLsn);
-    if (follow !== undefined) requireBoolean("follow", follow);
-    if (signal !== undefined) {
-      requireMethods("signal", signal, ["addEventListener", "removeEventListener"]);
-    }
+    recordsOptions("options", options);
+    requireInteger("from", options.from ?? 0, 0, this.endLsn);
     this.#assertOpen();
     return this.#readers.records(options);
   }
@@ -283,19 +277,19 @@ export class Wal implements AsyncDisposable {
    * @param mayBlock As for `File.writeDurableAt`.
    */
   willSync(mayBlock: boolean = false): void {
-    requireBoolean("mayBlock", mayBlock);
+    aBoolean("mayBlock", mayBlock);
     this.#commit.willSync(mayBlock);
   }
 
   /** Internal. Says that the turn is over: what somebody waits for is written now, not when others had their turn. */
   turnOver(mayBlock: boolean = false): void {
-    requireBoolean("mayBlock", mayBlock);
+    aBoolean("mayBlock", mayBlock);
     this.#commit.turnOver(mayBlock);
   }
 
   /** @deprecated Call `willSync`, and at the end of the turn `turnOver`. */
   syncEarly(isTurnOver: boolean = false, mayBlock: boolean = false): void {
-    requireBoolean("isTurnOver", isTurnOver);
+    aBoolean("isTurnOver", isTurnOver);
     if (isTurnOver) this.turnOver(mayBlock);
     else this.willSync(mayBlock);
   }
@@ -374,7 +368,7 @@ export class Wal implements AsyncDisposable {
     this.#assertOpen();
     const head = this.#segments.headBase + SEGMENT_HEADER_BYTES;
     if (from !== undefined) requireInteger("from", from, 0, this.endLsn);
-    if (chunkBytes !== undefined) requireSize("chunkBytes", chunkBytes);
+    if (chunkBytes !== undefined) numberFrom(0)("chunkBytes", chunkBytes);
     const isFromHead = from === undefined || from === head || from === this.headPosition;
     // The caller has vouched for `knownRecord`. If no record begins there, the log is at fault.
     const isTrusted = isFromHead || from === this.#deps.options.knownRecord;
@@ -443,7 +437,7 @@ export class Wal implements AsyncDisposable {
    */
   dropSpares(keptBytes: number = 0): Promise<void> {
     this.#assertOpen();
-    requireSize("keptBytes", keptBytes);
+    numberFrom(0)("keptBytes", keptBytes);
     return this.#deps.space.dropSpares(keptBytes);
   }
 
@@ -452,7 +446,7 @@ export class Wal implements AsyncDisposable {
    * next truncation, and `shortenSegments` returns to it. Has an effect only with `WalOptions.smallestSegmentBytes`.
    */
   preferSegments(bytes: number): void {
-    requireSize("bytes", bytes);
+    numberFrom(0)("bytes", bytes);
     this.#deps.growth.prefer(bytes);
   }
 
@@ -481,7 +475,7 @@ export class Wal implements AsyncDisposable {
       const bytes = Math.min(PADDING_BYTES_MAX, Math.max(PADDING_BYTES_MIN, end - this.endLsn));
       const { endLsn } = this;
       const hasPadded = pad(bytes);
-      requireBoolean("the result of pad", hasPadded);
+      aBoolean("the result of pad", hasPadded);
       if (!hasPadded) return;
       if (this.endLsn === endLsn) {
         throw badArgument("the result of pad", "false if it appended nothing", hasPadded);
@@ -660,9 +654,9 @@ export class Wal implements AsyncDisposable {
 }
 
 function requireSpaceRequest(bytes: number, request: SpaceRequest): void {
-  requireSize("bytes", bytes, Number.MAX_SAFE_INTEGER);
+  aSize("bytes", bytes);
   requireObject("request", request);
-  if (request.urgent !== undefined) requireBoolean("request.urgent", request.urgent);
+  if (request.urgent !== undefined) aBoolean("request.urgent", request.urgent);
 }
 
 /** A record of padding: other records wait behind one of them at most. */

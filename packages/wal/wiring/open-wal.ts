@@ -1,4 +1,4 @@
-import { requireObject } from "@kvs/env/internal";
+import { definedOptions, optionsOf } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { type WalOptions, resolveWalOptions } from "../src/wal-options.ts";
 import { Wal } from "../src/wal.ts";
@@ -24,9 +24,9 @@ const GROWING_SEGMENTS = { smallestSegmentBytes: 64 << 10 };
  * ```
  */
 export async function openWal(path: string, options: OpenWalOptions = {}): Promise<Wal> {
-  requireObject("options", options);
+  optionsOf({})("options", options);
   const defaults = options.segmentBytes === undefined ? GROWING_SEGMENTS : {};
-  const walOptions = { ...defaults, ...options, path };
+  const walOptions = { ...defaults, ...definedOptions(options), path };
   resolveWalOptions(walOptions); // rejects wrong options before the folder is created
   const environment = createNodeEnvironment();
   await environment.disk.makeDirectory(path);
