@@ -81,6 +81,8 @@ export interface TransportStats {
   readonly messagesDropped: number;
 }
 
+/** Begins the problem of a peer that accepts connections, but opens none. */
+export const NO_RESPONSE = "it does not respond";
 const PING_MS = 100;
 const SILENCE_MS: number = 5 * PING_MS;
 export const HELLO_MAX_BYTES = 512;
@@ -168,7 +170,7 @@ export class NetworkTransport implements RaftTransport {
     const link = this.#links.get(peer);
     if (link === undefined || link.problem !== undefined) return link?.problem;
     if (this.#heard.has(peer)) return undefined;
-    return `it does not respond; check that it runs with self ${peer} and cluster ${this.#options.cluster}, and can reach this node`;
+    return `${NO_RESPONSE}; check that it runs with self ${peer} and cluster ${this.#options.cluster}, and can reach this node`;
   }
 
   async close(): Promise<void> {

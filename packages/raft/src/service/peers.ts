@@ -9,7 +9,7 @@ import { type Environment, ignoreFailure } from "@kvs/env";
 
 import { MEMBERS_MAX } from "../core/configuration.ts";
 import { type NodeId } from "../core/ids.ts";
-import { NetworkTransport } from "../driver/network-transport.ts";
+import { NetworkTransport, NO_RESPONSE } from "../driver/network-transport.ts";
 import { type TableContent } from "./member-table.ts";
 import { type NodeFile } from "./node-file.ts";
 import { type ServiceSettings } from "./options.ts";
@@ -66,9 +66,9 @@ export class Peers {
     const problem = this.transport.problemWith(node);
     if (problem === undefined) return undefined;
     const isForeign = (this.#greetings.get(node)?.cluster ?? this.cluster) !== this.cluster;
-    return isForeign
-      ? "it belongs to another group; all founders must get the same `members`"
-      : problem;
+    if (isForeign) return "it belongs to another group; all founders must get the same `members`";
+    if (!problem.startsWith(NO_RESPONSE)) return problem;
+    return `${NO_RESPONSE}; check that it runs with self ${node}, and can reach ${this.ownAddress}`;
   }
 
   /**
