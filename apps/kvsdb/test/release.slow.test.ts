@@ -317,16 +317,22 @@ test("the example of an HTTP API passes its tests, starts, and stops at a signal
   expect([status, await once(server, "exit")]).toEqual([404, [0, null]]);
 });
 
+test("the example of an outbox passes its test, which kills it with SIGKILL", async () => {
+  const cwd = await installExample("outbox", [KVSDB]);
+
+  expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 1\n# fail 0\n");
+});
+
 test("the example of a search passes its tests", async () => {
   const cwd = await installExample("search-texts", [KVSDB]);
 
   expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 3\n# fail 0\n");
 });
 
-test("the example of a replicated counter passes its test, without the database", async () => {
-  const cwd = await installExample("replicated-counter", [KVSDB]);
+test("the example of a replicated SQLite passes its tests, without the database", async () => {
+  const cwd = await installExample("replicated-sqlite", [KVSDB]);
 
-  expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 1\n# fail 0\n");
+  expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 2\n# fail 0\n");
 });
 
 describe.for(["kvsdb", "kvsdb-memory-server"])(
