@@ -3,28 +3,27 @@ import { execFile } from "node:child_process";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { expect } from "vitest";
+import { freePorts } from "@kvs/server-app/testing";
 
 const run = promisify(execFile);
 
 /** What each example prints in its first run, and in its second. */
-export const PRINTED: Readonly<Record<string, readonly [unknown, unknown]>> = {
+export const PRINTED: Readonly<Record<string, readonly [string, string]>> = {
   wal: ["100\n", "200\n"],
   pager: ["1\n", "2\n"],
   btree: ["1\n", "2\n"],
   txn: ["0\n1\n", "1\n2\n"],
-  raft: [
-    expect.stringMatching(/^(?:5\n){3}group 1: .*\n(?: .*\n)+$/),
-    expect.stringMatching(/^(?:10\n){3}group 1: .*\n(?: .*\n)+$/),
-  ],
+  raft: ["5\n5\n5\n", "10\n10\n10\n"],
 };
 export const LAYERS = Object.keys(PRINTED);
 
-/** Saves the example of a README in a folder, and returns its file. */
+/** Saves the example of a README in a folder, with free ports, and returns its file. */
 export async function saveExample(readme: string, folder: string): Promise<string> {
   const [, example] = /^```ts\n(.*?)^```$/ms.exec(await readFile(readme, "utf8"))!;
   await mkdir(folder, { recursive: true });
-  await writeFile(join(folder, "example.mts"), example!);
+  const ports = await freePorts(3);
+  const program = example!.replaceAll(/:710(\d)/g, (_, id: string) => `:${ports[Number(id) - 1]}`);
+  await writeFile(join(folder, "example.mts"), program);
   return join(folder, "example.mts");
 }
 

@@ -7,7 +7,8 @@ const NAMES: readonly (readonly [string, string])[] = [
   ['"@kvs/raft"', '"../../src/index.ts"'],
   ['"@kvs/raft/wal"', '"../../src/wal/index.ts"'],
   ['"@kvs/raft/conformance"', '"../../src/conformance/index.ts"'],
-  ['"kvsdb/raft"', '"../../wiring/index.ts"'],
+  ['"kvsdb/raft"', '"../entry.ts"'],
+  ['"kvsdb/env"', '"@kvs/env"'],
 ];
 
 /** The fenced blocks of a document whose info string is `info`, ready to be written to a file in `folder`. */

@@ -14,7 +14,9 @@ const IMPORTS = /^import [^;]*;/gm;
 const OF_SOURCES = /^(?:\.\.\/)+(?:packages|apps)\/[\w-]+\/(?:src|wiring)\//;
 
 /** The examples of the API reference are programs of their own, which api-page.slow.test.ts compiles. */
-const PAGES = globSync(["README.md", "docs/*.md", "docs/operating/*.md"], { cwd: ROOT })
+const PAGES = globSync(["README.md", "docs/*.md", "docs/layers/*.md", "docs/operating/*.md"], {
+  cwd: ROOT,
+})
   .map((page) => page.replaceAll("\\", "/"))
   .filter((page) => !API_PAGES.includes(page) && examplesOf(page).length > 0)
   .filter((page) => page !== "docs/tutorial.md") // its own test compiles its files
@@ -28,6 +30,9 @@ const GIVEN: Readonly<Record<string, string>> = {
     declare let savedToken: string | undefined;
     declare function ship(order: unknown): Promise<void>;`,
   "docs/indexes.md": collections("users", "products", "sessions"),
+  "docs/layers/raft.md": `import { openService, type Service, type ServiceMachine } from "kvsdb/raft";
+    declare const self: number, members: Record<number, string>, counters: Map<string, number>;
+    declare const service: Service, machine: ServiceMachine;`,
   "docs/live-queries.md": `type Task = { _id: string; owner: string; due: Date };
     declare function TaskRow(properties: { task: Task }): null;`,
   "docs/plans.md": collections("cities", "readings", "issues"),
@@ -67,12 +72,22 @@ test.each(PAGES)("the examples of %s compile", (page) => {
 /** A page as one program. Each example is a block inside the one before it, so it sees their names and may declare them again. */
 function programOf(page: string): string {
   const examples = examplesOf(page);
-  const imports = new Set(examples.flatMap((example) => example.match(IMPORTS) ?? []));
+  const imports = new Set(
+    examples.flatMap((example) => example.match(IMPORTS) ?? []).flatMap(byName),
+  );
   const blocks = examples.map(
     (example) => `{\n${example.replaceAll(IMPORTS, "").replaceAll(/^export /gm, "")}`,
   );
   const given = `declare const db: import("kvsdb").ConnectedDatabase;\n${GIVEN[page] ?? ""}`;
   return [...imports, given, ...blocks, "}".repeat(blocks.length), "export {};"].join("\n");
+}
+
+/** One import for each name, so that two examples of a page may import the same name. */
+function byName(statement: string): string[] {
+  const [, names, source] = /^import \{([^}]*)\} (from .*)$/s.exec(statement) ?? [];
+  return (
+    names?.match(/\w[\w ]*\w|\w/g)?.map((name) => `import { ${name} } ${source}`) ?? [statement]
+  );
 }
 
 function examplesOf(page: string): string[] {
@@ -88,10 +103,17 @@ function readersConfig(): object {
   const entryOf = (name: string): string[] => [
     bundled(`types/${name}.d.ts`) ?? join(ROOT, `apps/kvsdb/src/${name}.ts`),
   ];
-  const entries = ["web", "react", "tanstack", "level", "keyv", "env", "wal"].map((name) => [
-    `kvsdb/${name}`,
-    entryOf(name),
-  ]);
+  const entries = [
+    "web",
+    "react",
+    "tanstack",
+    "level",
+    "keyv",
+    "env",
+    "wal",
+    "raft",
+    "raft/testing",
+  ].map((name) => [`kvsdb/${name}`, entryOf(name)]);
   const react = join(ROOT, "apps/kvsdb/node_modules/@types/react");
   return {
     compilerOptions: {
