@@ -282,7 +282,7 @@ export const mutants = [
   {
     id: "txn.keyring-no-sync",
     breaks: "a file that takes another's place is not durable",
-    file: "packages/txn/src/store-files.ts",
+    file: "packages/env/src/small-files.ts",
     find: `    await file.datasync();
   } finally {
     await file.close();

@@ -1,6 +1,13 @@
 import { readdir } from "node:fs/promises";
+import { createNodeEnvironment } from "@kvs/node";
 import { expect, test } from "vitest";
-import { openStore } from "../../src/txn.ts";
+import {
+  MAIN_TREE,
+  type Participant,
+  TwoPhaseCommit,
+  openStore,
+  restoreCopy,
+} from "../../src/txn.ts";
 import {
   NOT_BOOLEANS,
   NOT_BYTES,
@@ -264,6 +271,59 @@ test("a transaction refuses wrong arguments, and stays open", async () => {
       "relyOn",
       "giveUp",
     ],
+  });
+});
+
+test("restoreCopy refuses wrong arguments before it creates anything", async () => {
+  const environment = createNodeEnvironment();
+  const path = await newFolder();
+  const source = (async function* () {})();
+
+  await expectRefused([
+    ["source", [undefined, "copy.kvs", key], (x) => restoreCopy(environment, x, path)],
+    ["path", NOT_PATHS, (x) => restoreCopy(environment, source, x)],
+  ]);
+
+  expect(await readdir(path)).toEqual([]);
+});
+
+test("a coordinator refuses wrong arguments before a participant prepares", async () => {
+  await using store = await openStore(await newFolder());
+  const calls: string[] = [];
+  const note = async (id: string) => void calls.push(id);
+  const part: Participant = {
+    name: "a",
+    prepare: note,
+    commit: note,
+    rollback: note,
+    forget: note,
+  };
+  const { clock, random } = createNodeEnvironment();
+  const place = { source: store, log: store.commitLog, tree: MAIN_TREE };
+  const coordinator = new TwoPhaseCommit({
+    clock,
+    random,
+    ...place,
+    name: "c",
+    participant: () => part,
+  });
+  const rows: Row[] = [
+    ["globalId", [undefined, 7], (x) => coordinator.run(x, [part])],
+    ["participants", [undefined, part], (x) => coordinator.run("id", x)],
+    [
+      "participant.name",
+      [undefined, 7],
+      (name) => coordinator.run("id", [part, { ...part, name }]),
+    ],
+    ["participant.commit", NOT_FUNCTIONS, (commit) => coordinator.run("id", [{ ...part, commit }])],
+    ["globalId", [undefined, 7], (x) => coordinator.decision(x)],
+  ];
+
+  await expectRefused(rows);
+
+  expect(calls).toEqual([]);
+  expectEveryMethodTried({ coordinator }, rows, {
+    withoutArguments: ["resume", "settled", "stop"],
   });
 });
 

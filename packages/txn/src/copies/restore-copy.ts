@@ -6,6 +6,7 @@ import {
   isKvsError,
   writeFullyAt,
 } from "@kvs/env";
+import { anIterable, badArgument, isBytes, requirePath } from "@kvs/env/internal";
 import { PAGE_BYTES, type PageId, findPageFault } from "@kvs/pager";
 import { SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN } from "@kvs/wal";
 import {
@@ -60,6 +61,9 @@ export async function restoreCopy(
   source: AsyncIterable<Uint8Array>,
   path: string,
 ): Promise<RestoredCopy> {
+  anIterable("source", source);
+  if (isBytes(source)) throw badArgument("source", "an iterable of chunks", source);
+  requirePath(path);
   const { disk } = environment;
   await makeDirectory(environment, path);
   const lock: FileLock = await disk.lock(storePaths(path).lock);

@@ -8,6 +8,7 @@ import {
   sleep,
   withoutCode,
 } from "@kvs/env";
+import { aString, objectWith, requireArray, requireFunction } from "@kvs/env/internal";
 import { type CommitLog, appendAndWait } from "../commit/commit-log.ts";
 import { type TwoPhaseCommitParts, commitLogOf } from "../deprecated.ts";
 import { type Mutation, encodeBatch } from "../commit/batch-format.ts";
@@ -29,6 +30,15 @@ export interface Participant {
   /** Nobody will ask about this id again. */
   forget(globalId: string): Promise<void>;
 }
+
+/** A participant that lacks a name or a call could prepare, and would then never learn the decision. */
+const aParticipant = objectWith({
+  name: aString,
+  prepare: requireFunction,
+  commit: requireFunction,
+  rollback: requireFunction,
+  forget: requireFunction,
+});
 
 export interface TwoPhaseCommitDependencies {
   readonly clock: Clock;
@@ -84,6 +94,9 @@ export class TwoPhaseCommit {
    *   outcome unknown: it is committed, but somebody has rolled back a part of it by hand.
    */
   async run(globalId: string, participants: readonly Participant[]): Promise<void> {
+    aString("globalId", globalId);
+    requireArray("participants", participants);
+    for (const participant of participants) aParticipant("participant", participant);
     this.#active.add(globalId);
     const prepared = await Promise.allSettled(
       participants.map((participant) => participant.prepare(globalId, this.#deps.name)),
@@ -101,6 +114,7 @@ export class TwoPhaseCommit {
 
   /** What is decided about an id: for a participant that is in doubt. */
   async decision(globalId: string): Promise<Decision> {
+    aString("globalId", globalId);
     if (this.#active.has(globalId)) return "undecided";
     const { source, tree } = this.#deps;
     const found = await source.read(encodeUtf8(globalId), { tree });
