@@ -114,12 +114,15 @@ export class GroupCommit extends ManyFields {
   sync(lsn: number): Promise<void> {
     if (lsn <= this.#durableLsn) return Promise.resolve();
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    return new Promise((resolve, reject) => {
-      this.#waiters.push({ lsn, resolve, reject });
-      if (lsn > this.#wantedLsn) this.#wantedLsn = lsn;
-      this.#isStalled = false;
-      this.#schedule();
-    });
+    return new Promise((resolve, reject) => this.addWaiter({ lsn, resolve, reject }));
+  }
+
+  /** Starts writing for a waiter whose record is still buffered. The log must not have failed. */
+  addWaiter(waiter: Waiter): void {
+    this.#waiters.push(waiter);
+    if (waiter.lsn > this.#wantedLsn) this.#wantedLsn = waiter.lsn;
+    this.#isStalled = false;
+    this.#schedule();
   }
 
   /** As `sync` of all, without a promise; the turn goes on, and may bring more. */

@@ -63,6 +63,11 @@ export class LogSpace {
     return end <= this.#deps.segments.preparedEnd ? undefined : this.#prepareTo(end);
   }
 
+  /** Whether `ensure` has nothing to do for a request that is not urgent. */
+  isAvailable(bytes: number): boolean {
+    return this.#endFor(bytes, false) <= this.#deps.segments.preparedEnd;
+  }
+
   /** As `ensure`, for records up to a position. */
   async ensureTo(position: number): Promise<void> {
     await this.#prepareTo(this.#withReserve(position));

@@ -45,14 +45,16 @@ export class RecordWriter {
   }
 
   #hasSpaceFor(payload: Uint8Array): boolean {
-    return this.#deps.space.missing(payload.length, {}) === 0;
+    return this.#deps.space.isAvailable(payload.length);
   }
 
   #append(kind: number, payload: Uint8Array): Promise<number> {
     const { buffer, commit } = this.#deps;
     const lsn = buffer.append(kind, payload, 0, payload.length);
     const position = buffer.lastStart;
-    return commit.sync(lsn).then(() => position);
+    return new Promise((resolve, reject) => {
+      commit.addWaiter({ lsn, resolve: () => resolve(position), reject });
+    });
   }
 
   /** The first write in the queue lacks space, so this never finishes before it has returned. */

@@ -107,13 +107,18 @@ export class Wal implements AsyncDisposable {
    *   `WAL_CLOSED`; `WAL_BUSY` or `WAL_DISCARDED` because of `truncateAfter`. If the error's `outcome`
    *   is `"none"`, the record was not written. If it is `"unknown"`, the record may still appear.
    */
-  async write(payload: Uint8Array, options?: WriteOptions): Promise<number> {
-    requireBytes("payload", payload);
-    writeOptions("options", options);
-    const { length } = payload;
-    if (length > this.#maxRecordBytes) throw recordTooLarge(length, this.#maxRecordBytes);
-    this.#assertOpen();
-    return await this.#writer.write(options?.kind ?? 1, payload);
+  write(payload: Uint8Array, options?: WriteOptions): Promise<number> {
+    // An async function would cost a second promise for each record.
+    try {
+      requireBytes("payload", payload);
+      writeOptions("options", options);
+      const { length } = payload;
+      if (length > this.#maxRecordBytes) throw recordTooLarge(length, this.#maxRecordBytes);
+      this.#assertOpen();
+      return this.#writer.write(options?.kind ?? 1, payload);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   /**
