@@ -1,4 +1,5 @@
 import { concatBytes } from "@kvs/codec";
+import { ManyFields } from "@kvs/env";
 import { requireInteger, requireObject } from "@kvs/env/internal";
 
 import { type CursorOptions, type Fragment, LogCursor, type SegmentSource } from "./log-cursor.ts";
@@ -49,7 +50,7 @@ export interface ReaderOptions extends CursorOptions {
  *
  * One call at a time.
  */
-export class WalReader implements AsyncIterable<readonly WalRecord[]> {
+export class WalReader extends ManyFields implements AsyncIterable<readonly WalRecord[]> {
   readonly #source: SegmentSource;
   readonly #options: ReaderOptions;
   readonly #opener: RecordOpener;
@@ -69,6 +70,7 @@ export class WalReader implements AsyncIterable<readonly WalRecord[]> {
   #restoredBytes = 0;
 
   constructor(options: ReaderOptions) {
+    super();
     requireObject("options", options);
     requireObject("options.source", options.source);
     requireInteger("options.from", options.from, 0);

@@ -184,6 +184,7 @@ test("after truncateAfter, a reader beyond the cut fails with WAL_DISCARDED", as
 
   await wal.truncateAfter(first!.next);
 
+  expect(await stateOf(failure)).toBe("settled");
   expect(await failure).toEqual(walError("WAL_DISCARDED"));
   await writeAll(wal, [10, 10]); // the old position is a record's start again
   await expect(idle.next()).rejects.toEqual(walError("WAL_DISCARDED"));

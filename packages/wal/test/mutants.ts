@@ -171,4 +171,38 @@ export const mutants = [
       "packages/wal/test/retention.test.ts": "a shared log keeps what any of its users needs",
     },
   },
+  {
+    id: "wal.end-behind-header",
+    breaks: "after a torn first record, the log ends right behind its segment's header",
+    file: "packages/wal/src/tail-repair.ts",
+    find: "if (isHead || !geometry.isFirstInSegment(cursor.recordLsn)) return walk;",
+    replace: "return walk;",
+    tests: {
+      "packages/wal/test/tail-repair.test.ts": "a crash tears the first record of a segment",
+    },
+  },
+  {
+    id: "wal.records-share-buffer",
+    breaks: "records returns views into a buffer that the reader overwrites",
+    file: "packages/wal/src/durable-records.ts",
+    find: "payload: new Uint8Array(payload) }",
+    replace: "payload }",
+    tests: { "packages/wal/test/durable-records.test.ts": "payloads stay valid" },
+  },
+  {
+    id: "wal.records-ignore-cut",
+    breaks: "a reader continues beyond the position at which the log was cut",
+    file: "packages/wal/src/durable-records.ts",
+    find: "state.position !== undefined && state.position > end",
+    replace: "false",
+    tests: { "packages/wal/test/durable-records.test.ts": "a reader beyond the cut fails" },
+  },
+  {
+    id: "wal.write-keeps-caller-buffer",
+    breaks: "a write that waits for space does not copy its payload",
+    file: "packages/wal/src/record-writer.ts",
+    find: "payload: new Uint8Array(payload),",
+    replace: "payload,",
+    tests: { "packages/wal/test/record-writer.test.ts": "the caller may reuse its Buffer" },
+  },
 ];
