@@ -11,7 +11,7 @@ import { describeNetworkError } from "../driver/peer-link.ts";
 import { type NodeIdentity } from "./entries.ts";
 import { type ServiceSettings } from "./options.ts";
 import { retry, type RetryOptions } from "./retry.ts";
-import { outcomeUnknown, timedOut } from "./service-error.ts";
+import { messageOf, outcomeUnknown, timedOut } from "./service-error.ts";
 import { decodeValue, encodeValue } from "./values.ts";
 
 export const ADMIN_PATH = "/kvs-raft/1";
@@ -87,7 +87,7 @@ export class AdminClient {
       if (unknownCount === 0) return timedOut(what, limits.timeoutMs, why);
       return outcomeUnknown(`${what} timed out after ${limits.timeoutMs} ms`, why);
     };
-    return retry(this.#environment.clock, { ...limits, expired }, async () => {
+    const calling = retry(this.#environment.clock, { ...limits, expired }, async () => {
       const known = addresses();
       const address = hint ?? known[attempts++ % known.length]!;
       unknownCount++;
@@ -100,6 +100,13 @@ export class AdminClient {
       problems.set(address, message);
       const retryable = response.retryable || outcome === "unknown" || TRY_ANOTHER.includes(code);
       throw new KvsError(code, message, { outcome, retryable });
+    });
+    return calling.catch((error: unknown) => {
+      const isInterrupted = [limits.signal, limits.stopped].some(
+        (signal) => signal?.aborted === true && signal.reason === error,
+      );
+      if (!isInterrupted || unknownCount === 0) throw error;
+      throw outcomeUnknown(`${what} was interrupted`, messageOf(error), error);
     });
   }
 

@@ -6,12 +6,13 @@
  * 2. No command is applied while a snapshot reads the live state.
  * 3. A read never sees a command or a restore half done, nor the state that a failure has left.
  */
-import { type Clock, Mutex, TurnBudget } from "@kvs/env";
+import { type Clock, isKvsError, Mutex, TurnBudget } from "@kvs/env";
 import { requireBytes } from "@kvs/env/internal";
 
 import { type EntryBatch, lastIndexOf, payloadAt } from "../core/entry.ts";
 import { type LogPoint } from "../core/log.ts";
 import { invalidOptions } from "../core/raft-error.ts";
+import { stopped } from "../driver/driver-error.ts";
 import { type StateMachine } from "../driver/state-machine.ts";
 import { type CommandsEntry, type CommandsHeader, decodeEntry } from "./entries.ts";
 import { MemberTable, type TableContent } from "./member-table.ts";
@@ -82,7 +83,7 @@ export class MachineAdapter {
   /** Calls `read` between two commands. If it returns a promise, commands do not wait for that. */
   async read<T>(read: () => T): Promise<Awaited<T>> {
     const [result] = await this.#mutex.run(() => {
-      if (this.#failure !== undefined) throw this.#failure.error;
+      if (this.#failure !== undefined) throw stopped(this.#failure.error);
       return [read()] as const;
     });
     return await result;
@@ -105,7 +106,8 @@ export class MachineAdapter {
       try {
         await body();
       } catch (error) {
-        this.#failure = { error };
+        // The replica retries a snapshot that it could not read. No error of the machine is retryable.
+        if (!isKvsError(error) || !error.retryable) this.#failure = { error };
         throw error;
       }
     });
