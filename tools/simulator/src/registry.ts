@@ -9,6 +9,7 @@ import { nodesScenario } from "./scenarios/nodes.ts";
 import { queuesScenario } from "./scenarios/queues.ts";
 import { raftScenario } from "./scenarios/raft.ts";
 import { regionsScenario } from "./scenarios/regions.ts";
+import { serviceScenario } from "./scenarios/service.ts";
 import { sharedScenario } from "./scenarios/shared-folder.ts";
 import { standbyScenario } from "./scenarios/standby.ts";
 import { storageScenario } from "./scenarios/storage.ts";
@@ -23,6 +24,7 @@ export const scenarios: readonly Scenario[] = [
   transactionsScenario,
   ...modelScenarios,
   raftScenario,
+  serviceScenario,
   clusterScenario,
   sharedScenario,
   backupScenario,
