@@ -5,6 +5,9 @@
  * has caught up. It does not wait for a change, since a write may change nothing that the query sees.
  */
 import type { BulkOperation, Database, FindQuery, JoiningCursor } from "@kvs/protocol";
+import { type Fields, markInstances, withInstances } from "./tanstack/draft-values.ts";
+import { updateOf } from "./tanstack/row-update.ts";
+import { WriteQueue } from "./tanstack/write-queue.ts";
 import { isAway, retryWhileAway } from "./while-away.ts";
 
 /**
@@ -24,17 +27,16 @@ export function kvsCollectionOptions<T extends Row>(
   const database = db as Database;
   const collection = database.collection<object>(name);
   let following: Following | undefined;
-  let written: Promise<unknown> = Promise.resolve();
   const caughtUp = async (): Promise<void> => following?.caughtUp();
+  const write = (operations: readonly BulkOperation<object>[]): Promise<unknown> =>
+    operations.length === 1
+      ? collection.bulkWrite(operations)
+      : database.transaction((tx) => tx.collection<object>(name).bulkWrite(operations));
+  const queue = new WriteQueue({ write, caughtUp });
   const persist: Handler<T> = async ({ transaction }) => {
-    const operations = transaction.mutations.map(operationOf);
-    const write = (): Promise<unknown> =>
-      operations.length === 1
-        ? collection.bulkWrite(operations)
-        : database.transaction((tx) => tx.collection<object>(name).bulkWrite(operations));
-    // An update may follow the insert of its row at once, and must not overtake it.
-    await (written = written.then(write, write));
-    await caughtUp();
+    // The next edit may start from one of these rows before it is stored.
+    for (const { changes } of transaction.mutations) markInstances(changes);
+    await queue.add(transaction.mutations.map(operationOf));
   };
   const sync = (target: SyncTarget<T>): (() => void) => {
     const ending = new AbortController();
@@ -89,6 +91,7 @@ interface SyncTarget<T extends Row> {
 
 interface Mutation<T> {
   readonly type: "insert" | "update" | "delete";
+  readonly original?: object;
   readonly modified: T;
   readonly changes: object;
 }
@@ -164,7 +167,9 @@ class SyncedRows<T extends Row> {
       if (!rows.has(key)) target.write({ type: "delete", key });
     for (const [key, value] of rows) {
       const old = before?.get(key);
-      if (old !== value) target.write({ type: old === undefined ? "insert" : "update", value });
+      if (old === value) continue;
+      markInstances(value);
+      target.write({ type: old === undefined ? "insert" : "update", value });
     }
     // Its receipt waits for the mutations under way, and those wait for this result.
     target.commit();
@@ -185,20 +190,15 @@ function keyOf<T extends Row>({ _id }: T): T["_id"] {
   );
 }
 
-/** An update names only the fields that have changed, so it keeps what others have written to the rest. */
-function operationOf({ type, modified, changes }: Mutation<Row>): BulkOperation<object> {
+function operationOf({ type, original, modified, changes }: Mutation<Row>): BulkOperation<object> {
   const filter = { _id: modified._id };
   if (type === "delete") return { deleteOne: { filter } };
-  if (type === "insert") return { insertOne: { document: Object.fromEntries(fieldsOf(modified)) } };
-  const fields = fieldsOf(changes);
-  const $set = Object.fromEntries(fields.filter(([, value]) => value !== undefined));
-  const $unset = Object.fromEntries(
-    fields.filter(([, value]) => value === undefined).map(([name]) => [name, true]),
-  );
-  return { updateOne: { filter, update: { $set, $unset } } };
+  if (type === "insert")
+    return { insertOne: { document: withInstances(fieldsOf(modified)) as object } };
+  return { updateOne: { filter, update: updateOf(fieldsOf(original ?? {}), fieldsOf(changes)) } };
 }
 
 /** TanStack DB adds members such as `$key` to its rows, which a copy of a row then has too. */
-function fieldsOf(row: object): [string, unknown][] {
-  return Object.entries(row).filter(([name]) => !name.startsWith("$"));
+function fieldsOf(row: object): Fields {
+  return Object.fromEntries(Object.entries(row).filter(([name]) => !name.startsWith("$")));
 }
