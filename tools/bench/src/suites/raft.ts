@@ -5,6 +5,7 @@ import { type RaftNode } from "@kvs/raft";
 import { cpuMicrosOf } from "../cpu.ts";
 import { allocatedBytesPerBatch } from "../raft/allocated-bytes.ts";
 import { RaftCluster } from "../raft/raft-cluster.ts";
+import { serviceMeasures } from "../raft/service-measures.ts";
 import { type Sample } from "../sample.ts";
 import { type RunContext, type Suite } from "../suite.ts";
 
@@ -68,6 +69,7 @@ export const raftSuite: Suite = {
       better: "less",
       run: (context) => inFolder(context, (folder) => changeLeaders(context, folder)),
     },
+    ...serviceMeasures(),
   ],
 };
 
