@@ -8,7 +8,7 @@ const GROUP_BYTES_MAX = 1 << 20;
  * under way goes with the next one, without timers.
  */
 export class GroupCommitter {
-  readonly #file: File;
+  readonly #file: Pick<File, "writeDurableAt">;
   readonly #fileBytes: number;
   readonly #buffers = [new Uint8Array(GROUP_BYTES_MAX), new Uint8Array(GROUP_BYTES_MAX)];
   #waiting: (() => void)[] = [];
@@ -18,7 +18,7 @@ export class GroupCommitter {
   #isWriting = false;
 
   /** @param fileBytes The file is overwritten from its beginning when this is reached. */
-  constructor(file: File, fileBytes: number) {
+  constructor(file: Pick<File, "writeDurableAt">, fileBytes: number) {
     assert(fileBytes >= GROUP_BYTES_MAX, "the file holds at least one group");
     this.#file = file;
     this.#fileBytes = fileBytes;

@@ -21,12 +21,14 @@ import { serverSuite } from "./suites/server.ts";
 import { shortcutsSuite } from "./suites/shortcuts.ts";
 import { simSuite } from "./suites/sim.ts";
 import { stressSuite } from "./suites/stress.ts";
+import { walSuite } from "./suites/wal.ts";
 import { workloadsSuite } from "./suites/workloads.ts";
 
 /** Every suite there is. A new one is a file in `suites` and a line here. */
 export const suites: readonly Suite[] = [
   simSuite,
   nodeSuite,
+  walSuite,
   embeddedSuite,
   recoverySuite,
   raftSuite,

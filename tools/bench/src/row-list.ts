@@ -139,6 +139,8 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "zstd-4k-per-s": "pages of 4 KB compressed with zstd",
     "fast-4k-per-s": "pages of 4 KB compressed with the fast compressor",
   }),
+  "wal.write":
+    "durable writes of 100 bytes; each peer makes one write and one fdatasync for each batch, @file at its end, and @zeroed-file over zeros",
   ...prefixed("embedded.", {
     "get-per-s": "reads of random keys out of a million, all in memory",
     "get-copy": "reads of random keys that copy the value",
@@ -179,6 +181,11 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "allocated-bytes-per-entry": "heap allocated for each entry",
     "idle-cpu-percent": "share of a core that 1,000 idle groups take",
     "leader-change-ms": "time until another node leads, after a connection broke",
+    "service-on-leader": "100-byte commands of 64 callers in the leader, with three processes",
+    "service-on-follower": "100-byte commands of 64 callers in a follower, with three processes",
+    "join-rss-mb": "peak memory of any node while one joins by a 1 GB snapshot under writes",
+    "join-elections": "elections during that join",
+    "join-ms": "time until the new node has caught up",
   }),
   ...prefixed("server.", {
     "import-docs-per-s": "documents of 120 bytes imported into a new server, 256 in a request",
