@@ -18,7 +18,7 @@ export type LogImage = LoadedLog;
 /** @deprecated Use `TermSpan`. */
 export type TermRun = TermSpan;
 
-/** @deprecated Deliberate bugs are put into the sources from outside, and have no names here. */
+/** @deprecated Internal to KVS, and always empty. It listed the deliberate bugs that tests could switch on. */
 export const MUTANTS: readonly Mutant[] = [];
 /** @deprecated See `MUTANTS`. */
 export type Mutant = string;

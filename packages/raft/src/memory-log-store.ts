@@ -6,11 +6,7 @@
  */
 import { assert } from "@kvs/env";
 
-import {
-  type ConfigurationInput,
-  decodeConfiguration,
-  toConfiguration,
-} from "./core/configuration.ts";
+import { type ConfigurationInput, decodeConfiguration, toFounders } from "./core/configuration.ts";
 import {
   bytesOf,
   type EntryBatch,
@@ -41,7 +37,7 @@ export class MemoryLogStore implements GroupLog {
 
   /** @param founders The members that all founders of the group are told; none: to be invited. */
   constructor(founders: ConfigurationInput = { incoming: [] }) {
-    this.#base = { index: 0, term: 0, configuration: toConfiguration(founders) };
+    this.#base = { index: 0, term: 0, configuration: toFounders(founders) };
   }
 
   get lastIndex(): LogIndex {

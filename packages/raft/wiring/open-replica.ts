@@ -7,6 +7,7 @@ import {
 } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { type NodeId } from "../src/core/ids.ts";
+import { checkNetworkOptions, checkReplicaOptions } from "../src/driver/check-options.ts";
 import { type GroupOptions } from "../src/driver/group-options.ts";
 import {
   type ListeningTransportOptions,
@@ -74,16 +75,14 @@ export async function openReplica<Result = unknown>(
 /** Runs before the folder records the id and the founders, which cannot be corrected later. */
 function checkOptions(options: OpenReplicaOptions): void {
   requireObject("options", options);
-  const { self, members, machine, network } = options;
+  const { self, members, network } = options;
   requireInteger("self", self, 1);
   requireArray("members", members);
   for (const member of members) requireInteger("each member", member, 1);
-  if (machine !== undefined) {
-    requireObject("machine", machine);
-    requireFunction("machine.apply", Reflect.get(machine, "apply"));
-  }
+  checkReplicaOptions("options", options);
   requireObject("network", network);
   if (network instanceof InProcessHub) return;
   requireInteger("network.cluster", network.cluster, 0);
   requireFunction("network.addressOf", network.addressOf);
+  checkNetworkOptions("network", network);
 }

@@ -13,6 +13,8 @@ export type Row = readonly [string, readonly unknown[], (wrong: never) => unknow
 /** Why methods have no row. */
 export interface Exemptions {
   readonly withoutArguments?: readonly string[];
+  /** Methods for whose arguments every value is valid. */
+  readonly acceptingAnything?: readonly string[];
   /** Methods that only KVS itself calls. */
   readonly internal?: readonly string[];
 }
@@ -36,8 +38,8 @@ export async function newFolder(): Promise<string> {
 export async function expectRefused(rows: readonly Row[]): Promise<void> {
   for (const [name, values, call] of rows) {
     for (const [at, wrong] of values.entries()) {
-      const outcome = await Promise.resolve(wrong as never)
-        .then(call)
+      const outcome = await Promise.resolve()
+        .then(() => call(wrong as never))
         .then(
           () => "accepted",
           (error: unknown) => error,
@@ -59,14 +61,14 @@ export async function expectRefused(rows: readonly Row[]): Promise<void> {
 export function expectEveryMethodTried(
   named: Readonly<Record<string, object>>,
   rows: readonly Row[],
-  { withoutArguments = [], internal = [] }: Exemptions,
+  { withoutArguments = [], acceptingAnything = [], internal = [] }: Exemptions,
 ): void {
   const [receiver, object] = Object.entries(named)[0]!;
   const methods = methodsOf(object);
   const calls = rows.map(([, , call]) => String(call)).join("\n");
   const hasRow = (name: string): boolean => new RegExp(`\\b${receiver}\\.${name}\\(`).test(calls);
   const hasNoParameters = (name: string): boolean => /^[^(]*\(\)/.test(String(methods.get(name)));
-  const exempt = [...withoutArguments, ...internal];
+  const exempt = [...withoutArguments, ...acceptingAnything, ...internal];
 
   expect({
     untried: [...methods.keys()].filter((name) => !hasRow(name) && !exempt.includes(name)),

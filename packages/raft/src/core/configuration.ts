@@ -14,7 +14,7 @@
  * chapter 4.
  */
 import { assert } from "@kvs/env";
-import { requireOneOf } from "@kvs/env/internal";
+import { requireArray, requireInteger, requireObject, requireOneOf } from "@kvs/env/internal";
 
 import { type EntryBatch, lastIndexOf, payloadAt } from "./entry.ts";
 import { isId, type LogIndex, type NodeId } from "./ids.ts";
@@ -95,6 +95,15 @@ export function toConfiguration<Id>(input: ConfigurationInput<Id>): Configuratio
     learners: ascending(input.learners ?? []),
     witnesses: ascending(input.witnesses ?? []),
   };
+}
+
+/** As `toConfiguration`, for the founders that a user passes to a log store. @throws {KvsError} `BAD_ARGUMENT`. */
+export function toFounders(founders: ConfigurationInput): Configuration {
+  requireObject("founders", founders);
+  requireArray("founders.incoming", founders.incoming);
+  const configuration = toConfiguration(founders);
+  for (const id of Object.values(configuration).flat()) requireInteger("each member", id, 1);
+  return configuration;
 }
 
 /** Most lists are empty, and groups are many: they share this one. */
@@ -342,7 +351,7 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
     assert(list.length <= MEMBERS_MAX, "a configuration has a bounded number of members");
     bytes[1 + position] = list.length;
     for (const id of list) {
-      assert(isId(id), "a member has a valid id");
+      requireInteger("each member", id, 1);
       view.setUint32(at, id % HIGH, true);
       view.setUint32(at + 4, Math.floor(id / HIGH), true);
       at += ID_BYTES;

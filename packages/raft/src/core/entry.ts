@@ -1,4 +1,5 @@
 import { assert } from "@kvs/env";
+import { requireBytes, requireInteger } from "@kvs/env/internal";
 
 import { type LogIndex, type Term } from "./ids.ts";
 
@@ -55,6 +56,7 @@ export function packPayloads(payloads: readonly Uint8Array[]): Payloads {
   const offsets = new Uint32Array(payloads.length + 1);
   let end = 0;
   for (let at = 0; at < payloads.length; at++) {
+    requireBytes("payload", payloads[at]);
     end += payloads[at]!.length;
     offsets[at + 1] = end;
   }
@@ -65,10 +67,14 @@ export function packPayloads(payloads: readonly Uint8Array[]): Payloads {
   return { data, offsets };
 }
 
-/** The payload of the entry at `index`, as a view. For single entries; loops read `offsets`. */
+/**
+ * The payload of one entry, as a view. A loop over many entries is faster if it reads `offsets`.
+ *
+ * @param index The entry's index in the log, from `batch.firstIndex` to `lastIndexOf(batch)`.
+ */
 export function payloadAt(batch: EntryBatch, index: LogIndex): Uint8Array {
   const at = index - batch.firstIndex;
-  assert(at >= 0 && at < countOf(batch), "the entry is in the batch");
+  requireInteger("index", index, batch.firstIndex, lastIndexOf(batch));
   return batch.data.subarray(batch.offsets[at], batch.offsets[at + 1]);
 }
 

@@ -24,6 +24,7 @@ import {
   readFullyAt,
   writeFullyAt,
 } from "@kvs/env";
+import { requireBytes, requireOneOf, requirePath } from "@kvs/env/internal";
 
 import { decodeConfiguration, encodeConfiguration } from "../core/configuration.ts";
 import { type LogPoint } from "../core/log.ts";
@@ -52,6 +53,7 @@ export class DiskSnapshotStore implements SnapshotStore {
 
   /** @param path The file, in a directory that exists. Drafts lie beside it. */
   constructor(environment: Environment, path: string) {
+    requirePath(path);
     this.#environment = environment;
     this.#path = path;
   }
@@ -69,6 +71,7 @@ export class DiskSnapshotStore implements SnapshotStore {
   }
 
   async draft(name: DraftName): Promise<SnapshotDraft> {
+    requireOneOf("name", name, Object.keys(SUFFIXES));
     const path = this.#path + SUFFIXES[name];
     await this.#remove(path); // what a crash left
     const file = await this.#environment.disk.open(path, { create: true });
@@ -141,6 +144,7 @@ class DiskDraft implements SnapshotDraft {
   }
 
   async append(bytes: Uint8Array): Promise<void> {
+    requireBytes("bytes", bytes);
     await writeFullyAt(this.#file, bytes, this.sizeBytes);
     this.sizeBytes += bytes.length;
     this.checksum = crc32(bytes, this.checksum);

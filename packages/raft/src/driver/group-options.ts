@@ -78,7 +78,9 @@ export async function findStartPoint(options: GroupOptions): Promise<StartPoint>
   };
   if (machine.durablePoint !== undefined) {
     const point = machine.durablePoint() ?? withoutState("durablePoint() returns nothing").point;
-    if (!isPosition(point.index) || !isPosition(point.term))
+    // A point beyond the end of the log becomes its base, and must name the members.
+    const lacksMembers = point.index > log.lastIndex && point.configuration === undefined;
+    if (!isPosition(point.index) || !isPosition(point.term) || lacksMembers)
       throw badArgument(
         "the result of durablePoint()",
         "a point that was passed to apply or restore",

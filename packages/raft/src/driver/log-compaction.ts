@@ -3,6 +3,7 @@
  * and gives the space back. A witness has no state: it keeps what voters with data may lack.
  */
 import { isKvsError } from "@kvs/env";
+import { badArgument } from "@kvs/env/internal";
 
 import { type EntryBatch, lastIndexOf, weightOf } from "../core/entry.ts";
 import { type LogIndex } from "../core/ids.ts";
@@ -117,8 +118,11 @@ export class LogCompaction {
       durableIndex: core.appliedIndex,
       floor: Infinity,
     };
-    const until = Math.min(durableIndex, floor, limit, options.truncationLimit?.() ?? Infinity);
-    if (until > 0) core.compact(until);
+    const held = options.truncationLimit?.() ?? Infinity;
+    if (typeof held !== "number" || Number.isNaN(held))
+      return this.#owner.fail(badArgument("the result of truncationLimit()", "a number", held));
+    const until = Math.min(durableIndex, floor, limit, held);
+    if (until > 0) core.compact(Math.floor(until));
     this.#owner.wake();
   }
 

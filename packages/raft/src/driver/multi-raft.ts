@@ -8,18 +8,19 @@
  */
 import {
   ManyFields,
-  assert,
   createRandom,
   type Environment,
   type Random,
   type Timer,
   TurnBudget,
 } from "@kvs/env";
+import { badArgument } from "@kvs/env/internal";
 
 import { weightOf } from "../core/entry.ts";
-import { type GroupId, isId, type NodeId, type Term } from "../core/ids.ts";
+import { type GroupId, type NodeId, type Term } from "../core/ids.ts";
 import { type AppendRequest, type Message } from "../core/message.ts";
 import { type Role } from "../core/raft-state.ts";
+import { checkGroupOptions, checkHostOptions } from "./check-options.ts";
 import { stopped } from "./driver-error.ts";
 import { EntryMemory } from "./entry-memory.ts";
 import { findStartPoint, type GroupOptions } from "./group-options.ts";
@@ -81,7 +82,7 @@ export class MultiRaft extends ManyFields implements AsyncDisposable {
 
   constructor(environment: Environment, options: MultiRaftOptions) {
     super();
-    assert(isId(options.self), "a node id is an integer in [1, 2^53)");
+    checkHostOptions(options);
     this.self = options.self;
     this.#environment = environment;
     this.#transport = options.transport;
@@ -104,12 +105,14 @@ export class MultiRaft extends ManyFields implements AsyncDisposable {
   /**
    * Opens a replica of a group.
    *
-   * @throws {KvsError} `RAFT_INVALID_OPTIONS`, `RAFT_STOPPED`, errors of the snapshot store.
+   * @throws {KvsError} `BAD_ARGUMENT`, `RAFT_INVALID_OPTIONS`, `RAFT_STOPPED`, errors of the snapshot store.
    */
   async open<Result = unknown>(options: GroupOptions<Result>): Promise<RaftNode<Result>> {
     if (this.#isClosed) throw stopped();
+    checkGroupOptions(options);
     const { group } = options;
-    assert(!this.#nodes.has(group) && !this.#opening.has(group), "a group is opened once");
+    if (this.#nodes.has(group) || this.#opening.has(group))
+      throw badArgument("group", "a group that is not open yet", group);
     this.#opening.add(group);
     try {
       const start = await findStartPoint(options);
@@ -146,7 +149,7 @@ export class MultiRaft extends ManyFields implements AsyncDisposable {
     return [...this.#nodes.values()].map((node) => node.describe()).join("\n");
   }
 
-  /** Stops all replicas and the transport. Logs stay open: they are their owners'. */
+  /** Stops all replicas and the transport. It does not close the logs. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -24,7 +24,6 @@
 import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
 import {
   type KvsError,
-  assert,
   type ClientTls,
   type Connection,
   type Environment,
@@ -38,6 +37,8 @@ import { decodeFrame } from "../codec/frame-codec.ts";
 import { isPiece, PieceJoiner } from "../codec/piece-codec.ts";
 import { isId, type NodeId } from "../core/ids.ts";
 import { type Message } from "../core/message.ts";
+import { invalidOptions } from "../core/raft-error.ts";
+import { checkTransportOptions } from "./check-options.ts";
 import { type PeerCompression, compressing, restoring } from "./peer-compression.ts";
 import { PeerLink } from "./peer-link.ts";
 import { type RaftTransport, type TransportHandlers } from "./transport.ts";
@@ -116,7 +117,7 @@ export class NetworkTransport implements RaftTransport {
 
   /** For a process that listens itself: it hands over what peers open, with `accept`. */
   constructor(environment: Environment, options: NetworkTransportOptions) {
-    assert(isId(options.self), "a node id is an integer in [1, 2^53)");
+    checkTransportOptions(options);
     this.#environment = environment;
     this.#options = options;
     this.#silenceMs = options.silenceMs ?? SILENCE_MS;
@@ -141,7 +142,8 @@ export class NetworkTransport implements RaftTransport {
 
   /** The port in use. */
   get port(): number {
-    assert(this.#listener !== undefined, "a transport that listens has a port");
+    if (this.#listener === undefined)
+      throw invalidOptions("a transport must come from NetworkTransport.open to have a port");
     return this.#listener.port;
   }
 
@@ -150,7 +152,8 @@ export class NetworkTransport implements RaftTransport {
   }
 
   start(handlers: TransportHandlers): void {
-    assert(this.#handlers === undefined, "a transport is started once");
+    if (this.#handlers !== undefined)
+      throw invalidOptions("each MultiRaft must have a transport of its own");
     this.#handlers = handlers;
     this.#schedulePing();
   }

@@ -17,7 +17,7 @@
  * promises nothing any more. The others elect another leader.
  */
 import { assert, AssertionFailure, isKvsError, sleep, type Span, yieldTurn } from "@kvs/env";
-import { requireArray } from "@kvs/env/internal";
+import { aBoolean, requireArray, requireInteger } from "@kvs/env/internal";
 
 import { type Configuration, type MembershipOperation, membersOf } from "../core/configuration.ts";
 import { type EntryBatch, lastIndexOf } from "../core/entry.ts";
@@ -31,6 +31,12 @@ import { type ElectionCause, type Role } from "../core/raft-state.ts";
 import { type Ready, type WantedChunk } from "../core/ready.ts";
 import { type DropReason } from "../core/validate.ts";
 import { type Applied, Applier } from "./applier.ts";
+import {
+  checkChangeOptions,
+  checkFormats,
+  checkLogBound,
+  checkSubmitter,
+} from "./check-options.ts";
 import { broken, stopped } from "./driver-error.ts";
 import { type GroupOptions, makeCore, type StartPoint } from "./group-options.ts";
 import { LogFlusher } from "./log-flusher.ts";
@@ -121,6 +127,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
    * it may be told in the middle of a turn.
    */
   submitFor(payload: Uint8Array, submitter: Submitter<Result>): void {
+    checkSubmitter(submitter);
     this.#proposeFor([payload], true, submitter);
   }
 
@@ -169,6 +176,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     options: MembershipChangeOptions = {},
   ): Promise<LogIndex> {
     return this.#ask((waiters, resolve, reject) => {
+      checkChangeOptions("options", options);
       waiters.change({ operations, options }, resolve, reject);
     });
   }
@@ -180,6 +188,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
    */
   transferLeadership(to: NodeId): Promise<void> {
     return this.#ask((waiters, resolve, reject) => {
+      requireInteger("to", to, 0);
       waiters.transfer({ to, tick: this.#ticks }, resolve, reject);
     });
   }
@@ -190,6 +199,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
    * voter has its entries. Do not propose on it. A restart forgets the setting.
    */
   setWithdrawn(isWithdrawn: boolean): void {
+    aBoolean("isWithdrawn", isWithdrawn);
     if (this.isStopped || isWithdrawn === this.isWithdrawn) return;
     this.core.setWithdrawn(isWithdrawn);
     this.wake();
@@ -206,6 +216,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
 
   /** Tells the other members which format of data this node's program knows, and which its data have. */
   tellFormats(formats: NodeFormats): void {
+    checkFormats("formats", formats);
     this.core.tellFormats(formats);
   }
 
@@ -216,6 +227,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
    * @param upTo Cuts up to this entry at most, also if peers lack it.
    */
   shortenLog(upTo?: LogIndex): void {
+    if (upTo !== undefined) checkLogBound("upTo", upTo);
     if (this.isStopped) return;
     if (upTo === undefined) this.#working.compaction.free();
     else this.#working.compaction.freeUpTo(upTo);

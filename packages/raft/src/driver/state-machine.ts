@@ -1,4 +1,5 @@
 import { concatBytes } from "@kvs/codec";
+import { anIterable, requireBytes } from "@kvs/env/internal";
 
 import { type EntryBatch } from "../core/entry.ts";
 import { type LogPoint } from "../core/log.ts";
@@ -59,7 +60,11 @@ export type SnapshotStream = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 /** A snapshot as one chunk of memory: for states that are small. */
 export async function gatherSnapshot(snapshot: SnapshotStream): Promise<Uint8Array> {
+  anIterable("snapshot", snapshot);
   const chunks: Uint8Array[] = [];
-  for await (const chunk of snapshot) chunks.push(new Uint8Array(chunk)); // `slice` of a Buffer does not copy
+  for await (const chunk of snapshot) {
+    requireBytes("each chunk", chunk);
+    chunks.push(new Uint8Array(chunk)); // `slice` of a Buffer does not copy
+  }
   return concatBytes(chunks);
 }

@@ -11,6 +11,14 @@
  */
 import { assert, type Environment, isKvsError, Mutex } from "@kvs/env";
 import {
+  badArgument,
+  numberFrom,
+  optionsOf,
+  requireInteger,
+  requireObject,
+  secretObjectWith,
+} from "@kvs/env/internal";
+import {
   SEGMENT_BYTES_DEFAULT,
   type SpaceRequest,
   Wal,
@@ -18,9 +26,9 @@ import {
   type WalRetention,
 } from "@kvs/wal";
 
-import { type ConfigurationInput, toConfiguration } from "../core/configuration.ts";
+import { type ConfigurationInput, toFounders } from "../core/configuration.ts";
 import { type Payloads } from "../core/entry.ts";
-import { type GroupId, isId, NOBODY } from "../core/ids.ts";
+import { type GroupId, NOBODY } from "../core/ids.ts";
 import { type LogWrite } from "../store/group-log.ts";
 import { GroupIndex, type Placement } from "./group-index.ts";
 import { logClosed } from "./log-error.ts";
@@ -59,6 +67,14 @@ const MOVE_BYTES: number = 1 << 20;
 /** More than a batch takes besides its payloads: its identity, and the headers and seals of two records. */
 const MOVED_HEAD_BYTES = 192;
 
+/** `Wal.open` checks the ranges. A misspelled `keys` would leave the log unencrypted. */
+const checkOptions = optionsOf({
+  segmentBytes: numberFrom(0),
+  smallestSegmentBytes: numberFrom(0),
+  readCacheBytes: numberFrom(0),
+  keys: secretObjectWith({}),
+});
+
 interface Group {
   readonly index: GroupIndex;
   readonly retention: WalRetention;
@@ -92,6 +108,8 @@ export class WalLogStore implements AsyncDisposable {
    *   its group tells in `image().damaged`.
    */
   static async open(environment: Environment, options: WalLogStoreOptions): Promise<WalLogStore> {
+    requireObject("options", options);
+    checkOptions("options", options);
     const { path, segmentBytes, smallestSegmentBytes, keys } = options;
     const wal = await Wal.open(environment, {
       path,
@@ -132,7 +150,7 @@ export class WalLogStore implements AsyncDisposable {
     group: GroupId,
     founders: ConfigurationInput = { incoming: [] },
   ): Promise<WalGroupLog> {
-    assert(isId(group), "a group id is an integer in [1, 2^53)");
+    requireInteger("group", group, 1);
     if (this.#isClosed) throw logClosed();
     let found = this.#groups.get(group);
     const isNew = found === undefined;
@@ -146,7 +164,8 @@ export class WalLogStore implements AsyncDisposable {
       };
       this.#groups.set(group, found);
     }
-    assert(found.log === undefined, "the log of a group is handed out once");
+    if (found.log !== undefined)
+      throw badArgument("group", "a group whose log was not requested before", group);
     found.log = this.#logOf(group, found.index);
     if (isNew) await this.#wal.sync();
     return found.log;
@@ -154,6 +173,7 @@ export class WalLogStore implements AsyncDisposable {
 
   /** Forgets a group: its replica was removed. Durable when this resolves. Nobody uses its log. */
   async drop(group: GroupId): Promise<void> {
+    requireInteger("group", group, 1);
     if (this.#isClosed) throw logClosed();
     const found = this.#groups.get(group);
     if (found === undefined) return;
@@ -181,9 +201,10 @@ export class WalLogStore implements AsyncDisposable {
    *
    * Cost: may write the rest of a segment, and the entries that are left once more.
    */
-  shrink(preferredBytes: number): Promise<void> {
-    if (this.#isClosed) return Promise.reject(logClosed());
-    return this.#pruning.run(async () => {
+  async shrink(preferredBytes: number): Promise<void> {
+    numberFrom(0)("preferredBytes", preferredBytes);
+    if (this.#isClosed) throw logClosed();
+    await this.#pruning.run(async () => {
       const wal = this.#wal;
       await this.#prune();
       wal.preferSegments(preferredBytes);
@@ -285,7 +306,7 @@ export class WalLogStore implements AsyncDisposable {
   }
 
   #found(group: GroupId, index: GroupIndex, founders: ConfigurationInput): void {
-    const point = { index: 0, term: 0, configuration: toConfiguration(founders) };
+    const point = { index: 0, term: 0, configuration: toFounders(founders) };
     this.#writer.hardState(group, index, { term: 0, votedFor: NOBODY, commitIndex: 0 });
     this.#writer.base(group, index, { point, keepsSuffix: true });
   }
