@@ -433,9 +433,9 @@ export const mutants = [
     id: "raft.driver.compact-before-save",
     breaks: "the log is cut before the snapshot that replaces it is durable",
     file: "packages/raft/src/driver/log-compaction.ts",
-    find: "if (isInMemory) await this.#owner.makeSnapshot();",
+    find: "if (this.#isInMemory) await this.#owner.makeSnapshot();",
     replace:
-      "if (isInMemory) {\n      this.#owner.core.compact(this.#keptFrom);\n      this.#owner.wake();\n      await this.#owner.makeSnapshot();\n    }",
+      "if (this.#isInMemory) {\n      this.#owner.core.compact(this.#keptFrom);\n      this.#owner.wake();\n      await this.#owner.makeSnapshot();\n    }",
     seeds: { raft: 3 },
   },
   {

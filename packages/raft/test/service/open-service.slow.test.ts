@@ -1,11 +1,11 @@
 /** What needs real sockets: TLS, and requests that do not come from a node. */
-import { mkdtemp, rm } from "node:fs/promises";
+import { execFileSync, spawnSync } from "node:child_process";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 
-import { hasOpenssl, makeCertificates } from "../../../node/test/certificates.ts";
 import { InProcessHub, openReplica, openService, type ServiceOptions } from "../../wiring/index.ts";
 import { freeAddresses } from "./free-addresses.ts";
 import { ListMachine } from "./service-world.ts";
@@ -16,6 +16,24 @@ async function newFolder(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), "kvs-service-"));
   onTestFinished(() => rm(folder, { recursive: true }));
   return folder;
+}
+
+const hasOpenssl = spawnSync("openssl", ["version"]).status === 0;
+
+/** An authority, a certificate that it has signed, and one that it has not. */
+async function makeCertificates() {
+  const cwd = await newFolder();
+  const make = async (name: string, more = "") => {
+    const request = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=${name}`;
+    const flags = `${request} -keyout ${name}.key -out ${name}.crt${more}`.split(" ");
+    execFileSync("openssl", flags, { cwd, stdio: "ignore" });
+    const read = (suffix: string) => readFile(join(cwd, `${name}.${suffix}`), "utf8");
+    return { certificate: await read("crt"), key: await read("key") };
+  };
+  const host = " -addext subjectAltName=IP:127.0.0.1";
+  const { certificate: authority } = await make("authority");
+  const server = await make("server", `${host} -CA authority.crt -CAkey authority.key`);
+  return { authority, server, stranger: await make("stranger", host) };
 }
 
 async function open(options: Omit<ServiceOptions, "machine">): ReturnType<typeof openService> {
@@ -30,7 +48,7 @@ async function open(options: Omit<ServiceOptions, "machine">): ReturnType<typeof
 test.runIf(hasOpenssl)(
   "with TLS, only a node with a certificate of the authority takes part",
   async () => {
-    const { authority, server, stranger } = makeCertificates();
+    const { authority, server, stranger } = await makeCertificates();
     const tls = { ...server, authority: Buffer.from(authority) };
     const [first, second, third] = await freeAddresses(3);
     await using founder = await open({ self: 1, members: { 1: first! }, tls });
@@ -48,7 +66,7 @@ test.runIf(hasOpenssl)(
 test.runIf(hasOpenssl)(
   "the status names a certificate that the authority has not signed",
   async () => {
-    const { authority, server, stranger } = makeCertificates();
+    const { authority, server, stranger } = await makeCertificates();
     const [first, second] = await freeAddresses(2);
     const members = { 1: first!, 2: second! };
     await using right = await open({ self: 1, members, tls: { ...server, authority } });
