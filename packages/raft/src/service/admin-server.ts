@@ -2,10 +2,10 @@
 import { type HttpRequest, type HttpResponse, isKvsError, KvsError } from "@kvs/env";
 import { requireInteger, requireObject, requireOneOf } from "@kvs/env/internal";
 
-import { membersOf } from "../core/configuration.ts";
+import { type MembershipOperation, membersOf } from "../core/configuration.ts";
 import { bestSuccessor } from "../core/election.ts";
 import { type NodeId } from "../core/ids.ts";
-import { invalidChange, notLeader } from "../core/raft-error.ts";
+import { changePending, invalidChange, notLeader } from "../core/raft-error.ts";
 import { type RaftState } from "../core/raft-state.ts";
 import { type RaftNode } from "../driver/raft-node.ts";
 import {
@@ -74,7 +74,7 @@ export class AdminServer {
     await this.#node.propose(encodeEntry({ type: "admit", node, folder, address }));
     this.#check(node, folder);
     if (this.#table.recordOf(node) === undefined) throw idInUse(node);
-    if (!this.#isMember(node)) await this.#node.changeMembership([{ type: "add-learner", node }]);
+    if (!this.#isMember(node)) await this.#change({ type: "add-learner", node });
     return { cluster: this.#peers.cluster, addresses: this.#peers.addresses };
   }
 
@@ -84,7 +84,18 @@ export class AdminServer {
     if (this.#table.content.removed.has(node)) return;
     if (!this.#isMember(node) && !this.#table.content.members.includes(node))
       throw invalidChange(`node ${node} is not a member`);
-    await this.#node.changeMembership([{ type: "remove", node }]);
+    await this.#change({ type: "remove", node });
+  }
+
+  /**
+   * A configuration counts as soon as it is in the log, but the table learns of it only when it is
+   * applied. In between, a node that was removed would look like one that may be added.
+   */
+  async #change(operation: MembershipOperation): Promise<void> {
+    const { core } = this.#node;
+    if (core.state.membership.currentIndex > core.appliedIndex)
+      throw changePending("the last change is not applied");
+    await this.#node.changeMembership([operation]);
   }
 
   async #transfer(from: NodeId, to: NodeId | undefined): Promise<void> {
