@@ -11,6 +11,7 @@ const LISTED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   storage: [19, 20],
   transactions: [20, 21, 22, 24, 25, 27, 28],
   raft: [10],
+  service: [220, 228, 230, 232, 273],
   cluster: [3],
   verify: [4, 5, 6, 7],
   queues: [201, 7, 15, 31, 193],

@@ -133,6 +133,10 @@ export class ServiceRun {
       this.#retired.add(node);
     } else if (!isKvsError(cause) || !EXPECTED_STOP.test(cause.code))
       this.#world.judge.report(`node ${node} stopped unexpectedly: ${error.message}`);
+    // A failed sync of the root can lose the node's whole folder at any later power cut, which is
+    // the loss of a disk. An immediate reboot drops the folder before the node has used it.
+    if (isKvsError(error, "DISK_SYNC_FAILED") && error.details["path"] === ".")
+      this.#simulation.after(0, () => host.crash());
     this.#simulation.after(RESTART_MS, () => {
       if (!host.isAlive) host.restart();
     });
