@@ -1342,13 +1342,13 @@ importers:
       '@kvs/node':
         specifier: workspace:*
         version: link:../node
+      '@kvs/sim':
+        specifier: workspace:*
+        version: link:../sim
       '@kvs/wal':
         specifier: workspace:*
         version: link:../wal
     devDependencies:
-      '@kvs/sim':
-        specifier: workspace:*
-        version: link:../sim
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2
@@ -1662,6 +1662,9 @@ importers:
       '@kvs/vector':
         specifier: workspace:*
         version: link:../../packages/vector
+      '@kvs/wal':
+        specifier: workspace:*
+        version: link:../../packages/wal
       bullmq:
         specifier: 'catalog:'
         version: 6.9.0(ioredis@6.0.0(supports-color@8.1.1))(pg@8.23.1)

@@ -3,6 +3,7 @@
  *
  *     dist/index.js, level.js, keyv.js    what a program imports; `.cjs` beside them for `require`
  *     dist/wal.js, pager.js …             the layers, likewise
+ *     dist/raft-testing.js                `kvsdb/raft/testing`, the only entry that loads the simulator
  *     dist/web.js                         the client for browsers
  *     dist/react.js, react.cjs            the hook for React, which imports nothing else
  *     dist/tanstack.js, tanstack.cjs      the collection for TanStack DB, which imports nothing
@@ -36,7 +37,18 @@ import { buildConsole } from "../../packages/console/build.mjs";
 import { writeDeclarations } from "./declarations.mjs";
 
 /** What users import, by the name of its file. */
-const ENTRIES = ["index", "level", "keyv", "env", "wal", "pager", "btree", "txn", "raft"];
+const ENTRIES = [
+  "index",
+  "level",
+  "keyv",
+  "env",
+  "wal",
+  "pager",
+  "btree",
+  "txn",
+  "raft",
+  "raft-testing",
+];
 /** Entries without code of the database, for browsers and servers alike. */
 const ADAPTERS = ["react", "tanstack"];
 /** What the files in `programs` start. */
@@ -127,7 +139,7 @@ async function bundleAdapter(name) {
  * load only what is used. That `require` is made at run time, so that a bundler does not take both files.
  */
 function commonJsEntry(name) {
-  const library = `require("./library.cjs").${name}`;
+  const library = `require("./library.cjs").${identifierOf(name)}`;
   // Babel and TypeScript find a default export only in a module with this mark.
   const hasDefault = name === "index";
   return `"use strict";
@@ -137,6 +149,10 @@ module.exports =
     ? process.getBuiltinModule("node:module").createRequire(__filename)("./${name}.js")
     : ${hasDefault ? `Object.defineProperty(${library}, "__esModule", { value: true })` : library};
 `;
+}
+
+function identifierOf(entry) {
+  return entry.replaceAll("-", "_");
 }
 
 /**
@@ -169,7 +185,8 @@ async function bundleServer() {
       [
         'export * as server from "\\0server";',
         ...ENTRIES.map(
-          (name) => `export * as ${name} from ${quoted(`apps/kvsdb/src/${name}.ts`)};`,
+          (name) =>
+            `export * as ${identifierOf(name)} from ${quoted(`apps/kvsdb/src/${name}.ts`)};`,
         ),
       ],
     ],

@@ -148,6 +148,31 @@ describe("a project that has installed only kvsdb", () => {
     expect(loaded).toEqual(new Set(["env", "node", "ws", ...below]));
   });
 
+  test.for([
+    ["import", [], '(await import("kvsdb/raft/testing"))'],
+    ["require", [], 'require("kvsdb/raft/testing")'],
+    [
+      "require without ES modules",
+      ["--no-experimental-require-module"],
+      'require("kvsdb/raft/testing")',
+    ],
+  ] as const)(
+    "kvsdb/raft/testing finds an incomplete snapshot, with %s",
+    async ([, flags, load]) => {
+      const code = `(async () => {
+      const { simulateService, stateMachineConformance } = ${load};
+      const createMachine = (_, total = 0) =>
+        ({ apply: (amount) => (total += amount), snapshot: () => 0, restore: () => undefined });
+      const error = await simulateService({ createMachine, createCommand: () => 1 }).catch((each) => each);
+      console.log(typeof stateMachineConformance, error.message);
+    })()`;
+
+      const { stdout } = await run("node", [...flags, "-e", code], { cwd: own });
+
+      expect(stdout).toMatch(/^function Seed \d+: .*the snapshot is incomplete/s);
+    },
+  );
+
   test("a second process is refused the folder of each layer, until the first has closed it", async () => {
     await writeFile(
       join(own, "hold.cjs"),

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import * as conformance from "../src/conformance/index.ts";
+import * as testing from "../src/testing/index.ts";
 import * as wal from "../src/wal/index.ts";
 import * as api from "../src/index.ts";
 
@@ -62,4 +63,7 @@ test("its sub-paths export these names", () => {
       "transportConformance",
     ]
   `);
+  expect(Object.keys(testing).toSorted()).toEqual(
+    [...Object.keys(conformance), "simulateService"].toSorted(),
+  );
 });

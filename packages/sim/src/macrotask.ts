@@ -9,7 +9,13 @@
  */
 declare const setImmediate: (callback: () => void) => unknown;
 
+/**
+ * Taken before a test can install fake timers, under which a simulation would never advance. Jest's
+ * jsdom has no `setImmediate`, and must still be able to load a bundle that contains this module.
+ */
+const original = typeof setImmediate === "function" ? setImmediate : undefined;
+
 /** Runs `action` after all microtasks, also those that they make, have run. */
 export function macrotask(action: () => void): void {
-  setImmediate(action);
+  (original ?? setImmediate)(action);
 }

@@ -113,7 +113,7 @@ function readersConfig(): object {
     "wal",
     "raft",
     "raft/testing",
-  ].map((name) => [`kvsdb/${name}`, entryOf(name)]);
+  ].map((name) => [`kvsdb/${name}`, entryOf(name.replace("/", "-"))]);
   const react = join(ROOT, "apps/kvsdb/node_modules/@types/react");
   return {
     compilerOptions: {

@@ -60,7 +60,11 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   series: pure(["env", "codec"], { testImports: [] }),
   vector: pure(["env", "codec"], { testImports: [] }),
   raft: pure(["env", "codec", "wal"], {
-    areas: [{ folder: "src/core/", imports: ["env"], externals: [] }, wiring("env")],
+    areas: [
+      { folder: "src/core/", imports: ["env"], externals: [] },
+      { folder: "src/testing/", imports: ["env", "codec", "sim"], externals: [] },
+      wiring("env"),
+    ],
   }),
   // The other entries of msgpackr load a native add-on, those of zod compile schemas with `new Function`.
   protocol: pure(["env", "codec"], {
@@ -215,6 +219,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
     "kvsdb/level",
     "kvsdb/pager",
     "kvsdb/raft",
+    "kvsdb/raft/testing",
     "kvsdb/txn",
     "kvsdb/wal",
     "publint",

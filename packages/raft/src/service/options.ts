@@ -192,7 +192,7 @@ function checkFounders(
   return founders;
 }
 
-function checkMachine(machine: ServiceMachine): void {
+export function checkMachine(machine: ServiceMachine): void {
   requireMethods("machine", machine, ["apply", "snapshot", "restore"]);
   if (machine.saveCheckpoint !== undefined || machine.loadCheckpoint !== undefined)
     requireMethods("machine", machine, ["saveCheckpoint", "loadCheckpoint"]);
@@ -233,7 +233,7 @@ function requireMethods(name: string, value: object, methods: readonly string[])
 }
 
 /** A misspelt option must not be ignored: without `tls`, for example, the node would admit anybody. */
-function requireKnown(name: string, value: object, known: readonly string[]): void {
+export function requireKnown(name: string, value: object, known: readonly string[]): void {
   requireObject(name, value);
   const unknown = Object.keys(value).find((key) => !known.includes(key));
   if (unknown === undefined) return;

@@ -61,7 +61,7 @@ export async function* encodeSnapshot(
   yield writer.view();
 }
 
-function isStream(state: unknown): state is Iterable<unknown> | AsyncIterable<unknown> {
+export function isStream(state: unknown): state is Iterable<unknown> | AsyncIterable<unknown> {
   if (typeof state !== "object" || state === null) return false;
   return Symbol.asyncIterator in state || (Symbol.iterator in state && "next" in state);
 }
