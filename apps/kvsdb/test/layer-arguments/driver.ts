@@ -66,7 +66,9 @@ export function expectEveryMethodTried(
   const [receiver, object] = Object.entries(named)[0]!;
   const methods = methodsOf(object);
   const calls = rows.map(([, , call]) => String(call)).join("\n");
-  const hasRow = (name: string): boolean => new RegExp(`\\b${receiver}\\.${name}\\(`).test(calls);
+  // Type arguments are replaced by spaces when the test is loaded.
+  const hasRow = (name: string): boolean =>
+    new RegExp(`\\b${receiver}\\.${name}\\s*\\(`).test(calls);
   const hasNoParameters = (name: string): boolean => /^[^(]*\(\)/.test(String(methods.get(name)));
   const exempt = [...withoutArguments, ...acceptingAnything, ...internal];
 
