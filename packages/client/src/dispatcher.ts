@@ -13,6 +13,7 @@
  * 6. Numbered writes keep their order when they move to another connection, leader or session (repeater.ts).
  */
 import {
+  type CancelSignal,
   type Clock,
   type Environment,
   type KvsError,
@@ -71,6 +72,9 @@ const RELEASING_CODES: ReadonlySet<number> = new Set([
   RequestCode.ROLLBACK,
   RequestCode.CURSOR_CLOSE,
 ]);
+
+/** The part of the timeout that a write still gets after its caller has begun to shut down. */
+const SHUTDOWN_TIMEOUT_PART = 0.2;
 
 /** Fewer answers are not worth a second frame. */
 const HALVED_ANSWERS_MIN = 32;
@@ -352,6 +356,27 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       this.#timer.arm(deadlineMs);
       this.#flushSoon(lane);
     });
+  }
+
+  /**
+   * Implements `RequestContext.shutdown` for the request that was submitted last. A read times out
+   * at once, and so does a write that has no connection to be sent on.
+   */
+  expireOnShutdown<T>(answer: Promise<T>, shutdown: CancelSignal): Promise<T> {
+    const request = this.#pending.get(this.#pending.lastId);
+    const expire = (): void => {
+      if (request === undefined) return;
+      const isAwaited =
+        request.kind.isWrite &&
+        (request.isInDoubt || (request.channel ?? this.#nodes.pool.pick()) !== undefined);
+      const restMs = isAwaited ? this.#settings.timeoutMs * SHUTDOWN_TIMEOUT_PART : 0;
+      const endMs = this.#environment.clock.monotonicMs() + restMs;
+      request.deadlineMs = Math.min(request.deadlineMs, endMs);
+      if (!request.isSettled) this.#timer.arm(endMs);
+    };
+    if (shutdown.aborted) expire();
+    shutdown.addEventListener("abort", expire);
+    return answer.finally(() => shutdown.removeEventListener("abort", expire));
   }
 
   /** Refuses new requests, waits for the pending ones, then closes the connections. */

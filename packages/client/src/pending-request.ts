@@ -17,7 +17,7 @@ export class PendingRequest<T = unknown> {
   readonly kind: RequestKind;
   /** Unique within the client until the counter wraps at 2^32. */
   readonly id: number;
-  readonly deadlineMs: number;
+  deadlineMs: number;
   readonly read: AnswerReader<T>;
   readonly resolve: (value: T) => void;
   readonly reject: (error: unknown) => void;

@@ -1,5 +1,5 @@
 import { encodeDocument } from "@kvs/codec";
-import { isKvsError } from "@kvs/env";
+import { type CancelSignal, isKvsError } from "@kvs/env";
 import {
   type AnswerTo,
   type BeginOptions,
@@ -22,7 +22,15 @@ import {
 import { type Channel } from "./channel.ts";
 import { type Dispatcher } from "./dispatcher.ts";
 import { type BegunTransaction, RemoteTransaction } from "./remote-transaction.ts";
-import { type RequestPath, ask, pathAs, pathAt, pathFenced, pathWithin } from "./request.ts";
+import {
+  type RequestPath,
+  ask,
+  copyOf,
+  pathAs,
+  pathAt,
+  pathFenced,
+  pathWithin,
+} from "./request.ts";
 import { send } from "./send-request.ts";
 
 const BEGIN = requestKind(RequestCode.BEGIN)!;
@@ -41,17 +49,26 @@ export class RemoteExecutor implements DatabaseExecutor {
 
   execute<R extends DataRequest>(
     request: R,
-    { consistency, span, at, claims, lease }: RequestContext,
+    { consistency, span, at, claims, lease, shutdown }: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { scope, kind } = REQUEST_FORMATS[request.type];
     const isRead = scope === "data" && !kind.isWrite;
     const plain = isRead ? this.#dispatcher.readsAs(consistency) : this.#dispatcher;
     const fenced = lease === undefined ? plain : pathFenced(plain, lease);
-    const path = claims === undefined ? fenced : pathAs(fenced, claims);
+    const ruled = claims === undefined ? fenced : pathAs(fenced, claims);
+    const path = shutdown === undefined ? ruled : this.#pathUntil(ruled, shutdown);
     if (at !== undefined) return send(pathWithin(pathAt(path, at), span), request);
     if (isLive(request)) return this.#poll(path, request) as Promise<AnswerTo<R>>;
     if (scope === "cluster" && VERIFYING.has(request.type)) return this.#verify(path, request);
     return send(pathWithin(path, span), request);
+  }
+
+  #pathUntil(path: RequestPath, shutdown: CancelSignal): RequestPath {
+    const dispatcher = this.#dispatcher;
+    return {
+      ...copyOf(path),
+      submit: (...given) => dispatcher.expireOnShutdown(path.submit(...given), shutdown),
+    };
   }
 
   async #verify<R extends DataRequest>(path: RequestPath, request: R): Promise<AnswerTo<R>> {

@@ -156,6 +156,92 @@ test("waits that are each shorter than the time to live get a dead holder's leas
     expect(lease?.name).toBe("a");
   }));
 
+/** Starts one short-lived process after another until `isDone`. @returns Their number. */
+async function runUntil(
+  world: ReplicatedWorld,
+  begin: (db: Database) => unknown,
+  isDone: () => boolean,
+): Promise<number> {
+  let runs = 0;
+  for (; runs < 12 && !isDone(); runs++) {
+    const db = await world.connect();
+    begin(db);
+    await world.sleep(900);
+    await db.close();
+    for (const node of NODES) world.simulation.host(node).clock.jump(600_000);
+  }
+  return runs;
+}
+
+test("short-lived processes take over a dead process's job and lease, but not a living one's", () =>
+  withReplicas({}, async (world) => {
+    await world.leader();
+    const db = await world.connect();
+    await db.queue("q").add(1);
+    const holder = start(world, "holder", async (own, pause) => {
+      await own.lease("a", TTL);
+      own.queue("q").work(TTL, () => pause(1e6));
+    });
+    await until(world, async () => (await db.queue("q").stats()).running);
+    const taken = new Set<string>();
+    const begin = (own: Database): void => {
+      own.queue("q").work(TTL, () => taken.add("job"));
+      own.lease("a", TTL).then(
+        () => taken.add("lease"),
+        () => undefined,
+      );
+    };
+
+    const runsBesideLiving = await runUntil(world, begin, () => taken.size > 0);
+    holder.kill();
+    await runUntil(world, begin, () => taken.size === 2);
+
+    expect([runsBesideLiving, [...taken].toSorted()]).toEqual([12, ["job", "lease"]]);
+  }));
+
+test.for([
+  { servers: "are down", sinceMs: 100 },
+  { servers: "are down", sinceMs: 12_000 },
+  { servers: "are silent", sinceMs: 100 },
+  { servers: "were down before it started", sinceMs: 100 },
+])(
+  "an idle worker and its database close at once if the servers $servers, after $sinceMs ms",
+  ({ servers, sinceMs }) =>
+    withReplicas({}, async (world) => {
+      await world.leader();
+      const db = await world.connect();
+      const work = () => db.queue("q").work(() => {});
+      const early = servers.startsWith("are") ? work() : undefined;
+      await world.sleep(2000);
+      for (const node of NODES) {
+        if (servers === "are silent") world.simulation.host(node).pause(60_000);
+        else world.kill(node);
+      }
+      await world.sleep(100);
+      const worker = early ?? work();
+      await world.sleep(sinceMs);
+
+      const closing = worker.close().then(() => db.close());
+
+      // The time is virtual.
+      expect(await Promise.race([closing.then(() => "closed"), world.sleep(100)])).toBe("closed");
+    }),
+);
+
+test("a worker that is closed while its claim is under way gives the job back", () =>
+  withReplicas({}, async (world) => {
+    await world.leader();
+    const queue = (await world.connect()).queue("q");
+    await queue.add(1);
+    for (const node of NODES) world.simulation.host(node).pause(500);
+    const worker = queue.work(() => {});
+    await world.sleep(100);
+
+    await worker.close({ timeoutMs: 0 });
+
+    expect(await queue.jobs("ready")).toMatchObject([{ attempt: 0 }]);
+  }));
+
 test("a worker goes on after its document was edited, and closes within a finish", () =>
   withReplicas({}, async (world) => {
     await world.leader();

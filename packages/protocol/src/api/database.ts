@@ -436,6 +436,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
       clock,
       random,
       database: this,
+      executor: this.executor,
       closers: new Set(),
       isClosed: false,
     });

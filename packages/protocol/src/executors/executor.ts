@@ -71,6 +71,11 @@ export interface RequestContext {
   /** Cancels a read whose answer is no longer awaited. */
   readonly signal?: CancelSignal | undefined;
   /**
+   * Fires when the caller shuts down, and can do without the answer. A client then lets the request
+   * time out early, so that an unreachable server does not delay `close`. It has no form on the wire.
+   */
+  readonly shutdown?: CancelSignal | undefined;
+  /**
    * Set when somebody stops the request. Unlike `signal`, it also ends a write that is not proposed yet, and drops an index
    * whose build is awaited. The request fails with its reason: a `KvsError` with the outcome `none` that is not retryable.
    */

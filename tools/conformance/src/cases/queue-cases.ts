@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Queue, type QueueStats } from "@kvs/protocol";
 import { type ConformanceCase } from "../conformance-case.ts";
@@ -180,6 +181,53 @@ export const QUEUE_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "a queue's delay may be negative or have a fraction",
+    async run(database) {
+      const queue = database.queue<number>("computed");
+
+      await queue.add(1, { delayMs: -1500 });
+      await queue.addMany([{ data: 2, delayMs: HOUR_MS + 0.5 }]);
+
+      assert.deepEqual(await countsOf(queue), { ready: 1, delayed: 1 });
+    },
+  },
+  {
+    name: "a queue stores the cause of a job's error",
+    async run(database) {
+      const queue = database.queue<null>("hooks");
+      await queue.add(null);
+
+      const worker = queue.work({ ...PATIENT, attempts: 1 }, () => {
+        throw new TypeError("fetch failed", { cause: new Error("certificate has expired") });
+      });
+      await untilRest(queue);
+      await worker.close();
+
+      const [failed] = await queue.jobs("failed");
+      assert.match(failed!.error!, /^TypeError: fetch failed\ncaused by: Error: certificate has/);
+    },
+  },
+  {
+    name: "a queue's job does not see the async context that another job has entered",
+    async run(database) {
+      const queue = database.queue<string>("tenants");
+      await queue.addMany(["a", "b", "c", "d"].map((data) => ({ data })));
+      const tenant = new AsyncLocalStorage<string>();
+      const seen: unknown[] = [];
+
+      const worker = tenant.run("worker", () =>
+        queue.work({ ...PATIENT, concurrency: 2 }, ({ data }) => {
+          seen.push(tenant.getStore());
+          tenant.enterWith(data);
+        }),
+      );
+      await untilRest(queue);
+      await worker.close();
+
+      assert.deepEqual(seen, ["worker", "worker", "worker", "worker"]);
+    },
+  },
+  {
     name: "queues refuse wrong arguments, and leave a user's collection alone",
     async run(database) {
       const queue = database.queue<unknown>("mine");
@@ -189,7 +237,7 @@ export const QUEUE_CASES: readonly ConformanceCase[] = [
       await users.insert(own);
 
       await expectError("BAD_OPTION", () => database.queue("$x"));
-      await expectError("BAD_OPTION", () => queue.add(1, { delayMs: -1 }));
+      await expectError("BAD_OPTION", () => queue.add(1, { delayMs: Number.NaN }));
       await expectError("BAD_OPTION", () => queue.add(1, { key: "" }));
       await expectError("BAD_OPTION", () => queue.add("x".repeat(1 << 20)));
       await expectError("BAD_OPTION", () => queue.work({ concurrency: 0 }, () => {}));

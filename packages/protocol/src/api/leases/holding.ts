@@ -7,6 +7,9 @@
  *
  * 1. Each side measures on its own monotonic clock. The waiter begins later, so a holder that runs is told first.
  * 2. Safety needs no clock. A holder's transaction reads a document that the takeover writes, so one of them fails.
+ * 3. A waiter stores how long it has seen heartbeat n, and a later waiter counts on from there. So
+ *    processes that each live briefly take over together. The stored time is a sum of intervals that
+ *    do not overlap, and therefore never exceeds the true silence.
  *
  * Source: Kubernetes' leader election, in which the candidate measures too.
  */
@@ -24,6 +27,8 @@ import {
 import { badArgument, checkInteger, describeGiven } from "../../base/arguments.ts";
 import { TRANSACTION_TIMEOUT_MS } from "../../base/limits.ts";
 import { type RetryOptions, checkRetryOptions } from "../../data/transaction-options.ts";
+import type { Executor } from "../../executors/executor.ts";
+import { type Collection, ExecutorCollection } from "../collections/collection.ts";
 import type { Database } from "../database.ts";
 import type { Transaction } from "../transactions/transaction.ts";
 
@@ -50,6 +55,7 @@ export interface HolderContext {
   readonly clock: Clock;
   readonly random: Random;
   readonly database: Pick<Database, "collection" | "begin" | "transaction">;
+  readonly executor: Executor;
   /** The handle calls these before it closes, and waits for them. A holder removes its own when it has ended. */
   readonly closers: Set<() => Promise<void>>;
   isClosed: boolean;
@@ -72,6 +78,50 @@ export function heartbeatMs(ttlMs: number): number {
  */
 export function silenceMs(ttlMs: number): number {
   return ttlMs + 2 * heartbeatMs(ttlMs);
+}
+
+/** The members that the heartbeat documents of leases and workers have in common. */
+export interface StoredHeartbeat {
+  readonly ttlMs: number;
+  readonly beat: number;
+  /** Invariant 3. It counts only while its `beat` is that of the document. */
+  readonly silence?: { readonly beat: number; readonly ms: number };
+}
+
+/** How long earlier waiters have seen the document's present heartbeat. */
+export function storedSilenceMs({ beat, silence }: StoredHeartbeat): number {
+  return silence?.beat === beat && silence.ms > 0 ? silence.ms : 0;
+}
+
+/**
+ * Stores for later waiters that a heartbeat has not changed for `silentMs`. The write does nothing if
+ * the heartbeat has changed by then. If the write fails, the takeover only comes later.
+ *
+ * @param filter Selects the holder's document.
+ */
+export function storeSilence(
+  documents: Collection<object, unknown>,
+  filter: object,
+  heartbeat: StoredHeartbeat,
+  silentMs: number,
+): Promise<unknown> | undefined {
+  const { beat } = heartbeat;
+  const ms = Math.floor(silentMs);
+  if (ms <= storedSilenceMs(heartbeat)) return undefined;
+  return documents
+    .updateOne({ ...filter, beat }, { $max: { silence: { beat, ms } } })
+    .catch(ignoreFailure);
+}
+
+/** A collection whose requests do not delay a shutdown: see `RequestContext.shutdown`. */
+export function collectionUntil(
+  { executor }: HolderContext,
+  name: string,
+  shutdown: CancelSignal,
+): Collection<object, unknown> {
+  const execute: Executor["execute"] = (request, context) =>
+    executor.execute(request, { ...context, shutdown });
+  return new ExecutorCollection({ execute }, name);
 }
 
 /** The pause after a request has failed. */

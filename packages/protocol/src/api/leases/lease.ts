@@ -33,13 +33,17 @@ import type { Collection } from "../collections/collection.ts";
 import {
   type HolderContext,
   type PlatformSignal,
+  type StoredHeartbeat,
   checkedTtlMs,
+  collectionUntil,
   heartbeatMs,
   isOutage,
   newController,
   retryMs,
   runFenced,
   silenceMs,
+  storeSilence,
+  storedSilenceMs,
 } from "./holding.ts";
 import { requireOwn } from "../own-collections.ts";
 import { DEADLINE_MS_DEFAULT } from "../transactions/run-transaction.ts";
@@ -78,6 +82,8 @@ const OPTIONS: KnownOptions<LeaseOptions> = new KnownOptions("lease", {
 });
 /** The pause after another candidate was faster. */
 const CONFLICT_MS = 5;
+/** A waiter stores the silence after so many heartbeat intervals without news. */
+const OVERDUE_HEARTBEATS = 1.2;
 /** The names whose heartbeats a handle remembers. The wait for a forgotten one only begins anew. */
 const SEEN_MAX = 1000;
 
@@ -87,10 +93,8 @@ interface Holder {
   readonly holder: string;
 }
 
-interface Heartbeat extends Holder {
-  readonly ttlMs: number;
-  /** Counts the renewals. */
-  readonly beat: number;
+/** Its `beat` counts the renewals. */
+interface Heartbeat extends Holder, StoredHeartbeat {
   /** By the holder's wall clock. It only spares `tryLease` the wait for the next heartbeat. */
   readonly renewedAtMs: number;
 }
@@ -245,18 +249,34 @@ export class Leases {
     if (!waits && ageMs < 2 * heartbeatMs(first.ttlMs)) return "alive";
     const query = { filter: { _id: heartbeatId(name) } };
     const results = this.#documents.find(query, { consistency: "linearizable" }).live({ signal });
+    const documents = collectionUntil(this.#context, LEASES, signal);
+    let last = first;
+    const silentMs = (): number => {
+      const sinceMs = this.#seenSinceMs(name, last);
+      return clock.monotonicMs() - sinceMs;
+    };
+    const store = (): void =>
+      void storeSilence(documents, { ...query.filter, holder: last.holder }, last, silentMs());
+    signal.addEventListener("abort", store);
     try {
-      for (let last = first; ;) {
-        const restMs = this.#seenSinceMs(name, last) + silenceMs(last.ttlMs) - clock.monotonicMs();
-        const next = await within(clock, restMs, results.next());
-        if (next === undefined) return last;
+      for (let asking = results.next(); ;) {
+        const restMs = silenceMs(last.ttlMs) - silentMs();
+        // A living holder renews within this time, so its waiters write nothing.
+        const patienceMs = OVERDUE_HEARTBEATS * heartbeatMs(last.ttlMs);
+        const next = await within(clock, Math.min(restMs, patienceMs), asking);
+        if (next === undefined) {
+          if (restMs <= patienceMs) return last;
+          store(); // the process may be killed without notice
+          continue;
+        }
         const found = next.value?.documents[0];
         if (found === undefined) return undefined;
-        if (isSame(found, last)) continue;
-        if (!waits) return "alive";
+        if (!waits && !isSame(found, last)) return "alive";
         last = found;
+        asking = results.next();
       }
     } finally {
+      signal.removeEventListener("abort", store);
       await results.return();
     }
   }
@@ -264,8 +284,10 @@ export class Leases {
   #seenSinceMs(name: string, heartbeat: Heartbeat): number {
     const seen = this.#seen;
     const known = seen.get(name);
-    if (known !== undefined && isSame(heartbeat, known.heartbeat)) return known.sinceMs;
-    const sinceMs = this.#context.clock.monotonicMs();
+    const sinceMs = Math.min(
+      isSame(heartbeat, known?.heartbeat) ? known!.sinceMs : Infinity,
+      this.#context.clock.monotonicMs() - storedSilenceMs(heartbeat),
+    );
     seen.set(name, { heartbeat, sinceMs });
     if (seen.size > SEEN_MAX) seen.delete(seen.keys().next().value!);
     return sinceMs;

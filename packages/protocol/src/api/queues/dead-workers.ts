@@ -1,8 +1,15 @@
-import { type Timer, scheduleUpkeep } from "@kvs/env";
+import { CancelSource, type Timer, scheduleUpkeep } from "@kvs/env";
 import type { FindQuery } from "../../data/query-spelling.ts";
-import { PLAIN } from "../../executors/executor.ts";
 import { type WorkerDocument, claimsOf } from "../../requests/queue-requests.ts";
-import { heartbeatMs, silenceMs } from "../leases/holding.ts";
+import type { Collection } from "../collections/collection.ts";
+import {
+  type StoredHeartbeat,
+  collectionUntil,
+  heartbeatMs,
+  silenceMs,
+  storeSilence,
+  storedSilenceMs,
+} from "../leases/holding.ts";
 import { type WorkedQueue, failureOf } from "./queue-job.ts";
 
 /** Finds the documents of workers in the collection of a queue. */
@@ -16,8 +23,13 @@ interface Settings {
   readonly report: (error: unknown) => void;
 }
 
+/** How the stored error of a job begins if its worker has fallen silent. Released workers write the same. */
+export const SILENCE_PREFIX = "its worker stored no heartbeat";
+
+type StoredWorker = WorkerDocument & StoredHeartbeat & { readonly _id: number };
+
 interface Sighting {
-  readonly beat: number;
+  readonly worker: StoredWorker;
   readonly sinceMs: number;
 }
 
@@ -28,6 +40,8 @@ interface Sighting {
 export class DeadWorkers {
   readonly #queue: WorkedQueue;
   readonly #settings: Settings;
+  readonly #stopped = new CancelSource();
+  readonly #documents: Collection<object, unknown>;
   #seen = new Map<number, Sighting>();
   #timer: Timer | undefined;
   #state: "idle" | "watching" | "stopped" = "idle";
@@ -37,6 +51,7 @@ export class DeadWorkers {
   constructor(queue: WorkedQueue, settings: Settings) {
     this.#queue = queue;
     this.#settings = settings;
+    this.#documents = collectionUntil(queue.context, queue.collection, this.#stopped.signal);
   }
 
   /** Call it when some worker may hold a job. */
@@ -45,9 +60,18 @@ export class DeadWorkers {
     if (this.#state === "idle") void this.#step();
   }
 
-  stop(): void {
+  /** Stops watching, and stores how long the other workers have been silent. */
+  async stop(ownId: number): Promise<void> {
     this.#state = "stopped";
     this.#timer?.cancel();
+    this.#stopped.cancel();
+    this.#seen.delete(ownId);
+    const nowMs = this.#queue.context.clock.monotonicMs();
+    await Promise.all(
+      Array.from(this.#seen.values(), async ({ worker, sinceMs }) =>
+        storeSilence(this.#documents, { _id: worker._id }, worker, nowMs - sinceMs),
+      ),
+    );
   }
 
   async #step(): Promise<void> {
@@ -66,24 +90,28 @@ export class DeadWorkers {
 
   /** @returns The time until the next worker may have been silent for too long. */
   async #look(): Promise<number> {
-    const { context, collection } = this.#queue;
-    const askedMs = context.clock.monotonicMs();
-    const workers = await context.database
-      .collection<WorkerDocument, number>(collection)
-      .find(WORKERS, { consistency: "linearizable" })
-      .toArray();
-    const [before, sinceMs] = [this.#seen, context.clock.monotonicMs()];
-    this.#seen = new Map(
-      workers.map(({ _id, beat }) => {
-        const known = before.get(_id);
-        return [_id, known !== undefined && known.beat === beat ? known : { beat, sinceMs }];
-      }),
-    );
+    const { clock } = this.#queue.context;
+    const askedMs = clock.monotonicMs();
+    const workers = await this.#documents.find(WORKERS, { consistency: "linearizable" }).toArray();
+    const nowMs = clock.monotonicMs();
+    const sightings = (workers as StoredWorker[]).map((worker) => {
+      const known = this.#seen.get(worker._id);
+      const knownMs = known?.worker.beat === worker.beat ? known.sinceMs : nowMs;
+      return { worker, sinceMs: Math.min(knownMs, nowMs - storedSilenceMs(worker)) };
+    });
+    this.#seen = new Map(sightings.map((each) => [each.worker._id, each]));
     let dueMs = Infinity;
-    for (const worker of workers) {
-      const restMs = this.#seen.get(worker._id)!.sinceMs + silenceMs(worker.ttlMs) - askedMs;
-      if (restMs > 0) dueMs = Math.min(dueMs, restMs);
-      else await this.#endClaims(worker._id, worker).catch(this.#settings.report);
+    for (const { worker, sinceMs } of sightings) {
+      const silentMs = askedMs - sinceMs;
+      const restMs = silenceMs(worker.ttlMs) - silentMs;
+      if (restMs <= 0) {
+        await this.#endClaims(worker._id, worker).catch(this.#settings.report);
+        continue;
+      }
+      dueMs = Math.min(dueMs, restMs);
+      // This process may be killed without notice. A living worker is rarely overdue.
+      if (silentMs >= heartbeatMs(worker.ttlMs))
+        void storeSilence(this.#documents, { _id: worker._id }, worker, silentMs);
     }
     return dueMs;
   }
@@ -95,8 +123,9 @@ export class DeadWorkers {
     let results = claimsOf(document).map((claim) =>
       failureOf(claim, this.#settings.attempts, silenceOf(ttlMs)),
     );
+    const context = { shutdown: this.#stopped.signal };
     for (;;) {
-      const held = new Set((await executor.execute({ ...fields, results }, PLAIN))?.held);
+      const held = new Set((await executor.execute({ ...fields, results }, context))?.held);
       const left = results.filter(({ claim }) => held.has(claim));
       if (left.length === 0 || left.length === results.length) return;
       results = left;
@@ -105,5 +134,5 @@ export class DeadWorkers {
 }
 
 export function silenceOf(ttlMs: number): string {
-  return `its worker stored no heartbeat for ${silenceMs(ttlMs)} ms, as after a crash, a blocked event loop or an outage`;
+  return `${SILENCE_PREFIX} for ${silenceMs(ttlMs)} ms, as after a crash, a blocked event loop or an outage`;
 }

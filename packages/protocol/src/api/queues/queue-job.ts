@@ -4,7 +4,7 @@ import { badArgument } from "../../base/arguments.ts";
 import { protocolError } from "../../base/protocol-error.ts";
 import type { RetryOptions } from "../../data/transaction-options.ts";
 import type { Executor } from "../../executors/executor.ts";
-import { ERROR_CHARACTERS_MAX, type JobResult } from "../../requests/queue-requests.ts";
+import type { JobResult } from "../../requests/queue-requests.ts";
 import {
   type HolderContext,
   type PlatformSignal,
@@ -12,6 +12,7 @@ import {
   runFenced,
 } from "../leases/holding.ts";
 import type { Transaction } from "../transactions/transaction.ts";
+import { errorText } from "./error-text.ts";
 
 /** One attempt of a job. */
 export interface Job<Data = DocumentValue, Tx = Transaction> {
@@ -47,6 +48,8 @@ export interface Claim {
 export interface ClaimedDocument extends Claim {
   readonly _id: string;
   readonly data: unknown;
+  /** Why the last attempt has failed. */
+  readonly error?: unknown;
 }
 
 /** A job while its handler runs. */
@@ -83,6 +86,9 @@ export class ClaimedJob implements Claim {
 
   /** @throws What the handler throws, or a `finish` that it has not awaited. */
   async run(handler: JobHandler<unknown>): Promise<void> {
+    // The handler gets an async context of its own. What it sets with `AsyncLocalStorage.enterWith`
+    // would otherwise stay in the worker's context, and reach later jobs.
+    await Promise.resolve();
     try {
       await handler(this.job);
       await this.#finishing;
@@ -137,14 +143,5 @@ export class ClaimedJob implements Claim {
 
 /** The result of an attempt that has failed. @param attempts The most that a job gets. */
 export function failureOf({ claim, attempt }: Claim, attempts: number, cause: unknown): JobResult {
-  const error = textOf(cause).slice(0, ERROR_CHARACTERS_MAX).toWellFormed();
-  return { claim, outcome: attempt < attempts ? "retry" : "exhausted", error };
-}
-
-function textOf(cause: unknown): string {
-  if (typeof cause === "string" && cause !== "") return cause;
-  const { message, stack } = (cause ?? {}) as Partial<Error>;
-  if (typeof message !== "string") return `the handler threw ${describeValue(cause)}`;
-  // Only V8 puts the message into the stack.
-  return typeof stack === "string" && stack.includes(message) ? stack : message;
+  return { claim, outcome: attempt < attempts ? "retry" : "exhausted", error: errorText(cause) };
 }

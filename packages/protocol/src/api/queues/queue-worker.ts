@@ -6,16 +6,29 @@
  * 2. A result is sent until an answer shows that its claim has ended.
  * 3. After a round without an answer, the next one claims nothing. It shows the claims that the worker has to give back.
  * 4. The jobs are lost when no round has succeeded for as long as holding.ts allows.
+ * 5. A *suspect* is a job that may have crashed its last worker. It runs only while the worker holds
+ *    no other claim, so that another crash costs no other job an attempt. A worker that claims a
+ *    suspect beside other jobs gives the new claims back, finishes its jobs, and then claims one job
+ *    at a time until it gets one that is no suspect.
+ * 6. A closing worker that has no result to store does not wait for an unreachable server.
  */
-import { CancelSource, type Timer, isKvsError, randomId, sleep, within, yieldTurn } from "@kvs/env";
+import {
+  type CancelSignal,
+  CancelSource,
+  type Timer,
+  isKvsError,
+  randomId,
+  sleep,
+  within,
+  yieldTurn,
+} from "@kvs/env";
 import { checkInteger, checkListener } from "../../base/arguments.ts";
 import { KnownOptions } from "../../base/known-options.ts";
 import { handleClosed } from "../../base/protocol-error.ts";
 import { objectOf } from "../../data/encoded.ts";
-import { PLAIN } from "../../executors/executor.ts";
 import { LIVE_WAIT_MS } from "../../requests/live-requests.ts";
 import { type ClaimAnswer, JOBS_MAX, type JobResult } from "../../requests/queue-requests.ts";
-import { DeadWorkers, silenceOf } from "./dead-workers.ts";
+import { DeadWorkers, SILENCE_PREFIX, silenceOf } from "./dead-workers.ts";
 import { checkedTtlMs, heartbeatMs, isOutage, retryMs, silenceMs } from "../leases/holding.ts";
 import {
   type ClaimedDocument,
@@ -64,6 +77,8 @@ const OPTIONS: KnownOptions<WorkOptions> = new KnownOptions("work", {
 });
 const CLOSE: KnownOptions<WorkerCloseOptions> = new KnownOptions("close", { timeoutMs: true });
 const BACKOFF_MS_MAX = 3_600_000;
+/** Most crashes are not the fault of a job, so a job becomes a suspect only from this attempt on. */
+const SUSPECT_ATTEMPT = 3;
 /** These end a worker that has worked. It outlasts all other errors, such as those of a full disk or of an older leader. */
 const FINAL = [
   "FORBIDDEN",
@@ -85,6 +100,8 @@ interface Progress {
   isUnsure: boolean;
   mayBeDue: boolean;
   isWaiting: boolean;
+  /** Rule 5. */
+  claimsSingly: boolean;
   /** An `abandoned` worker is closing, and does not wait for its handlers. */
   phase: "working" | "closing" | "abandoned";
 }
@@ -99,13 +116,15 @@ export class RunningWorker implements QueueWorker {
   /** By their claims. A claim is in at most one of these two. */
   readonly #running = new Map<number, ClaimedJob>();
   readonly #results = new Map<number, JobResult>();
-  readonly #ended = new CancelSource();
+  /** Fires when the worker will claim no more jobs. */
+  readonly #closing = new CancelSource();
   readonly #progress: Progress = {
     handlerCount: 0,
     beatMs: undefined,
     isUnsure: false,
     mayBeDue: true,
     isWaiting: false,
+    claimsSingly: false,
     phase: "working",
   };
   #expiry: Timer | undefined;
@@ -131,7 +150,7 @@ export class RunningWorker implements QueueWorker {
     const progress = this.#progress;
     if (progress.phase === "working") {
       progress.phase = "closing";
-      progress.isUnsure ||= progress.isWaiting; // a round that claims nothing ends the wait at the leader
+      this.#closing.cancel();
       this.#wake?.();
     }
     if (timeoutMs !== undefined) {
@@ -156,18 +175,19 @@ export class RunningWorker implements QueueWorker {
           if (this.#isDrained) return;
           await this.#rest();
         } else if (!(await this.#round())) {
+          if (this.#isDrained && this.#results.size === 0) return; // rule 6
           // By then, other workers take over what this one could not report.
           if (this.#isDrained)
             giveUpMs = Math.min(giveUpMs, clock.monotonicMs() + silenceMs(ttlMs));
           if (progress.phase === "abandoned" || clock.monotonicMs() >= giveUpMs) return;
-          await sleep(clock, retryMs(ttlMs));
+          await sleep(clock, retryMs(ttlMs), this.#shutdownIfIdle).catch(() => undefined);
         }
       }
     } finally {
       for (const job of this.#running.values()) job.lose("it has stopped");
       this.#expiry?.cancel();
-      this.#deadWorkers.stop();
-      this.#ended.cancel();
+      this.#closing.cancel();
+      await this.#deadWorkers.stop(this.#id);
     }
   }
 
@@ -178,8 +198,10 @@ export class RunningWorker implements QueueWorker {
 
   /** How many jobs the worker would claim now. */
   get #room(): number {
-    const { phase, isUnsure, handlerCount } = this.#progress;
-    return phase === "working" && !isUnsure ? this.#settings.concurrency - handlerCount : 0;
+    const { phase, isUnsure, claimsSingly, handlerCount } = this.#progress;
+    if (phase !== "working" || isUnsure) return 0;
+    if (claimsSingly) return handlerCount + this.#results.size === 0 ? 1 : 0;
+    return this.#settings.concurrency - handlerCount;
   }
 
   #needsRound(): boolean {
@@ -209,10 +231,10 @@ export class RunningWorker implements QueueWorker {
       worker: this.#id,
       waitMs: LIVE_WAIT_MS,
     } as const;
-    const { signal } = this.#ended;
+    const { signal } = this.#closing;
     progress.isWaiting = true;
     try {
-      const state = await executor.execute(request, { signal });
+      const state = await executor.execute(request, { signal, shutdown: signal });
       if (state === "due") progress.mayBeDue = true;
       if (state !== "idle") this.#deadWorkers.watch();
     } catch (error) {
@@ -241,11 +263,12 @@ export class RunningWorker implements QueueWorker {
     if (count > 0) progress.mayBeDue = false;
     progress.isUnsure = false;
     let answer: ClaimAnswer | undefined;
+    const shutdown = this.#shutdownIfIdle;
     try {
-      answer = await executor.execute(request, PLAIN);
+      answer = await executor.execute(request, { shutdown });
     } catch (error) {
       if (this.#isFinal(error)) throw error;
-      this.#settings.report(error);
+      this.#reportUnlessExpected(error, shutdown);
       progress.isUnsure = progress.mayBeDue = true;
       return false;
     }
@@ -262,6 +285,18 @@ export class RunningWorker implements QueueWorker {
     return !isStuck || answer.jobs.length > 0;
   }
 
+  /** Rule 6. */
+  get #shutdownIfIdle(): CancelSignal | undefined {
+    return this.#results.size + this.#progress.handlerCount === 0
+      ? this.#closing.signal
+      : undefined;
+  }
+
+  /** A round that a shutdown has cut short is no failure. */
+  #reportUnlessExpected(error: unknown, shutdown: CancelSignal | undefined): void {
+    if (shutdown?.aborted !== true) this.#settings.report(error);
+  }
+
   #isFinal(error: unknown): boolean {
     if (!isKvsError(error) || FINAL.includes(error.code)) return true;
     return this.#progress.beatMs === undefined && !isOutage(error);
@@ -274,17 +309,29 @@ export class RunningWorker implements QueueWorker {
     for (const [claim, job] of running) {
       if (!stored.has(claim) && running.delete(claim)) job.lose("it was taken over or removed");
     }
-    for (const found of jobs) {
-      if (this.#progress.phase !== "working") break;
-      const document = objectOf(found) as unknown as ClaimedDocument;
-      void this.#handle(new ClaimedJob(this.#queue, this.#settings.ttlMs, document));
-    }
+    if (jobs.length > 0 && this.#progress.phase === "working") this.#start({ held, jobs });
     for (const claim of held) {
       if (!running.has(claim) && !results.has(claim))
         results.set(claim, { claim, outcome: "unstarted" });
     }
     if (held.length > 0) this.#deadWorkers.watch();
   }
+
+  /** Starts all new jobs, or none if rule 5 forbids it. */
+  #start({ held, jobs }: Pick<ClaimAnswer, "held" | "jobs">): void {
+    const progress = this.#progress;
+    const documents = jobs.map((found) => objectOf(found) as unknown as ClaimedDocument);
+    progress.claimsSingly = documents.some(this.#isSuspect);
+    if (progress.claimsSingly && held.length + progress.handlerCount > 1) return;
+    for (const document of documents)
+      void this.#handle(new ClaimedJob(this.#queue, this.#settings.ttlMs, document));
+  }
+
+  /** Rule 5. A job's last attempt is always protected. */
+  readonly #isSuspect = ({ attempt, error }: ClaimedDocument): boolean =>
+    attempt >= Math.min(SUSPECT_ATTEMPT, this.#settings.attempts) &&
+    typeof error === "string" &&
+    error.startsWith(SILENCE_PREFIX);
 
   async #handle(claimed: ClaimedJob): Promise<void> {
     const [{ claim, attempt }, { attempts, backoffMs, report }] = [claimed, this.#settings];

@@ -36,7 +36,7 @@ export interface QueueWriter<Data = DocumentValue> {
 export interface JobOptions {
   /** Unique among the jobs of the queue, and free again once the job is finished. Default: a new UUID. */
   readonly key?: string | undefined;
-  /** The job is not run earlier, by the database's clock. Default: 0. */
+  /** The job is not run earlier, by the database's clock. A negative delay counts as 0, the default. */
   readonly delayMs?: number | undefined;
 }
 
@@ -282,7 +282,12 @@ async function firstWaiting(jobs: Jobs): Promise<{ readonly runAt: Date; readonl
 
 function encodedJob(data: unknown, options: JobOptions | undefined): AddedJob {
   const { key, delayMs = 0 } = ADD.read(options);
-  return checkedJob({ key, delayMs, data: new Encoded(encodeDocument(data as DocumentValue)) });
+  return checkedJob({
+    key,
+    // A delay is often computed, as `due - Date.now()` or with jitter.
+    delayMs: Number.isFinite(delayMs) ? Math.max(0, Math.ceil(delayMs)) : delayMs,
+    data: new Encoded(encodeDocument(data as DocumentValue)),
+  });
 }
 
 function checkState(state: string, states: readonly string[]): void {
