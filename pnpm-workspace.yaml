@@ -98,6 +98,7 @@ catalog:
   "@types/pg": 8.23.1
   yaml: 2.9.1
   zod: 4.6.7
+  arktype: 2.2.10
   valibot: 1.6.0
   "@valibot/to-json-schema": 1.8.1
   "@peculiar/x509": 3.1.0
