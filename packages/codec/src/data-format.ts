@@ -95,6 +95,11 @@ export const LISTED_OPTIONS: Feature = {
 export const DECLARATIONS: Feature = { name: "declared collections", format: 21 };
 /** An older program would not enforce them, and would lose them when it replaces their collection. */
 export const DOCUMENT_RULES: Feature = { name: "rules for documents", format: 22 };
+/** An older program could not compile rules with `insert`, `update`, `delete`, `false`, `$$NOW` or `$toObjectId`. */
+export const EXTENDED_RULES: Feature = {
+  name: "rules with insert, update, delete, false, $$NOW or $toObjectId",
+  format: 23,
+};
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -125,6 +130,7 @@ const FEATURES: readonly Feature[] = [
   LISTED_OPTIONS,
   DECLARATIONS,
   DOCUMENT_RULES,
+  EXTENDED_RULES,
 ];
 
 /** The newest format that this program knows. */

@@ -18,7 +18,10 @@ import { removed } from "./catalog-routes.ts";
 
 const RULES: Schema = {
   title: "Rules",
-  ...described(OBJECT, "The members let, read, write, fixed and past: docs/rules.md."),
+  ...described(
+    OBJECT,
+    "The members let, read, write, insert, update, delete, fixed and past: docs/rules.md.",
+  ),
 };
 const ADVICE: Schema = {
   title: "RulesAdvice",
@@ -85,12 +88,15 @@ export const RULES_ROUTES: readonly Route[] = [
     requests: ["explainRules"],
     body: input({ id: VALUE, claims: OBJECT }),
     answers: {
-      200: output({
-        exists: FLAG,
-        read: VERDICT,
-        write: VERDICT,
-        variables: listOf(output({ name: TEXT, value: VALUE })),
-      }),
+      200: output(
+        {
+          exists: FLAG,
+          read: VERDICT,
+          write: VERDICT,
+          variables: listOf(output({ name: TEXT, value: VALUE })),
+        },
+        { insert: VERDICT, update: VERDICT, delete: VERDICT },
+      ),
     },
     isAlone: true,
     async run(call) {

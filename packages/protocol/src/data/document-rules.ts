@@ -4,13 +4,19 @@ import { badArgument, describeGiven } from "../base/arguments.ts";
 import { FOUND_LIMITS } from "./encoded.ts";
 import { givenMembers } from "./query-spelling.ts";
 
-/** Which documents of a collection a ruled caller may use. Filters may name `"$$user.NAME"`, and the lookups as `"$$NAME"`. */
+/** Which documents of a collection a ruled caller may use. Filters may name `"$$user.NAME"`, `"$$NOW"`, and the lookups as `"$$NAME"`. */
 export interface DocumentRules {
   readonly let?: Readonly<Record<string, RuleLookup>>;
   /** Other documents are absent for the caller. `{}` shows all. Default: none is shown. */
-  readonly read?: object;
+  readonly read?: object | false;
   /** It must hold before and after each write. Default: none is written. */
-  readonly write?: object;
+  readonly write?: object | false;
+  /** A new document must match it. `false` refuses every insert. Default: `write`. */
+  readonly insert?: object | false;
+  /** A document must match it before and after an update. `false` refuses every update. Default: `write`. */
+  readonly update?: object | false;
+  /** A document must match it to be deleted. `false` refuses every delete. Default: `write`. */
+  readonly delete?: object | false;
   /** The paths that no update changes. */
   readonly fixed?: readonly string[];
   /** Whether the caller may use `at` and `watch`, which also show what was deleted before it was admitted. Default: false. */
@@ -42,6 +48,10 @@ export interface RulesExplanation {
   readonly read: RuleVerdict;
   /** Whether the caller may update or delete the document. An update must also leave it within the rule. */
   readonly write: RuleVerdict;
+  /** Whether the caller may insert a document like this one. The three verdicts are present if the rules have `insert`, `update` or `delete`. */
+  readonly insert?: RuleVerdict;
+  readonly update?: RuleVerdict;
+  readonly delete?: RuleVerdict;
   /** Each claim and lookup that the rules name. A missing one has the value `null`. */
   readonly variables: readonly { readonly name: string; readonly value: unknown }[];
 }

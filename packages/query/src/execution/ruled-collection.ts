@@ -8,19 +8,23 @@ import {
 } from "@kvs/codec";
 import { quote } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
+import type { CatalogEntry } from "../indexes/catalog.ts";
 import type { DocumentPath, ValueQuestion } from "../language/document-path.ts";
 import { compileFilter } from "../language/filter/compile-filter.ts";
 import type { FilterNode } from "../language/filter/filter-node.ts";
 import { SlicedFilter } from "../language/filter/sliced-filter.ts";
-import type { Clause, CompiledRules } from "../language/rules/compiled-rules.ts";
+import type { Clause, CompiledRules, Operation, Rule } from "../language/rules/compiled-rules.ts";
 import type { Binding } from "../language/rules/rule-filter.ts";
 import type { StoredDocument } from "../language/sort/sorted-runs.ts";
 import { type Decoding, withMembers } from "../language/stored-members.ts";
 import { type QueryPlan, planOfFilter } from "../plans/query-plan.ts";
-import { describeIdOf } from "../rows/document-id.ts";
+import { describeIdOf, idOf } from "../rows/document-id.ts";
 import { storedDocument } from "../rows/rows.ts";
 import type { DocumentChange } from "../rows/write-parts.ts";
+import { hasImpliedStringIds } from "./declared-ids.ts";
+import type { LookupQuery } from "./lookup-reader.ts";
 import { elementsAt } from "./queries.ts";
+import type { QueryBinding, RuleBindings } from "./rule-bindings.ts";
 
 /** A write compares the old and the new values of these fields within one turn. */
 const TESTED_BYTES_MAX: number = 128 << 10;
@@ -30,6 +34,7 @@ export interface RuledPlace {
   readonly name: string;
   readonly space: number;
   readonly rules: CompiledRules;
+  readonly entry: CatalogEntry;
 }
 
 /** The rules of one collection, with the claims and lookups of one caller at one moment. */
@@ -37,18 +42,29 @@ export class RuledCollection implements RuledPlace {
   readonly name: string;
   readonly space: number;
   readonly rules: CompiledRules;
-  readonly binding: Binding;
+  readonly entry: CatalogEntry;
+  readonly bindings: RuleBindings;
   /** Matches the documents that the caller may read. */
   readonly plan: QueryPlan;
+  /** The plan stays the same as long as the rules, the time and the results of these queries do. */
+  readonly dependencies: readonly LookupQuery[];
   readonly #means: Decoding;
   #tests: Tests | undefined;
+  #hasImpliedStringIds: boolean | undefined;
 
-  constructor({ name, space, rules }: RuledPlace, binding: Binding, means: Decoding) {
+  constructor(
+    { name, space, rules, entry }: RuledPlace,
+    bindings: RuleBindings,
+    means: Decoding,
+    { binding, dependencies }: QueryBinding = bindings.forAnyQuery,
+  ) {
     this.name = name;
     this.space = space;
     this.rules = rules;
-    this.binding = binding;
+    this.entry = entry;
+    this.bindings = bindings;
     this.plan = planOfFilter(rules.readFilter(binding));
+    this.dependencies = dependencies;
     this.#means = means;
   }
 
@@ -57,8 +73,10 @@ export class RuledCollection implements RuledPlace {
   }
 
   /** Names the first clause of a rule that a document fails; `undefined` if there is none. */
-  async whyNot(rule: "read" | "write", document: StoredDocument): Promise<string | undefined> {
-    return this.#withMembers(document, (members) => this.#failure(rule, members));
+  async whyNot(action: "read" | Operation, document: StoredDocument): Promise<string | undefined> {
+    const tests = await this.#testsFor([document]);
+    const rule = this.rules.ruleFor(action);
+    return this.#withMembers(document, (members) => failureOf(rule, tests, members));
   }
 
   /** @throws {KvsError} `FORBIDDEN` unless the caller may make each of these changes. */
@@ -84,8 +102,12 @@ export class RuledCollection implements RuledPlace {
   ): Promise<string | undefined> {
     if ((await this.#isTooLong(before)) || (await this.#isTooLong(after)))
       return `the fields that they name take more than ${TESTED_BYTES_MAX} bytes`;
+    if (before === undefined && this.#hasUndeclaredId(after!))
+      return '"_id" must not be an object unless the schema declares it';
+    const rule = this.rules.ruleFor(before ? (after ? "update" : "delete") : "insert");
+    const tests = await this.#testsFor([before, after]);
     const old = before && (await this.#withMembers(before, async (members) => members));
-    const failure = old && (await this.#failure("write", old));
+    const failure = old && (await failureOf(rule, tests, old));
     if (failure !== undefined || after === undefined) return failure;
     return this.#withMembers(after, async (members) => {
       const changed =
@@ -95,9 +117,16 @@ export class RuledCollection implements RuledPlace {
         );
       if (changed !== undefined) return `${quote(changed.text)} is fixed`;
       const reason =
-        (await this.#failure("write", members)) ?? (await this.#foreignValue(old, members));
+        (await failureOf(rule, tests, members)) ??
+        (await this.#foreignValue(rule, tests.binding, old, members));
       return reason && old ? `afterwards, ${reason}` : reason;
     });
+  }
+
+  /** Such an id would break the pages of all readers. Programs do use numbers and `ObjectId`s under the type `string`. */
+  #hasUndeclaredId(document: StoredDocument): boolean {
+    if (!isDocument(idOf(document))) return false;
+    return (this.#hasImpliedStringIds ??= hasImpliedStringIds(this.entry));
   }
 
   async #isTooLong(document: StoredDocument | undefined): Promise<boolean> {
@@ -108,15 +137,12 @@ export class RuledCollection implements RuledPlace {
     return bytes > TESTED_BYTES_MAX;
   }
 
-  async #failure(rule: "read" | "write", members: AnyDocument): Promise<string | undefined> {
-    const [clauses, { sliced, bound }] = [this.rules[rule], this.#tests!];
-    if (clauses === undefined) return `there is no rule "${rule}"`;
-    for (const clause of clauses) {
-      if (!bound.has(clause)) bound.set(clause, clause.filter.bind(this.binding));
-      if (!(await sliced.matches(bound.get(clause)!, members)))
-        return `${clause.text} of the rule "${rule}" does not hold`;
-    }
-    return undefined;
+  /** Reads long lookups, so it must not be called within `withMembers`. */
+  async #testsFor(documents: readonly (StoredDocument | undefined)[]): Promise<Tests> {
+    const binding = await this.bindings.forDocuments(documents);
+    if (this.#tests?.binding !== binding)
+      this.#tests = { binding, sliced: new SlicedFilter(this.#means.turns), bound: new Map() };
+    return this.#tests;
   }
 
   /**
@@ -124,6 +150,8 @@ export class RuledCollection implements RuledPlace {
    * team, or make itself a member there. So each value that a write adds must fit the condition by itself.
    */
   async #foreignValue(
+    { name, clauses }: Rule,
+    binding: Binding,
     old: AnyDocument | undefined,
     members: AnyDocument,
   ): Promise<string | undefined> {
@@ -133,15 +161,15 @@ export class RuledCollection implements RuledPlace {
       const isAllowed = compileFilter({ type: "or", filters }) as ValueQuestion;
       return !valuesAt(members, path).every((value) => isAllowed(value));
     };
-    for (const { text, filter } of this.rules.write!) {
+    for (const { text, filter } of clauses!) {
       if (filter.boundedPaths.every((path) => valuesAt(members, path).length < 2)) continue;
       if (
         !(await new SlicedFilter(this.#means.turns).matches(
-          filter.bind({ ...this.binding, refuses }),
+          filter.bind({ ...binding, refuses }),
           members,
         ))
       )
-        return `${text} of the rule "write" does not hold for each new element`;
+        return `${text} of the rule "${name}" does not hold for each new element`;
     }
     return undefined;
   }
@@ -150,15 +178,31 @@ export class RuledCollection implements RuledPlace {
     document: StoredDocument,
     use: (members: AnyDocument) => Promise<T>,
   ): Promise<T> {
-    this.#tests ??= { sliced: new SlicedFilter(this.#means.turns), bound: new Map() };
     return withMembers(document, this.rules.names, this.#means, use);
   }
 }
 
 /** What the tests of single documents share. A query needs none of it. */
 interface Tests {
+  readonly binding: Binding;
   readonly sliced: SlicedFilter;
   readonly bound: Map<Clause, FilterNode>;
+}
+
+/** Names the first clause of a rule that a document fails; `undefined` if there is none. */
+async function failureOf(
+  { name, clauses, isFalse }: Rule,
+  { binding, sliced, bound }: Tests,
+  members: AnyDocument,
+): Promise<string | undefined> {
+  if (isFalse) return `the rule "${name}" is false`;
+  if (clauses === undefined) return `there is no rule "${name}"`;
+  for (const clause of clauses) {
+    if (!bound.has(clause)) bound.set(clause, clause.filter.bind(binding));
+    if (!(await sliced.matches(bound.get(clause)!, members)))
+      return `${clause.text} of the rule "${name}" does not hold`;
+  }
+  return undefined;
 }
 
 function valuesAt(members: AnyDocument | undefined, path: string): readonly DocumentValue[] {

@@ -1,22 +1,21 @@
 /** Reads the rules of collections and runs their lookups, all at the moment of one view. */
-import { type DocumentValue, MemberNames, encodeValueKey, toHex } from "@kvs/codec";
+import type { DocumentValue } from "@kvs/codec";
 import { quote } from "@kvs/env";
 import { type Claims, checkCollectionName, notUnderRules, protocolError } from "@kvs/protocol";
 import type { CatalogEntry } from "../indexes/catalog.ts";
 import { listKey, readListed } from "../indexes/space-list.ts";
-import { queryError } from "../language/query-error.ts";
-import { type Lookup, bindingOf, lookupFilter } from "../language/rules/compiled-rules.ts";
-import { type Decoding, withMembers } from "../language/stored-members.ts";
-import { planOfFilter } from "../plans/query-plan.ts";
+import type { FilterNode } from "../language/filter/filter-node.ts";
+import { lookupFilter } from "../language/rules/compiled-rules.ts";
+import type { StoredDocument } from "../language/sort/sorted-runs.ts";
+import type { Decoding } from "../language/stored-members.ts";
+import { rowKeyOfId } from "../rows/document-id.ts";
 import type { RowView } from "../rows/row-access.ts";
+import { storedDocument } from "../rows/rows.ts";
 import type { CollectionResolver } from "./collection-resolver.ts";
 import { type SourceContext, pinned, sourceOf } from "./collection-source.ts";
-import { elementsAt } from "./queries.ts";
-import { QueryExecution } from "./query-execution.ts";
+import { type LookupQuery, LookupReader } from "./lookup-reader.ts";
+import { RuleBindings } from "./rule-bindings.ts";
 import { RuledCollection, type RuledPlace } from "./ruled-collection.ts";
-
-const LOOKUP_VALUES_MAX = 1000;
-const LOOKUP_BYTES_MAX: number = 128 << 10;
 
 /** What one request of a ruled caller may reach. */
 export interface Ruling {
@@ -33,9 +32,20 @@ export class RuleReader {
   readonly #view: RowView;
   readonly #context: SourceContext;
   readonly #means: Decoding;
+  readonly #nowMs: number;
 
-  /** @param view As `sharedView` gives it. A transaction conflicts with every change of what is read through it. */
-  constructor(resolver: CollectionResolver, view: RowView, context: SourceContext) {
+  /**
+   * @param view As `sharedView` gives it. A transaction conflicts with every change of what is read
+   * through it. It must stay open while a resolved collection tests documents, for long lookups.
+   * @param nowMs The value of `$$NOW`.
+   */
+  constructor(
+    resolver: CollectionResolver,
+    view: RowView,
+    context: SourceContext,
+    nowMs: number = resolver.rows.clock.wallMs(),
+  ) {
+    this.#nowMs = nowMs;
     this.#resolver = resolver;
     this.#view = view;
     this.#context = context;
@@ -53,22 +63,53 @@ export class RuleReader {
     if (catalog?.rules === undefined) throw withoutRules(name);
     const kind = unruledKind(catalog.entry);
     if (kind !== undefined) throw notUnderRules(kind);
-    return { name, space: catalog.space, rules: catalog.rules };
+    return { name, space: catalog.space, rules: catalog.rules, entry: catalog.entry };
   }
 
-  /** @throws {KvsError} as `place`; `QUERY_TOO_LARGE`. */
+  /**
+   * The result tests single documents. Queries need the result of `forQueries`.
+   *
+   * @throws {KvsError} as `place`; `QUERY_TOO_LARGE`.
+   */
   async resolve(name: string, claims: Claims, use: RuledUse): Promise<RuledCollection> {
     const place = await this.place(name);
     if (use === "past" && !place.rules.hasPast) {
       const message = `the rules of ${quote(name)} do not allow at and watch; use a live query, or add past: true to the rules`;
       throw protocolError("FORBIDDEN", message, { details: { collection: name } });
     }
-    const lookups = new Map<string, DocumentValue>();
-    for (const lookup of place.rules.lookups[use === "write" ? use : "read"]) {
-      const values = await this.#look(lookup, claims);
-      if (values !== undefined) lookups.set(lookup.name, values);
+    const caller = { claims, nowMs: this.#nowMs };
+    const bindings = new RuleBindings(place.rules, caller, this.#means);
+    const needed = use === "write" ? use : "read";
+    for (const lookup of place.rules.lookups[needed]) {
+      const filter = lookupFilter(lookup, caller);
+      if (filter === undefined) continue;
+      const query = { from: lookup.from, filter, field: lookup.field };
+      await bindings.addLookup(lookup.name, query, await this.#readerOf(query), needed);
     }
-    return new RuledCollection(place, bindingOf(claims, lookups), this.#means);
+    return new RuledCollection(place, bindings, this.#means);
+  }
+
+  /**
+   * The same collection, with a plan for the queries of one request.
+   *
+   * @param filtersOf Is called only if a lookup is long.
+   * @param view Where the queries read, if that is not the view of the rules.
+   * @throws {KvsError} `QUERY_TOO_LARGE`.
+   */
+  async forQueries(
+    ruled: RuledCollection,
+    filtersOf: () => Promise<readonly FilterNode[]>,
+    view: RowView = this.#view,
+  ): Promise<RuledCollection> {
+    const { name: collection, space, bindings } = ruled;
+    if (!bindings.needsFilters) return ruled;
+    const readById = async (id: DocumentValue): Promise<StoredDocument | undefined> => {
+      const key = rowKeyOfId(space, id);
+      const row = key && (await view.read(key));
+      return key && row && storedDocument(key, row.value);
+    };
+    const bound = await bindings.forQueries({ collection, filters: await filtersOf(), readById });
+    return new RuledCollection(ruled, bindings, this.#means, bound);
   }
 
   /** `undefined` unless the name is that of an ordinary collection. */
@@ -81,65 +122,12 @@ export class RuleReader {
       : listed.space;
   }
 
-  /** @returns `undefined` if a claim or the collection is missing. */
-  async #look(lookup: Lookup, claims: Claims): Promise<DocumentValue[] | undefined> {
-    const { from, field } = lookup;
-    const [filter, space] = [lookupFilter(lookup, claims), await this.spaceOf(from)];
-    if (filter === undefined || space === undefined) return undefined;
-    const source = pinned(
-      sourceOf(this.#resolver, from, this.#context),
-      this.#resolver,
-      space,
-      this.#view,
-    );
-    const [values, names] = [
-      new LookupValues(lookup),
-      new MemberNames(new Set(field.names.slice(0, 1)), new Set(field.names)),
-    ];
-    for await (const documents of new QueryExecution(planOfFilter(filter), source, false).found({
-      paths: [field.text],
-    })) {
-      for (const document of documents) {
-        const adding = withMembers(document, names, this.#means, (members) => values.add(members));
-        await (adding ?? this.#means.turns.wait());
-      }
-    }
-    return values.sorted();
-  }
-}
-
-/** Gathers the values of one lookup from its documents. */
-class LookupValues {
-  readonly #lookup: Lookup;
-  readonly #values = new Map<string, DocumentValue>();
-  #bytes = 0;
-
-  constructor(lookup: Lookup) {
-    this.#lookup = lookup;
-  }
-
-  /** @throws {KvsError} `QUERY_TOO_LARGE`. */
-  add(document: DocumentValue): void {
-    const values = elementsAt(document, this.#lookup.field.names, 0);
-    if (values.length > LOOKUP_VALUES_MAX) throw this.#tooLarge();
-    for (const value of values) {
-      const bytes = encodeValueKey(value);
-      const key = toHex(bytes.subarray(0, LOOKUP_BYTES_MAX));
-      if (!this.#values.has(key)) this.#bytes += bytes.length;
-      this.#values.set(key, value);
-      if (this.#values.size > LOOKUP_VALUES_MAX || this.#bytes > LOOKUP_BYTES_MAX)
-        throw this.#tooLarge();
-    }
-  }
-
-  #tooLarge(): Error {
-    const message = `the lookup ${this.#lookup.name} has more than ${LOOKUP_VALUES_MAX} values or ${LOOKUP_BYTES_MAX} bytes for this caller; look up groups in place of single documents`;
-    return queryError("QUERY_TOO_LARGE", message);
-  }
-
-  /** Each value once. Callers with the same values get equal filters. */
-  sorted(): DocumentValue[] {
-    return [...this.#values.keys()].toSorted().map((key) => this.#values.get(key)!);
+  /** @returns `undefined` if the collection is missing. */
+  async #readerOf(query: LookupQuery): Promise<LookupReader | undefined> {
+    const space = await this.spaceOf(query.from);
+    if (space === undefined) return undefined;
+    const source = sourceOf(this.#resolver, query.from, this.#context);
+    return new LookupReader(query, pinned(source, this.#resolver, space, this.#view), this.#means);
   }
 }
 

@@ -247,7 +247,7 @@ check(
         { collection: "tasks", key: { team: 1 } },
         { collection: "members", key: { user: 1 } },
       ],
-      warnings: [expect.stringContaining('"owner"')],
+      warnings: [expect.stringContaining('"owner"'), expect.stringContaining('fixed "team"')],
     });
     await all.createIndex({ team: 1, n: 1 });
     await db.collection("members").createIndex("user");
@@ -268,16 +268,19 @@ check(
   },
 );
 
-check("a lookup has at most a thousand values", async ({ db, tasks }) => {
-  await db
-    .collection("members")
-    .insert({ user: "ada", team: Array.from({ length: 999 }, (_, at) => at) });
-  expect(await tasks.count()).toBe(2);
+check(
+  "a query that names no team needs a lookup of at most a thousand values",
+  async ({ db, tasks }) => {
+    await db
+      .collection("members")
+      .insert({ user: "ada", team: Array.from({ length: 999 }, (_, at) => at) });
+    expect(await tasks.count()).toBe(2);
 
-  await db.collection("members").insert({ user: "ada", team: "more" });
+    await db.collection("members").insert({ user: "ada", team: "more" });
 
-  await expect(tasks.count()).rejects.toThrow("more than 1000 values");
-});
+    await expect(tasks.count()).rejects.toThrow("more than 1000 values");
+  },
+);
 
 check(
   "writes take effect in the order of their calls, and sixteen callers lose none",

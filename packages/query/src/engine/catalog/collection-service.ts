@@ -241,8 +241,10 @@ export class CollectionService {
     const asked = validator === undefined ? {} : decodeOptions(validator, CATALOG_OPTIONS.declare);
     checkValidator(asked);
     if (rules !== undefined) CollectionSchema.of(rules.bytes);
-    if (documentRules !== undefined) void new CompiledRules(documentRules.bytes);
-    await this.#rows.enable(declared.hasRules ? DOCUMENT_RULES : DECLARATIONS);
+    const compiled = documentRules && new CompiledRules(documentRules.bytes);
+    await this.#rows.enable(
+      declared.hasRules ? (compiled?.feature ?? DOCUMENT_RULES) : DECLARATIONS,
+    );
     const decide = ([found]: readonly Found[]): Outcome[] => {
       if (!found!.exists) throw collectionMoved(collection);
       if (found!.listed.isView === true) throw isView(collection);

@@ -1,5 +1,7 @@
+import type { Turns } from "@kvs/codec";
 import type { RequestContext, WatchRequest } from "@kvs/protocol";
 import type { DocumentRows } from "../../execution/document-rows.ts";
+import type { RuledCollection } from "../../execution/ruled-collection.ts";
 import { RuleReader } from "../../execution/ruling.ts";
 import type { LoggedChange } from "../../rows/change-log-rows.ts";
 import { sharedView } from "../../rows/row-access.ts";
@@ -24,22 +26,32 @@ export function hiderOf(
   const { collection } = request as { readonly collection: string };
   return async (found) => {
     const view = await rows.view();
-    const reader = new RuleReader(resolver, sharedView(view), context);
-    const ruled = await reader
-      .resolve(collection, context.claims!, "past")
-      .finally(() => view.close());
-    const shown: Found[] = [];
-    for (const [place, change] of found) {
-      const { key } = change;
-      if (key !== undefined && spaceOfRow(key) !== ruled.space) continue;
-      const ifShown = async (row: Uint8Array | undefined): Promise<Uint8Array | undefined> =>
-        key && row && (await ruled.shows(storedDocument(key, row))) ? row : undefined;
-      await rows.budget.wait();
-      shown.push([
-        place,
-        { ...change, value: await ifShown(change.value), previous: await ifShown(change.previous) },
-      ]);
+    try {
+      const reader = new RuleReader(resolver, sharedView(view), context);
+      const ruled = await reader.resolve(collection, context.claims!, "past");
+      return await shownChanges(found, ruled, rows.budget);
+    } finally {
+      view.close();
     }
-    return shown;
   };
+}
+
+async function shownChanges(
+  found: readonly Found[],
+  ruled: RuledCollection,
+  turns: Turns,
+): Promise<Found[]> {
+  const shown: Found[] = [];
+  for (const [place, change] of found) {
+    const { key } = change;
+    if (key !== undefined && spaceOfRow(key) !== ruled.space) continue;
+    const ifShown = async (row: Uint8Array | undefined): Promise<Uint8Array | undefined> =>
+      key && row && (await ruled.shows(storedDocument(key, row))) ? row : undefined;
+    await turns.wait();
+    shown.push([
+      place,
+      { ...change, value: await ifShown(change.value), previous: await ifShown(change.previous) },
+    ]);
+  }
+  return shown;
 }

@@ -14,6 +14,7 @@
  * 4. Callers with equal rules share a history, which may reach back before the admission of one of them. A caller gets steps
  *    only behind a position that was sealed for that caller, and only if neither rules nor lookups have changed since.
  * 5. A shared query outlives a membership, and its error may quote a document. A ruled caller gets that of its own read.
+ * 6. A rule with `$$NOW` is another rule in each step of time, so the caller moves to another query and gets a whole answer.
  */
 import {
   type CancelSignal,
@@ -40,7 +41,14 @@ import { type RowView } from "../../rows/row-access.ts";
 import { type RowStore } from "../../rows/row-store.ts";
 import { type CommitFeed } from "./commit-feed.ts";
 import { type LiveQuery } from "./live-query.ts";
-import { type Admission, type LiveRule, admissionAt, sealedToken } from "./live-rules.ts";
+import {
+  type Admission,
+  Admissions,
+  type LiveRule,
+  TIME_STEP_MS,
+  liveTimeMs,
+  sealedToken,
+} from "./live-rules.ts";
 import { bytesOf, wholeOf } from "./result-history.ts";
 
 /** Rule 2: the rounds before the last one, and the longest wait after each. A first run is awaited however long it takes. */
@@ -80,6 +88,8 @@ export class GroupPoll {
   #onWake: (() => void) | undefined;
   /** The oldest version that the next round may answer with. The first round has only that of its snapshot. */
   #leastTs: Timestamp = Infinity;
+  /** Rule 6. All rounds of one answer have the same time, or a slow query might never be ready. */
+  #nowMs = 0;
 
   constructor(
     deps: GroupPollDependencies,
@@ -100,19 +110,28 @@ export class GroupPoll {
     this.#ended?.addEventListener("abort", this.#wake);
     try {
       for (;;) {
+        this.#nowMs = liveTimeMs(clock);
         const answers = await this.#meet(endMs);
         const leftMs = endMs - clock.monotonicMs();
         if (leftMs <= 0 || answers.some(({ steps }) => steps.length > 0)) return answers;
         const { version } = answers[0]!;
-        await this.#until(() => this.#hasNews(version), leftMs);
+        const stepLeftMs = this.#timeStepLeftMs();
+        await this.#until(() => this.#hasNews(version), Math.min(leftMs, stepLeftMs));
+        const isDue = this.#hasNews(version) || stepLeftMs <= leftMs;
         // After a close, the next request goes to the engine that follows this one, or fails.
-        if (!this.#hasNews(version) || this.#deps.closedFor() !== undefined) return answers;
+        if (!isDue || this.#deps.closedFor() !== undefined) return answers;
         this.#leastTs = Math.max(version + 1, ...[...this.#held].map(({ changedTs }) => changedTs));
       }
     } finally {
       this.#ended?.removeEventListener("abort", this.#wake);
       this.#releaseAllBut(new Set());
     }
+  }
+
+  /** Rule 6. The time until `$$NOW` advances, which is infinite if no rule reads it. */
+  #timeStepLeftMs(): number {
+    if (this.#members.every(({ admission }) => admission?.nowMs === undefined)) return Infinity;
+    return Math.max(0, this.#nowMs + TIME_STEP_MS - this.#deps.rows.clock.wallMs());
   }
 
   /** Runs rounds until one has an answer for each query. */
@@ -191,12 +210,12 @@ export class GroupPoll {
   /** Rule 3. */
   async #findQueries(view: RowView): Promise<void> {
     const { resolver, rows } = this.#deps;
-    const admissions = new Map<string, Admission>();
+    const admissions =
+      this.#context.claims && new Admissions(resolver, view, this.#context, this.#nowMs);
+    const formers = [...this.#members];
     for (const [at, polled] of this.#polled.entries()) {
-      const { collection } = polled;
-      if (this.#context.claims !== undefined && !admissions.has(collection))
-        admissions.set(collection, await admissionAt(resolver, view, collection, this.#context));
-      const [admission, former] = [admissions.get(collection), this.#members[at]];
+      const admission = admissions && (await admissions.of(polled));
+      const former = this.#members[at];
       const isSame = former !== undefined && former.admission?.key === admission?.key;
       if (isSame) continue;
       const query = this.#hold(polled, admission?.rule);
@@ -207,6 +226,15 @@ export class GroupPoll {
     this.#releaseAllBut(
       new Set(this.#members.flatMap(({ query, lookups }) => lookups.concat(query))),
     );
+    this.#closeOutdated(formers);
+  }
+
+  /** Rule 6. Nobody asks for an earlier time again, so its query need not use memory until it is idle. */
+  #closeOutdated(formers: readonly Member[]): void {
+    for (const { query, admission } of formers) {
+      const isOutdated = admission?.nowMs !== undefined && admission.nowMs !== this.#nowMs;
+      if (isOutdated && query.waiting.size === 0) query.close();
+    }
   }
 
   /** The result is taken within the feed's callback, before the next commit can replace it. */

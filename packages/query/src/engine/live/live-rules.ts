@@ -1,16 +1,24 @@
 /** What the rules of a collection mean for the live queries of one caller. group-poll.ts has the invariants. */
-import { type DocumentValue, encodeDocument, memberOf, toHex } from "@kvs/codec";
+import { type DocumentValue, type Turns, encodeDocument, memberOf, toHex } from "@kvs/codec";
+import { type Clock } from "@kvs/env";
 import { type Claims, QUERY_LIMITS, type QueryFields, type RequestContext } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { type CollectionResolver } from "../../execution/collection-resolver.ts";
+import { type RuledCollection } from "../../execution/ruled-collection.ts";
 import { RuleReader } from "../../execution/ruling.ts";
 import { catalogKey } from "../../indexes/catalog.ts";
 import { listKey } from "../../indexes/space-list.ts";
 import { type FilterNode } from "../../language/filter/filter-node.ts";
-import { lookupFilter } from "../../language/rules/compiled-rules.ts";
 import { type RowView, sharedView } from "../../rows/row-access.ts";
+import { queryFilter } from "../rules/request-filters.ts";
 import { textOfBytes } from "./query-dispatch.ts";
+
+/**
+ * For live queries, `$$NOW` advances in steps of this length. Callers with equal rules then still
+ * share a query, which runs once in each step.
+ */
+export const TIME_STEP_MS = 10_000;
 
 /** What a caller may read of a collection at one version, and what that depends on. */
 export interface Admission {
@@ -19,6 +27,8 @@ export interface Admission {
   readonly rule: LiveRule;
   /** The last commit that has changed the collection's name or catalog, and so perhaps its rules. */
   readonly rulesTs: Timestamp;
+  /** The value of `$$NOW`, or `undefined` if the rule does not depend on the time. */
+  readonly nowMs: number | undefined;
   /** The result of such a query changes whenever the values of its lookup do. */
   readonly lookups: readonly (QueryFields & { readonly rule: LiveRule })[];
 }
@@ -30,26 +40,61 @@ export interface LiveRule {
   readonly key: string;
 }
 
-/** @param context It has claims. @throws {KvsError} as `RuleReader.resolve`. */
-export async function admissionAt(
-  resolver: CollectionResolver,
-  view: RowView,
-  collection: string,
-  context: RequestContext,
-): Promise<Admission> {
-  const claims = context.claims!;
-  const reader = new RuleReader(resolver, sharedView(view), context);
-  const { plan, rules, space } = await reader.resolve(collection, claims, "read");
-  const name = await view.read(listKey(resolver.database, "collection", collection));
-  const rulesTs = Math.max(name!.version, (await view.read(catalogKey(space)))!.version);
-  const lookups = rules.lookups.read.flatMap((lookup) => {
-    const filter = lookupFilter(lookup, claims);
-    // With this sort, the query can place each document without another run.
-    const query = { sort: { _id: 1 }, projection: { [lookup.field.names[0]!]: 1 } } as const;
-    return filter === undefined ? [] : { collection: lookup.from, query, rule: ruleOf(filter) };
-  });
-  const rule = ruleOf(plan.filter);
-  return { key: `${rulesTs}${rule.key}`, rule, rulesTs, lookups };
+/** Finds the admissions of one caller's queries at one snapshot. */
+export class Admissions {
+  readonly #database: string;
+  readonly #view: RowView;
+  readonly #claims: Claims;
+  readonly #nowMs: number;
+  readonly #turns: Turns;
+  readonly #reader: RuleReader;
+  readonly #collections = new Map<string, RuledCollection>();
+  /** All queries of a collection have the same admission, unless a lookup is long. */
+  readonly #known = new Map<RuledCollection, Admission>();
+
+  /** @param context It has claims. @param nowMs As `liveTimeMs` gives it. */
+  constructor(resolver: CollectionResolver, view: RowView, context: RequestContext, nowMs: number) {
+    this.#database = resolver.database;
+    this.#view = view;
+    this.#claims = context.claims!;
+    this.#nowMs = nowMs;
+    this.#turns = resolver.rows.budget;
+    this.#reader = new RuleReader(resolver, sharedView(view), context, nowMs);
+  }
+
+  /** @throws {KvsError} as `RuleReader.resolve` and `RuleReader.forQueries`. */
+  async of({ collection, query }: QueryFields): Promise<Admission> {
+    const resolved =
+      this.#collections.get(collection) ??
+      (await this.#reader.resolve(collection, this.#claims, "read"));
+    this.#collections.set(collection, resolved);
+    const ruled = await this.#reader.forQueries(resolved, async () => [
+      await queryFilter(query, this.#turns),
+    ]);
+    const admission = this.#known.get(ruled) ?? (await this.#admissionTo(ruled));
+    this.#known.set(ruled, admission);
+    return admission;
+  }
+
+  async #admissionTo(ruled: RuledCollection): Promise<Admission> {
+    const name = await this.#view.read(listKey(this.#database, "collection", ruled.name));
+    const catalog = await this.#view.read(catalogKey(ruled.space));
+    const rulesTs = Math.max(name!.version, catalog!.version);
+    const lookups = ruled.dependencies.map(({ from, filter, field }) => ({
+      collection: from,
+      // With this sort, the query can place each document without another run.
+      query: { sort: { _id: 1 }, projection: { [field.names[0]!]: 1 } } as const,
+      rule: ruleOf(filter),
+    }));
+    const rule = ruleOf(ruled.plan.filter);
+    const key = `${rulesTs}${rule.key}${lookups.map((lookup) => lookup.rule.key).join("")}`;
+    return { key, rule, rulesTs, nowMs: ruled.rules.readsTime ? this.#nowMs : undefined, lookups };
+  }
+}
+
+/** The value of `$$NOW` for live queries. It is never ahead of the clock. */
+export function liveTimeMs(clock: Clock): number {
+  return Math.floor(clock.wallMs() / TIME_STEP_MS) * TIME_STEP_MS;
 }
 
 /**

@@ -23,13 +23,15 @@ import {
 import { CollectionResolver } from "../../execution/collection-resolver.ts";
 import { DocumentRows } from "../../execution/document-rows.ts";
 import { ModifyCall } from "../../execution/modify-call.ts";
-import { RuleReader, type RuledUse, type Ruling } from "../../execution/ruling.ts";
+import { RuleReader, type Ruling } from "../../execution/ruling.ts";
 import { collectionMoved, whileMoved } from "../../indexes/named-writes.ts";
+import type { FilterNode } from "../../language/filter/filter-node.ts";
 import { type RowAccess, type RowView, sharedView } from "../../rows/row-access.ts";
 import { partError } from "../../rows/write-parts.ts";
 import { type Held, whileHeld } from "../held-answer.ts";
 import { type Past, requireRead } from "../past.ts";
 import { RowExecutor, type RowExecutorDependencies } from "../row-executor.ts";
+import { requestFilters } from "./request-filters.ts";
 
 export type RuledContext = RequestContext & { readonly claims: Claims };
 
@@ -56,17 +58,21 @@ export class RuledExecutor {
     requireRead(request);
     const enter = async (closed?: CancelSignal): Promise<Held & RowExecutorDependencies> => {
       const moment = await past.enter(context.at!); // it may wait, so the rules come after it
+      let view: RowView | undefined;
       try {
-        const present = await this.#enter(rows, request, killedBy(closed, context), "past");
-        present.leave();
         const then = moment.of(database);
-        const view = then.rows.view();
+        view = then.rows.view();
+        const shared = sharedView(view);
+        const use = { pastView: shared };
+        const present = await this.#enter(rows, request, killedBy(closed, context), use);
         const leave = (): void => {
-          view.close();
+          present.leave();
+          view!.close();
           moment.leave();
         };
-        return { ...this.#deps, ...then, ruling: { ...present, view: sharedView(view) }, leave };
+        return { ...this.#deps, ...then, ruling: { ...present, view: shared }, leave };
       } catch (error) {
+        view?.close();
         moment.leave();
         throw error;
       }
@@ -115,7 +121,19 @@ export class RuledExecutor {
     context: RuledContext,
   ): Promise<unknown> {
     const resolved = await this.#enter(rows, request, context, "write");
-    resolved.leave();
+    try {
+      return await this.#writeResolved(rows, request, context, resolved);
+    } finally {
+      resolved.leave();
+    }
+  }
+
+  async #writeResolved(
+    rows: RowAccess,
+    request: DataRequest,
+    context: RuledContext,
+    resolved: Ruling,
+  ): Promise<unknown> {
     // An insert would otherwise create a collection under a name that was dropped since the snapshot.
     for (const { name, space } of resolved.collections) {
       const { database, spaces } = this.#deps;
@@ -135,11 +153,12 @@ export class RuledExecutor {
     });
   }
 
+  /** @param use For a read of the past, the view that has its documents. */
   async #enter(
     rows: RowAccess,
     request: DataRequest,
     context: RuledContext,
-    use: RuledUse,
+    use: "read" | "write" | { readonly pastView: RowView },
   ): Promise<Held & Ruling> {
     const { database, spaces } = this.#deps;
     const own = await rows.view();
@@ -147,8 +166,12 @@ export class RuledExecutor {
       const view = sharedView(own);
       const reader = new RuleReader(new CollectionResolver(database, rows, spaces), view, context);
       const collections = [];
-      for (const name of collectionsOf(request))
-        collections.push(await reader.resolve(name, context.claims, use));
+      const isPast = typeof use === "object";
+      for (const name of collectionsOf(request)) {
+        const ruled = await reader.resolve(name, context.claims, isPast ? "past" : use);
+        const filtersOf = (): Promise<FilterNode[]> => requestFilters(request, name, rows.budget);
+        collections.push(await reader.forQueries(ruled, filtersOf, isPast ? use.pastView : view));
+      }
       const held = { view, collections, leave: closerOf(own) };
       if (request.type === "aggregate" || request.type === "search")
         rows.sortSpace.whenLost?.(held, held.leave);

@@ -1,11 +1,5 @@
 /** The requests that set the rules of a collection, advise on them, and explain them. */
-import {
-  DOCUMENT_RULES,
-  type DocumentObject,
-  compareBytes,
-  encodeDocument,
-  entriesIn,
-} from "@kvs/codec";
+import { type DocumentObject, compareBytes, encodeDocument, entriesIn } from "@kvs/codec";
 import { isKvsError, quote } from "@kvs/env";
 import {
   type FoundDocument,
@@ -22,12 +16,14 @@ import { RuleReader, unruledKind } from "../../execution/ruling.ts";
 import type { Catalog, CatalogEntry } from "../../indexes/catalog.ts";
 import { whileMoved } from "../../indexes/named-writes.ts";
 import type { FilterNode } from "../../language/filter/filter-node.ts";
-import { CompiledRules } from "../../language/rules/compiled-rules.ts";
+import { CompiledRules, type Operation } from "../../language/rules/compiled-rules.ts";
+import type { Binding } from "../../language/rules/rule-filter.ts";
 import { indexesForFilter } from "../../plans/index-advice.ts";
 import { checkedIdKey } from "../../rows/document-id.ts";
 import { type RowView, sharedView } from "../../rows/row-access.ts";
 import { rowKey, storedDocument } from "../../rows/rows.ts";
 import { collectionDeclared } from "../catalog/schema-requests.ts";
+import { arrayWarnings, fixedWarnings } from "./rule-warnings.ts";
 
 /**
  * Sets or removes the rules. When this resolves, no write under the old ones commits any more.
@@ -41,10 +37,7 @@ export async function setRules(
   { write }: RequestContext,
 ): Promise<boolean> {
   const [{ rows, spaces }, wanted] = [resolver, given?.bytes];
-  if (wanted !== undefined) {
-    void new CompiledRules(wanted);
-    await rows.enable(DOCUMENT_RULES);
-  }
+  if (wanted !== undefined) await rows.enable(new CompiledRules(wanted).feature);
   return whileMoved(async () => {
     const space = await resolver.space(collection, wanted !== undefined);
     if (space === undefined) return false;
@@ -92,12 +85,9 @@ export function adviseRules(
     }
     const { schema } = own!.entry;
     const typed = schema && (decodeRules(schema).schema as DocumentObject)["properties"];
-    const paths = (rules.write ?? []).flatMap(({ filter }) => filter.equalPaths);
     const described = new Set(["_id", ...entriesIn(typed).map(([name]) => name)]);
-    for (const path of paths.filter((each) => !described.has(each.split(".")[0]!)))
-      warnings.add(
-        `a caller can write an array of its own and other values into ${quote(path)}; if that is not meant, use $in or a schema`,
-      );
+    for (const warning of [...arrayWarnings(rules, described), ...fixedWarnings(rules)])
+      warnings.add(warning);
     return { suggestedIndexes: [...suggested.values()], warnings: [...warnings] };
   });
 }
@@ -117,29 +107,41 @@ export function explainRules(
       const row = await view.read(key);
       const document = row && storedDocument(key, row.value);
       const unread = document ? await ruled.whyNot("read", document) : "there is no such document";
-      const unwritten = unread ?? (await ruled.whyNot("write", document!));
+      const whyNot = async (operation: Operation): Promise<string | undefined> =>
+        // An insert is allowed even if the caller cannot read the new document.
+        document && (unread === undefined || operation === "insert")
+          ? ruled.whyNot(operation, document)
+          : unread;
+      const operations = {
+        insert: verdictOf(await whyNot("insert")),
+        update: verdictOf(await whyNot("update")),
+        delete: verdictOf(await whyNot("delete")),
+      };
       const { clauses, lookups } = ruled.rules;
       const filters = [
         ...lookups.write.map(({ match }) => match),
         ...clauses.map(({ filter }) => filter),
       ];
-      const names = new Set(filters.flatMap((filter) => filter.variables));
-      const variables = Array.from(names, (name) => ({
-        name,
-        value: ruled.binding.valueFor(name) ?? null,
-      }));
+      const binding = await ruled.bindings.forDocuments([document]);
+      const values = new Map(
+        filters.flatMap((filter) =>
+          filter.variables.map((name) => [name, filter.variableValue(name, binding)] as const),
+        ),
+      );
+      const variables = Array.from(values, ([name, value]) => ({ name, value: value ?? null }));
       return {
         exists: row !== undefined,
         read: verdictOf(unread),
-        write: verdictOf(unwritten),
+        write: operations.delete.isAllowed ? operations.delete : operations.update,
+        ...(ruled.rules.hasOperationRules && operations),
         variables,
       };
     },
   );
 }
 
-/** Each variable has its own name as its value. */
-const ANY_CALLER = { valueFor: (name: string): string => name };
+/** Each variable has a value, which `$toObjectId` can convert too. */
+const ANY_CALLER: Binding = { valueFor: () => "0".repeat(24), nowMs: 0 };
 
 function verdictOf(reason: string | undefined): RuleVerdict {
   return reason === undefined ? { isAllowed: true } : { isAllowed: false, reason };

@@ -1,5 +1,7 @@
 import {
+  DOCUMENT_RULES,
   type DocumentValue,
+  type Feature,
   MemberNames,
   decodeExact,
   entriesIn,
@@ -7,6 +9,7 @@ import {
   memberOf,
   toJson,
 } from "@kvs/codec";
+import { EXTENDED_RULES } from "@kvs/codec/internal";
 import { quote } from "@kvs/env";
 import {
   type Claims,
@@ -20,7 +23,8 @@ import { type DocumentPath, parsePath } from "../document-path.ts";
 import { type FilterNode, fieldsOf } from "../filter/filter-node.ts";
 import { isArray } from "../filter/value-kind.ts";
 import { showValue } from "../show-value.ts";
-import { type Binding, CLAIM_PREFIX, NOTHING, RuleFilter, joined, usable } from "./rule-filter.ts";
+import { type LookupUse, lookupUsesIn } from "./lookup-uses.ts";
+import { type Binding, CLAIM_PREFIX, NOTHING, RuleFilter, joined } from "./rule-filter.ts";
 
 /** Each request binds the rules, and runs their lookups. */
 const RULES_BYTES_MAX: number = 16 << 10;
@@ -29,6 +33,9 @@ const RULES: KnownOptions<DocumentRules> = new KnownOptions("setRules", {
   let: true,
   read: true,
   write: true,
+  insert: true,
+  update: true,
+  delete: true,
   fixed: true,
   past: true,
 });
@@ -37,6 +44,25 @@ const LOOKUP: KnownOptions<RuleLookup> = new KnownOptions("a lookup", {
   match: true,
   field: true,
 });
+
+/** The kinds of writes. Each can have a rule of its own, which overrides `write`. */
+export const OPERATIONS = ["insert", "update", "delete"] as const;
+export type Operation = (typeof OPERATIONS)[number];
+
+/** Who makes a request, and when. */
+export interface Caller {
+  readonly claims: Claims;
+  /** The value of `$$NOW`, in milliseconds since 1970. */
+  readonly nowMs: number;
+}
+
+export interface Rule {
+  /** The member of `DocumentRules` that it comes from. */
+  readonly name: "read" | "write" | Operation;
+  /** `undefined` allows nothing: the rule is absent or `false`. */
+  readonly clauses: readonly Clause[] | undefined;
+  readonly isFalse: boolean;
+}
 
 export interface Lookup {
   /** With its `$$`. */
@@ -55,15 +81,17 @@ export interface Clause {
 
 /** `DocumentRules`, checked and parsed. */
 export class CompiledRules {
-  /** `undefined` allows nothing. */
-  readonly read: readonly Clause[] | undefined;
-  readonly write: readonly Clause[] | undefined;
   readonly fixed: readonly DocumentPath[];
   readonly hasPast: boolean;
   /** The members of a document that the rules test or fix. */
   readonly names: MemberNames;
-  /** Those that the rule `read` needs, and those that either rule needs. */
+  /** Those that the rule `read` needs, and those that any rule needs. */
   readonly lookups: Readonly<Record<"read" | "write", readonly Lookup[]>>;
+  /** Whether `insert`, `update` or `delete` is given. */
+  readonly hasOperationRules: boolean;
+  /** Must be enabled before these rules are stored. */
+  readonly feature: Feature;
+  readonly #rules: Readonly<Record<"read" | Operation, Rule>>;
 
   /** @throws {KvsError} `BAD_OPTION`, `QUERY_…`, `CODEC_…`. */
   constructor(encoded: Uint8Array) {
@@ -73,49 +101,78 @@ export class CompiledRules {
         `the rules take ${encoded.length} bytes, of at most ${RULES_BYTES_MAX}; keep long lists in a collection, and look them up`,
       );
     const given = Object.fromEntries(membersOf(decodeExact(encoded), "rules", "{ read: {} }"));
-    const {
-      let: named = {},
-      read,
-      write,
-      fixed = [],
-      past = false,
-    } = RULES.read(given) as typeof given;
+    const { let: named = {}, fixed = [], past = false } = RULES.read(given) as typeof given;
     const all = membersOf(named, "let", "{ teams: { from, match, field } }").map(lookupOf);
     if (all.length > LOOKUPS_MAX)
       throw badArgument("let", `rules have at most ${LOOKUPS_MAX} lookups`);
-    if (!isArray(fixed) || fixed.some((path) => typeof path !== "string"))
-      throw badArgument(
-        "fixed",
-        `fixed is a list of paths such as ["owner"], not ${showValue(fixed)}`,
-      );
+    this.fixed = fixedPaths(fixed);
     if (typeof past !== "boolean")
       throw badArgument("past", `past is true or false, not ${showValue(past)}`);
     const names = all.map(({ name }) => name);
-    this.read = clausesOf(read, "read", names);
-    this.write = clausesOf(write, "write", names);
-    this.fixed = fixed.map((path) => parsePath(path as string, "fixed"));
+    const read = ruleOf("read", given["read"], names);
+    const write = ruleOf("write", given["write"], names);
+    const orWrite = (name: Operation): Rule =>
+      given[name] === undefined ? write : ruleOf(name, given[name], names);
+    this.#rules = {
+      read,
+      insert: orWrite("insert"),
+      update: orWrite("update"),
+      delete: orWrite("delete"),
+    };
+    this.hasOperationRules = OPERATIONS.some((name) => given[name] !== undefined);
     this.hasPast = past;
     const tested = this.clauses.flatMap(({ filter }) => Array.from(fieldsOf(filter.template)));
     this.names = new MemberNames(new Set([...tested, ...this.fixed.map((path) => path.names[0]!)]));
     const usedBy = (clauses: readonly Clause[]): Lookup[] =>
       all.filter(({ name }) => clauses.some(({ filter }) => filter.variables.includes(name)));
-    this.lookups = { read: usedBy(this.read ?? []), write: usedBy(this.clauses) };
+    this.lookups = { read: usedBy(read.clauses ?? []), write: usedBy(this.clauses) };
+    const filters = [...this.clauses.map(({ filter }) => filter), ...all.map(({ match }) => match)];
+    const isExtended =
+      this.hasOperationRules ||
+      [read, write].some(({ isFalse }) => isFalse) ||
+      filters.some((filter) => filter.isExtended);
+    this.feature = isExtended ? EXTENDED_RULES : DOCUMENT_RULES;
   }
 
-  /** Those of both rules. */
+  /** The clauses of all rules that apply. */
   get clauses(): readonly Clause[] {
-    return [...(this.read ?? []), ...(this.write ?? [])];
+    return [...new Set(Object.values(this.#rules))].flatMap(({ clauses }) => clauses ?? []);
+  }
+
+  /** Whether the passing of time can change what a caller may read. */
+  get readsTime(): boolean {
+    return (
+      this.#rules.read.clauses?.some(({ filter }) => filter.usesTime) === true ||
+      this.lookups.read.some(({ match }) => match.usesTime)
+    );
+  }
+
+  /** The rule that decides a read or an operation. */
+  ruleFor(action: "read" | Operation): Rule {
+    return this.#rules[action];
   }
 
   /** Matches the documents that a caller may read. */
   readFilter(binding: Binding): FilterNode {
-    return joined("and", this.read?.map(({ filter }) => filter.bind(binding)) ?? [NOTHING]);
+    const { clauses } = this.#rules.read;
+    return joined("and", clauses?.map(({ filter }) => filter.bind(binding)) ?? [NOTHING]);
+  }
+
+  /** How the rule `read`, or for a write every rule, uses a lookup. */
+  usesOf(lookup: string, use: "read" | "write"): LookupUse[] {
+    const clauses = use === "read" ? (this.#rules.read.clauses ?? []) : this.clauses;
+    const names = this.lookups.write.map(({ name }) => name);
+    return clauses.flatMap(({ filter }) => lookupUsesIn(filter, lookup, names));
   }
 }
 
 /** @param lookups Their values by their names. One that is unknown is absent. */
-export function bindingOf(claims: Claims, lookups?: ReadonlyMap<string, DocumentValue>): Binding {
+export function bindingOf(
+  { claims, nowMs }: Caller,
+  lookups?: ReadonlyMap<string, DocumentValue>,
+): Binding {
   return {
+    nowMs,
     valueFor: (name) =>
       name.startsWith(CLAIM_PREFIX)
         ? claimAt(claims, name.slice(CLAIM_PREFIX.length))
@@ -124,20 +181,38 @@ export function bindingOf(claims: Claims, lookups?: ReadonlyMap<string, Document
 }
 
 /** The filter of a lookup; `undefined` if a claim is missing. A part of its values would let a `$nin` allow too much. */
-export function lookupFilter({ match }: Lookup, claims: Claims): FilterNode | undefined {
-  const binding = bindingOf(claims);
-  return match.variables.every((name) => usable(binding.valueFor(name)) !== undefined)
-    ? match.bind(binding)
-    : undefined;
+export function lookupFilter({ match }: Lookup, caller: Caller): FilterNode | undefined {
+  const binding = bindingOf(caller);
+  return match.isKnown(binding) ? match.bind(binding) : undefined;
 }
 
-/** Some issuers name claims by URLs, so a name with dots is first tried as a whole. */
+/**
+ * Some issuers name claims by URLs, so a dot may be a part of a name. The path is first tried as a
+ * whole, and then cut at each dot from the left.
+ */
 function claimAt(claims: DocumentValue | undefined, path: string): DocumentValue | undefined {
   if (!isDocument(claims)) return undefined;
-  const [whole, dot] = [memberOf(claims, path), path.indexOf(".")];
-  return whole !== undefined || dot < 0
-    ? whole
-    : claimAt(memberOf(claims, path.slice(0, dot)), path.slice(dot + 1));
+  let value = memberOf(claims, path);
+  for (let dot = path.indexOf("."); value === undefined && dot >= 0;) {
+    value = claimAt(memberOf(claims, path.slice(0, dot)), path.slice(dot + 1));
+    dot = path.indexOf(".", dot + 1);
+  }
+  return value;
+}
+
+function fixedPaths(fixed: DocumentValue): DocumentPath[] {
+  if (isArray(fixed) && fixed.every((path) => typeof path === "string"))
+    return fixed.map((path) => parsePath(path, "fixed"));
+  throw badArgument("fixed", `fixed is a list of paths such as ["owner"], not ${showValue(fixed)}`);
+}
+
+function ruleOf(
+  name: Rule["name"],
+  given: DocumentValue | undefined,
+  lookups: readonly string[],
+): Rule {
+  const isFalse = given === false;
+  return { name, isFalse, clauses: isFalse ? undefined : clausesOf(given, name, lookups) };
 }
 
 function clausesOf(

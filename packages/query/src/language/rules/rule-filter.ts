@@ -4,8 +4,17 @@
  * 1. Values go into the parsed filter, so no claim can become an operator or a pattern.
  * 2. A condition with a missing value is unknown, as in SQL. Neither it nor its negation holds, but another branch of an `$or`
  *    may. Null counts as missing, because it would match every document that lacks the field.
+ * 3. A lookup may be known only for some candidates. A condition is then unknown for a document with any other value.
  */
-import { type DocumentValue, bsonTypeOf, entriesIn, entriesOf, isDocument } from "@kvs/codec";
+import {
+  type DocumentValue,
+  ObjectId,
+  bsonTypeOf,
+  entriesIn,
+  entriesOf,
+  isDocument,
+  toDate,
+} from "@kvs/codec";
 import { KvsError, closestName, isKvsError, quote, withoutCode } from "@kvs/env";
 import { errorAt } from "../expression/operator.ts";
 import { compileFilter } from "../filter/compile-filter.ts";
@@ -15,7 +24,10 @@ import { isArray } from "../filter/value-kind.ts";
 
 export const CLAIM_PREFIX = "$$user.";
 export const NOTHING: FilterNode = { type: "or", filters: [] };
-const EVERYTHING: FilterNode = { type: "and", filters: [] };
+export const EVERYTHING: FilterNode = { type: "and", filters: [] };
+const NOW = "$$NOW";
+/** `{ $toObjectId: "$$user.sub" }` is parsed as a variable whose name is this prefix and the claim's name. */
+const AS_OBJECT_ID = "$$toObjectId:";
 /** Begins the path of a condition that tests a variable in place of a field. The parser takes no path that begins with `$`. */
 const TESTED = "\u0001";
 const OF_WHOLE_ARRAYS: ReadonlySet<string> = new Set(["exists", "type", "size"]);
@@ -25,6 +37,10 @@ const NO_VALUES: ReadonlySet<string> = new Set(["null", "undefined", "regex", "m
 export interface Binding {
   /** @param name With its `$$`. */
   valueFor(name: string): DocumentValue | undefined;
+  /** The value of `$$NOW`, in milliseconds since 1970. */
+  readonly nowMs: number;
+  /** Rule 3: the candidates of each such lookup. `valueFor` gives those of them that the lookup has. */
+  readonly candidates?: ReadonlyMap<string, readonly DocumentValue[]>;
   /** Whether a condition on one of the `boundedPaths` fails whatever it matches. */
   readonly refuses?: (path: string, test: ValueTest) => boolean;
 }
@@ -39,6 +55,10 @@ export class RuleFilter {
   /** The paths of conditions that bound each element of an array, and of those that ask whether it includes a claim. */
   readonly boundedPaths: string[] = [];
   readonly equalPaths: string[] = [];
+  /** The variables that convert a claim, with `AS_OBJECT_ID`. */
+  readonly #conversions: string[] = [];
+  /** The variables within each `$elemMatch`, by its test. */
+  readonly #nested = new Map<ValueTest, readonly string[]>();
   readonly #bounding = new Set<FilterNode>();
   readonly #at: string;
   readonly #lookups: readonly string[];
@@ -60,31 +80,84 @@ export class RuleFilter {
     return this.#bind(this.template, binding, true);
   }
 
+  get usesTime(): boolean {
+    return this.variables.some((name) => this.#isTime(name));
+  }
+
+  /** Whether it uses `$$NOW` or `$toObjectId`, which need the feature `EXTENDED_RULES`. */
+  get isExtended(): boolean {
+    return this.usesTime || this.#conversions.length > 0;
+  }
+
+  /** Whether none of its variables is missing. */
+  isKnown(binding: Binding): boolean {
+    return [...this.variables, ...this.#conversions].every(
+      (name) => usable(this.variableValue(name, binding)) !== undefined,
+    );
+  }
+
+  /** @param name With its `$$`. */
+  variableValue(name: string, binding: Binding): DocumentValue | undefined {
+    if (this.#isTime(name)) return toDate(binding.nowMs);
+    if (!name.startsWith(AS_OBJECT_ID)) return binding.valueFor(name);
+    const claim = binding.valueFor(name.slice(AS_OBJECT_ID.length));
+    if (!isArray(claim)) return objectIdOf(claim);
+    const ids = claim.map(objectIdOf);
+    return ids.every((id) => id !== undefined) ? ids : undefined;
+  }
+
+  /** The variable that a condition of the template tests, or `undefined` if it tests the document. */
+  testedVariable(node: FilterNode): string | undefined {
+    return node.type === "field" && node.path.startsWith(TESTED)
+      ? this.variables[Number(node.path.slice(1))]
+      : undefined;
+  }
+
+  /** Rules from before `$$NOW` may have a lookup of that name. */
+  #isTime(name: string): boolean {
+    return name === NOW && !this.#lookups.includes(NOW);
+  }
+
   /** Notes the variables, and rewrites `{ "$$a": … }` and `{ $in: "$$a" }` into forms that the parser takes. */
   #parseable(part: DocumentValue): DocumentValue {
     if (isVariable(part)) this.#note(part);
     if (isArray(part)) return part.map((each) => this.#parseable(each));
     if (!isDocument(part)) return part;
-    const members = entriesOf(part).map(([name, operand]): [string, DocumentValue] => {
+    const [only, ...others] = entriesOf(part);
+    if (only?.[0] === "$toObjectId" && others.length === 0 && isVariable(only[1]))
+      return this.#noteConversion(only[1]);
+    const members = entriesOf(part).map(([name, given]): [string, DocumentValue] => {
       if (name.startsWith(TESTED)) throw this.#malformed("a path begins with a control character");
-      if (REFUSED_OPERATORS.test(name) || (name === "$regex" && isVariable(operand)))
+      if (REFUSED_OPERATORS.test(name))
+        throw this.#malformed(`a rule cannot use ${name}; compare fields with values`);
+      const key = isVariable(name) ? TESTED + this.#note(name) : name;
+      const operand = this.#parseable(given);
+      if (name === "$regex" && isVariable(operand))
         throw this.#malformed(
-          `a rule cannot use ${name}${name === "$regex" ? " with a variable" : ""}; compare fields with values`,
+          "a rule cannot use $regex with a variable; compare fields with values",
         );
       const isList = (name === "$in" || name === "$nin") && isVariable(operand);
-      return [
-        isVariable(name) ? TESTED + this.#note(name) : name,
-        this.#parseable(isList ? [operand] : operand),
-      ];
+      return [key, isList ? [operand] : operand];
     });
     return new Map(members);
+  }
+
+  /** @returns The variable that stands for the converted claim. */
+  #noteConversion(claim: string): string {
+    if (!claim.startsWith(CLAIM_PREFIX))
+      throw this.#malformed(
+        `$toObjectId must have a claim such as "$$user.sub", but got ${quote(claim)}`,
+      );
+    this.#note(claim);
+    this.#conversions.push(AS_OBJECT_ID + claim);
+    return AS_OBJECT_ID + claim;
   }
 
   /** @returns The place of the variable. */
   #note(name: string): number {
     const isClaim = name.startsWith(CLAIM_PREFIX) && name !== CLAIM_PREFIX;
-    if (!isClaim && !this.#lookups.includes(name)) {
-      const known = [`${CLAIM_PREFIX}sub`, ...this.#lookups];
+    if (!isClaim && name !== NOW && !this.#lookups.includes(name)) {
+      const known = [`${CLAIM_PREFIX}sub`, ...this.#lookups, NOW];
       const nearest = closestName(name, known);
       const advice =
         nearest === undefined
@@ -102,13 +175,23 @@ export class RuleFilter {
       for (const each of node.filters) this.#check(each, isPlain && node.type !== "nor");
     else if (node.type === "not") this.#check(node.filter, false);
     else if (!("test" in node)) throw this.#malformed("a rule cannot use expressions or schemas");
-    else if (node.test.type === "elemMatch") this.#check(node.test.filter, false);
-    else this.#checkValues(node, isPlain);
+    else if (node.test.type === "elemMatch") {
+      this.#check(node.test.filter, false);
+      this.#nested.set(node.test, this.#variablesIn(node.test.filter));
+    } else this.#checkValues(node, isPlain);
+  }
+
+  #variablesIn(node: FilterNode): string[] {
+    if ("filters" in node) return node.filters.flatMap((each) => this.#variablesIn(each));
+    if (node.type === "not") return this.#variablesIn(node.filter);
+    const { test } = node as Condition;
+    const inner = test.type === "elemMatch" ? this.#variablesIn(test.filter) : operandsOf(test);
+    return [this.testedVariable(node), ...inner].filter(isVariable);
   }
 
   #checkValues(node: Condition, isPlain: boolean): void {
     const { test } = node;
-    const values = test.type === "in" ? test.values : test.type === "compare" ? [test.value] : [];
+    const values = operandsOf(test);
     if (values.some((value) => !isVariable(value) && holdsVariable(value)))
       throw this.#malformed(
         'a variable stands within an object or an array; name the field by its path, as in {"owner.id": "$$user.sub"}',
@@ -152,8 +235,11 @@ export class RuleFilter {
     const test = this.#bindTest(node.test, binding, isPositive);
     if (test === undefined) return undefined;
     const bound = { ...node, test };
+    if (node.type === "field" && node.path.startsWith(TESTED))
+      return this.#decide(bound, node.path, binding);
+    const unknown = isPositive ? [] : beyondCandidates(node, binding);
+    if (unknown.length > 0) return joined("or", [bound, ...unknown]);
     if (node.type !== "field") return bound;
-    if (node.path.startsWith(TESTED)) return this.#decide(bound, node.path, binding);
     if (this.#bounding.has(node) && binding.refuses?.(node.path, test) === true) return NOTHING;
     return test.type === "in" && test.values.length + test.expressions.length === 0
       ? NOTHING
@@ -162,15 +248,20 @@ export class RuleFilter {
 
   /** Decides a condition on a variable. */
   #decide(condition: FilterNode, path: string, binding: Binding): FilterNode | undefined {
-    const value = usable(binding.valueFor(this.variables[Number(path.slice(1))]!));
+    const value = usable(this.variableValue(this.testedVariable(condition)!, binding));
     if (value === undefined) return undefined;
     return compileFilter(condition)({ [path]: value }) ? EVERYTHING : NOTHING;
   }
 
   #bindTest(test: ValueTest, binding: Binding, isPositive: boolean): ValueTest | undefined {
-    const valueFor = (name: string): DocumentValue | undefined => usable(binding.valueFor(name));
-    if (test.type === "elemMatch")
+    const valueFor = (name: string): DocumentValue | undefined =>
+      usable(this.variableValue(name, binding));
+    if (test.type === "elemMatch") {
+      // The negation would otherwise hold for an empty array, even for a caller without claims.
+      if (!isPositive && this.#nested.get(test)!.some((name) => valueFor(name) === undefined))
+        return undefined;
       return { ...test, filter: this.#bind(test.filter, binding, isPositive) };
+    }
     if (test.type === "compare" && isVariable(test.value)) {
       const value = valueFor(test.value);
       return value === undefined ? undefined : { ...test, value };
@@ -207,6 +298,38 @@ function negation(filter: FilterNode): FilterNode {
   return filter === EVERYTHING ? NOTHING : { type: "not", filter };
 }
 
+/** Rule 3. These filters match the documents for which a condition is unknown. */
+function beyondCandidates(node: Condition, { candidates }: Binding): FilterNode[] {
+  const lists = operandsOf(node.test)
+    .filter(isVariable)
+    .map((name) => candidates?.get(name))
+    .filter((list) => list !== undefined);
+  if (lists.length === 0) return [];
+  const outside = lists.map((list) =>
+    negation({ ...node, test: { type: "in", values: [null, ...list], expressions: [] } }),
+  );
+  // An array can hold a candidate beside other values.
+  const names = node.type === "field" ? node.path.split(".") : [];
+  const arrays = names.map((_, at): FilterNode => ({
+    type: "field",
+    path: names.slice(0, at + 1).join("."),
+    test: { type: "type", names: ["array"] },
+  }));
+  return [...outside, ...arrays];
+}
+
+function operandsOf(test: ValueTest): readonly DocumentValue[] {
+  if (test.type === "in") return test.values;
+  return test.type === "compare" ? [test.value] : [];
+}
+
+/** Only lower-case digits count, so that two different claims never stand for the same id. */
+function objectIdOf(claim: DocumentValue | undefined): DocumentValue | undefined {
+  if (typeof claim === "string")
+    return /^[\da-f]{24}$/u.test(claim) ? new ObjectId(claim) : undefined;
+  return claim !== undefined && bsonTypeOf(claim) === "objectId" ? claim : undefined;
+}
+
 function listOf(value: DocumentValue | undefined): DocumentValue[] | undefined {
   if (value === undefined) return undefined;
   return (isArray(value) ? value : [value]).filter(
@@ -214,7 +337,7 @@ function listOf(value: DocumentValue | undefined): DocumentValue[] | undefined {
   );
 }
 
-function isVariable(value: unknown): value is `$$${string}` {
+export function isVariable(value: unknown): value is `$$${string}` {
   return typeof value === "string" && value.startsWith("$$");
 }
 

@@ -1,5 +1,6 @@
 /** The request `declare`, and each way by which another schema could take the place of a declared one. */
 import { DECLARATIONS, DOCUMENT_RULES, FIRST_FORMAT, encodeDocument } from "@kvs/codec";
+import { EXTENDED_RULES } from "@kvs/codec/internal";
 import { createRandom } from "@kvs/env";
 import {
   type Database,
@@ -71,6 +72,35 @@ test("a declaration raises the format unless it is refused, and outlives a crash
   });
   expect(await formatOf(crashed)).toBe(DOCUMENT_RULES.format);
 });
+
+const TEAMS = { from: "members", match: {}, field: "team" };
+
+test.each([
+  [{ read: {}, write: {} }, DOCUMENT_RULES],
+  [{ let: { NOW: TEAMS }, read: { team: { $in: "$$NOW" } } }, DOCUMENT_RULES],
+  [{ read: false }, EXTENDED_RULES],
+  [{ write: false }, EXTENDED_RULES],
+  [{ insert: {} }, EXTENDED_RULES],
+  [{ write: { end: { $gt: "$$NOW" } } }, EXTENDED_RULES],
+  [{ let: { unused: { ...TEAMS, match: { end: "$$NOW" } } } }, EXTENDED_RULES],
+  [{ read: { owner: { $toObjectId: "$$user.sub" } } }, EXTENDED_RULES],
+] as const)(
+  "setRules and migrate raise the format for %j to that of %j",
+  async (rules, feature) => {
+    const set = newStorage();
+    const migrated = newStorage();
+
+    await withDatabase(set, (database) => database.collection("tasks").setRules(rules));
+    await withDatabase(migrated, (database) =>
+      migrate(database, { collections: { tasks: { rules } } }),
+    );
+
+    expect([await formatOf(set), await formatOf(migrated)]).toEqual([
+      feature.format,
+      feature.format,
+    ]);
+  },
+);
 
 test("a handle with an older schema works on, and every explicit change is refused", () =>
   withDatabase(newStorage(), async (database) => {

@@ -1,0 +1,83 @@
+/** The filters of a request, which tell a long lookup what to look for: execution/rule-bindings.ts. */
+import {
+  type DocumentValue,
+  type Turns,
+  decodeExactInTurns,
+  isDocument,
+  memberOf,
+} from "@kvs/codec";
+import {
+  type AggregateRequest,
+  type DataRequest,
+  Encoded,
+  type FindQuery,
+  QUERY_LIMITS,
+  QUERY_VALUES_MAX,
+  aggregateRequest,
+  decodeQuerySoon,
+} from "@kvs/protocol";
+import type { FilterNode } from "../../language/filter/filter-node.ts";
+import { isArray } from "../../language/filter/value-kind.ts";
+import { EVERYTHING } from "../../language/rules/rule-filter.ts";
+import { planOf } from "../../plans/query-plan.ts";
+
+/**
+ * One filter for each query that a request runs on a collection. Inserts and requests by `_id`
+ * run none.
+ *
+ * @throws {KvsError} as the request itself, if it is malformed.
+ */
+export async function requestFilters(
+  request: DataRequest,
+  collection: string,
+  turns: Turns,
+): Promise<FilterNode[]> {
+  if ("query" in request) return [await queryFilter(request.query, turns)];
+  if (request.type === "aggregate") return [await pipelineFilter(request, collection, turns)];
+  if (request.type === "search")
+    return [parsed(memberAt(await decoded(request.search, turns), "filter"))];
+  if (request.type !== "modify") return [];
+  const filters = [];
+  for (const { type, query = {} } of request.operations) {
+    if (type !== "insert") filters.push(await queryFilter(query, turns));
+    await turns.wait();
+  }
+  return filters;
+}
+
+export async function queryFilter(given: FindQuery | Encoded, turns: Turns): Promise<FilterNode> {
+  const query = given instanceof Encoded ? await decodeQuerySoon(given.bytes, turns) : given;
+  return parsed(query.filter, query.let);
+}
+
+/** The filter of a pipeline's first stage. It does not restrict a collection that is joined. */
+async function pipelineFilter(
+  request: AggregateRequest,
+  collection: string,
+  turns: Turns,
+): Promise<FilterNode> {
+  const aggregation = await decoded(request.pipeline, turns);
+  const pipeline = memberAt(aggregation, "pipeline");
+  if (collection !== request.collection || !isArray(pipeline)) return EVERYTHING;
+  // `request.reads` leaves out a join with the pipeline's own collection.
+  const { reads } = aggregateRequest("", { pipeline: pipeline as object[] });
+  if (reads.includes(collection)) return EVERYTHING;
+  const [first] = pipeline;
+  const filter =
+    memberAt(first, "$match") ??
+    memberAt(memberAt(first, "$geoNear"), "query") ??
+    memberAt(memberAt(first, "$vectorSearch"), "filter");
+  return parsed(filter, memberAt(aggregation, "let"));
+}
+
+function parsed(filter: unknown, variables?: unknown): FilterNode {
+  return planOf({ filter, let: variables } as FindQuery).filter;
+}
+
+function decoded({ bytes }: Encoded, turns: Turns): Promise<DocumentValue | undefined> {
+  return decodeExactInTurns(bytes, { ...QUERY_LIMITS, valuesMax: QUERY_VALUES_MAX }, turns);
+}
+
+function memberAt(value: DocumentValue | undefined, name: string): DocumentValue | undefined {
+  return isDocument(value) ? memberOf(value, name) : undefined;
+}

@@ -1,0 +1,58 @@
+/** What a collection's rules may allow by mistake. */
+import { compareValues } from "@kvs/codec";
+import { quote } from "@kvs/env";
+import { conditionsOf } from "../../plans/field-bounds.ts";
+import type { ComparisonTest, FilterNode } from "../../language/filter/filter-node.ts";
+import type { Clause, CompiledRules } from "../../language/rules/compiled-rules.ts";
+
+/** One warning for each `fixed` path that a caller can still set, by an insert. */
+export function fixedWarnings(rules: CompiledRules): string[] {
+  const inserts = rules.ruleFor("insert").clauses;
+  const deletes = rules.ruleFor("delete").clauses;
+  if (inserts === undefined) return [];
+  return rules.fixed.flatMap(({ text: path }) => {
+    if (path === "_id") return [];
+    if (deletes !== undefined && !requireSameValue(inserts, deletes, path))
+      return `a caller can change the fixed ${quote(path)} by deleting a document and inserting it again; if that is not meant, set insert or delete to false`;
+    if (inserts.some(({ filter }) => testsPath(filter.template, path))) return [];
+    return `a caller can insert a document with any value in the fixed ${quote(path)}; if that is not meant, test that field in the rule insert, or set insert to false`;
+  });
+}
+
+/** One warning for each path whose equality with a claim also holds for an array. */
+export function arrayWarnings(rules: CompiledRules, typedFields: ReadonlySet<string>): string[] {
+  return (["insert", "update"] as const)
+    .flatMap((operation) => rules.ruleFor(operation).clauses ?? [])
+    .flatMap(({ filter }) => filter.equalPaths)
+    .filter((path) => !typedFields.has(path.split(".")[0]!))
+    .map(
+      (path) =>
+        `a caller can write an array of its own and other values into ${quote(path)}; if that is not meant, use $in or a schema`,
+    );
+}
+
+/** Whether both rules require a path to equal the same constant or claim. */
+function requireSameValue(
+  first: readonly Clause[],
+  second: readonly Clause[],
+  path: string,
+): boolean {
+  const equalitiesIn = (clauses: readonly Clause[]): ComparisonTest[] =>
+    clauses
+      .flatMap(({ filter }) => conditionsOf(filter.template))
+      .flatMap((node) => (node.type === "field" && node.path === path ? node.test : []))
+      .filter((test) => test.type === "compare")
+      .filter(({ operator }) => operator === "$eq");
+  const others = equalitiesIn(second);
+  return equalitiesIn(first).some(({ value }) =>
+    others.some((other) => compareValues(value, other.value) === 0),
+  );
+}
+
+/** Whether every way to satisfy a filter tests a path, or a parent of that path. */
+function testsPath(node: FilterNode, path: string): boolean {
+  if (node.type === "or") return node.filters.every((each) => testsPath(each, path));
+  if ("filters" in node) return node.filters.some((each) => testsPath(each, path));
+  if (node.type === "not") return testsPath(node.filter, path);
+  return node.type === "field" && `${path}.`.startsWith(`${node.path}.`);
+}
