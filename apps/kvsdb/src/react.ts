@@ -1,4 +1,5 @@
 /** What `import … from "kvsdb/react"` gives. It has only types of the database, so it serves every kind of handle. */
+import type { CancelSignal } from "@kvs/env";
 import type { JoiningCursor, LiveOptions, LiveResult } from "@kvs/protocol";
 import { useEffect, useMemo, useState } from "react";
 import { isAway, retryWhileAway } from "./while-away.ts";
@@ -18,6 +19,8 @@ export interface LiveQueryState<T> {
 interface LiveCursor<T> {
   live(options: LiveOptions): AsyncIterable<LiveResult<T>>;
 }
+
+type HookCursor<T> = LiveCursor<T> & Partial<JoiningCursor<T>>;
 
 type Find<T> = () => LiveCursor<T> | undefined;
 
@@ -47,7 +50,9 @@ export function useLiveQuery<T>(
       "useLiveQuery takes a function and its dependencies: useLiveQuery(() => tasks.find({ filter: { owner } }), [owner])",
     );
   }
-  const query = useMemo(() => ({ find }), dependencies);
+  // A new login starts the query again, as a changed dependency does.
+  const [loginCount, setLoginCount] = useState(0);
+  const query = useMemo(() => ({ find }), [...dependencies, loginCount]);
   const [shown, show] = useState<{ query: object; state: LiveQueryState<T> }>({
     query,
     state: LOADING,
@@ -55,12 +60,25 @@ export function useLiveQuery<T>(
   useEffect(() => {
     const ending = new AbortController();
     const showState = (state: LiveQueryState<T>): void => show({ query, state });
+    const restart = (): void => {
+      ending.abort();
+      setLoginCount((count) => count + 1);
+    };
+    let loginEnd: CancelSignal | undefined;
     void retryWhileAway(
-      () => follow(query.find, ending.signal, showState),
+      () => {
+        const cursor: HookCursor<T> | undefined = query.find();
+        loginEnd = cursor?.["~loginEnd"]?.();
+        loginEnd?.addEventListener("abort", restart);
+        return follow(cursor, ending.signal, showState);
+      },
       ending.signal,
       (error) => showState({ ...LOADING, error }),
     );
-    return () => ending.abort();
+    return () => {
+      ending.abort();
+      loginEnd?.removeEventListener("abort", restart);
+    };
   }, [query]);
   // The render with new dependencies comes before their effect, and must not show the documents of the former query.
   return shown.query === query ? shown.state : LOADING;
@@ -71,11 +89,10 @@ export function useLiveQuery<T>(
  * tried alone: the server may be older than groups, or refuse only the group as a whole.
  */
 async function follow<T>(
-  find: Find<T>,
+  cursor: HookCursor<T> | undefined,
   signal: AbortSignal,
   show: (state: LiveQueryState<T>) => void,
 ): Promise<void> {
-  const cursor: (LiveCursor<T> & Partial<JoiningCursor<T>>) | undefined = find();
   if (cursor?.["~join"] !== undefined) {
     const showEntries = (entries: readonly { readonly document: T }[], version: number): void =>
       show({ documents: entries.map(({ document }) => document), version, error: undefined });

@@ -4,6 +4,7 @@
  * TanStack DB drops an optimistic row when the handler of its mutation resolves. Each handler therefore waits until the live query
  * has caught up. It does not wait for a change, since a write may change nothing that the query sees.
  */
+import type { CancelSignal } from "@kvs/env";
 import type { BulkOperation, Database, FindQuery, JoiningCursor } from "@kvs/protocol";
 import { type Fields, markInstances, withInstances } from "./tanstack/draft-values.ts";
 import { updateOf } from "./tanstack/row-update.ts";
@@ -32,17 +33,44 @@ export function kvsCollectionOptions<T extends Row>(
     operations.length === 1
       ? collection.bulkWrite(operations)
       : database.transaction((tx) => tx.collection<object>(name).bulkWrite(operations));
-  const queue = new WriteQueue({ write, caughtUp });
+  const find = (): JoiningCursor<T> => collection.find(query) as never;
+  // Each login has a queue of its own, so that a waiting mutation is never written as the next user.
+  let writes:
+    | { readonly loginEnd: CancelSignal | undefined; readonly queue: WriteQueue }
+    | undefined;
+  const queueOfLogin = (): WriteQueue => {
+    if (writes !== undefined && writes.loginEnd?.aborted !== true) return writes.queue;
+    const loginEnd = find()["~loginEnd"]?.();
+    const writeAsUser: typeof write = (operations) =>
+      loginEnd?.aborted === true ? Promise.reject(loginEnd.reason) : write(operations);
+    writes = { loginEnd, queue: new WriteQueue({ write: writeAsUser, caughtUp }) };
+    return writes.queue;
+  };
   const persist: Handler<T> = async ({ transaction }) => {
     // The next edit may start from one of these rows before it is stored.
     for (const { changes } of transaction.mutations) markInstances(changes);
-    await queue.add(transaction.mutations.map(operationOf));
+    await queueOfLogin().add(transaction.mutations.map(operationOf));
   };
   const sync = (target: SyncTarget<T>): (() => void) => {
-    const ending = new AbortController();
-    const find = (): JoiningCursor<T> => collection.find(query) as never;
-    following = follow(find, new SyncedRows(target), ending.signal);
-    return () => ending.abort();
+    const rows = new SyncedRows(target);
+    let stop: () => void;
+    const start = (): void => {
+      const ending = new AbortController();
+      const loginEnd = find()["~loginEnd"]?.();
+      loginEnd?.addEventListener("abort", restart);
+      following = follow(find, rows, ending.signal);
+      stop = () => {
+        ending.abort();
+        loginEnd?.removeEventListener("abort", restart);
+      };
+    };
+    const restart = (): void => {
+      stop();
+      start();
+      rows.clear();
+    };
+    start();
+    return () => stop();
   };
   return {
     getKey: keyOf,
@@ -153,12 +181,23 @@ function follow<T extends Row>(
 class SyncedRows<T extends Row> {
   readonly #target: SyncTarget<T>;
   #rows: ReadonlyMap<T["_id"], T> | undefined;
+  #isReady = false;
 
   constructor(target: SyncTarget<T>) {
     this.#target = target;
   }
 
   show(entries: readonly { readonly document: T }[]): void {
+    this.#write(entries);
+    if (!this.#isReady) this.#target.markReady();
+    this.#isReady = true;
+  }
+
+  clear(): void {
+    if (this.#rows !== undefined) this.#write([]);
+  }
+
+  #write(entries: readonly { readonly document: T }[]): void {
     const [target, before] = [this.#target, this.#rows];
     const rows = new Map(entries.map(({ document }) => [keyOf(document), document]));
     this.#rows = rows;
@@ -173,12 +212,12 @@ class SyncedRows<T extends Row> {
     }
     // Its receipt waits for the mutations under way, and those wait for this result.
     target.commit();
-    if (before === undefined) target.markReady();
   }
 
   /** The rows go, because the user may have lost the right to see them. */
   fail(error: Error): void {
-    if (this.#rows !== undefined) this.show([]);
+    this.clear();
+    this.#isReady = false;
     this.#target.markError(error);
   }
 }

@@ -15,9 +15,21 @@ export async function retryWhileAway(
       if (signal.aborted) return;
       onError(error as Error);
       if (!isAway(error)) return;
-      await new Promise((resolve) => void setTimeout(resolve, RETRY_MS));
+      await pause(signal);
     }
   }
+}
+
+function pause(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", end);
+      resolve();
+    };
+    const timer = setTimeout(end, RETRY_MS);
+    signal.addEventListener("abort", end);
+  });
 }
 
 export function isAway(error: unknown): boolean {

@@ -9,8 +9,14 @@ import { describeGiven } from "@kvs/protocol";
  * - `CONNECTION_FAILED` (retryable): no server could be reached, and nothing happened; check the URL and the servers.
  * - `CONNECTION_LOST`: the connection broke during a request; check `outcome` before you repeat it. If the only effect was
  *   to roll back a transaction, the error is retryable.
+ * - `LOGIN_CHANGED`: `db.reauthenticate` has ended a call of the earlier user; `outcome` tells whether a write may have happened.
  */
-export type ClientErrorCode = "BAD_URL" | "CLIENT_CLOSED" | "CONNECTION_FAILED" | "CONNECTION_LOST";
+export type ClientErrorCode =
+  | "BAD_URL"
+  | "CLIENT_CLOSED"
+  | "CONNECTION_FAILED"
+  | "CONNECTION_LOST"
+  | "LOGIN_CHANGED";
 
 /** The most characters of a URL that a message shows. */
 const URL_CHARACTERS_MAX = 200;
@@ -46,6 +52,12 @@ export function folderGiven(path: string): KvsError<ClientErrorCode> {
 export function clientClosed(): KvsError<ClientErrorCode> {
   const message = "the database was closed; connect again";
   return new KvsError("CLIENT_CLOSED", message, { outcome: "none" });
+}
+
+export function loginChanged(outcome: Outcome): KvsError<ClientErrorCode> {
+  const message =
+    "the call was ended by db.reauthenticate, because it belongs to the earlier login";
+  return new KvsError("LOGIN_CHANGED", message, { outcome });
 }
 
 /** Says why a connection failed and what to do, if it knows more than the error's own message. What it throws is the error. */

@@ -6,9 +6,19 @@
  *    program allows more.
  * 3. A server that ignores credentials is refused: the program believes that its data are protected.
  * 4. Credentials that a node has refused are not shown to it again for a while. Each attempt would count as a guess.
+ * 5. A JWT function that returns nothing means "no credentials", but only until a server has accepted
+ *    a JWT. From then on, a missing or expired JWT is taken to be late, and its error is retryable.
+ *    So only `reauthenticate`, which makes a new login, signs a user out.
  */
 import { encodeBase64 } from "@kvs/codec";
-import { type Environment, type KvsError, hashesOf, isKvsError, scheduleUpkeep } from "@kvs/env";
+import {
+  type Environment,
+  type KvsError,
+  hashesOf,
+  isKvsError,
+  scheduleUpkeep,
+  withoutCode,
+} from "@kvs/env";
 import {
   type Credentials,
   type Identity,
@@ -25,6 +35,8 @@ import {
 } from "@kvs/protocol";
 import { type ConnectionTarget, type HostAddress, describeHost } from "./connection-url.ts";
 
+type GivenJwt = string | null | undefined;
+
 /** Who the client is: a user with a password, an API key, or a JWT. With none of them, its certificate says so. */
 export interface CredentialOptions {
   /** Takes the place of the URL's. */
@@ -34,9 +46,9 @@ export interface CredentialOptions {
   readonly apiKey?: string | undefined;
   /**
    * A function is called for each new connection, and before the JWT of an open one expires. It should keep a JWT for
-   * as long as it is fresh.
+   * as long as it is fresh, and return nothing while nobody is signed in. Call `reauthenticate` when the user changes.
    */
-  readonly jwt?: string | (() => string | Promise<string>) | undefined;
+  readonly jwt?: string | (() => GivenJwt | Promise<GivenJwt>) | undefined;
   /**
    * Creates `user` as the first administrator of a cluster without accounts. The leader's log has the code; where no
    * login is needed yet, it is empty.
@@ -66,6 +78,8 @@ export interface LoginSteps {
 const REFUSED_MS = 30_000;
 /** With the rest of a HELLO it fits the first frame. */
 const SECRET_MAX: number = 14 << 10;
+const JWT_FUNCTION = "the function of the option jwt ";
+const NO_JWT = "gave no JWT; is the user signed in?";
 const ANONYMOUS: Identity = { type: "anonymous", name: "", method: "none", roles: [] };
 
 interface Refusal {
@@ -86,6 +100,8 @@ export class ClientLogin {
   readonly #refusals = new Map<string, Refusal>();
   #setupCode: string | undefined;
   #token: string | undefined;
+  /** Whether a server has accepted a JWT of the function: rule 5. */
+  #hasJwt = false;
   #salted: { readonly salting: string; readonly password: Promise<Uint8Array> } | undefined;
 
   /** @param timeoutMs For the function that gives a JWT. @throws {KvsError} `BAD_OPTION`. */
@@ -120,9 +136,28 @@ export class ClientLogin {
       if (user === undefined) return await open(this.#secretSteps(secret));
       return await this.#withPassword(isPrivate, open);
     } catch (error) {
-      if (isKvsError(error)) this.#remember(name, { error, secret });
-      throw error;
+      if (!isKvsError(error)) throw error;
+      const explained = this.#explainRefusal(error, secret);
+      this.#remember(name, error, { error: explained, secret });
+      throw explained;
     }
+  }
+
+  get hasJwtFunction(): boolean {
+    return typeof this.#options.jwt === "function";
+  }
+
+  /** The error of a request as its caller gets it. A JWT can expire while a request waits: rule 5. */
+  explain(error: KvsError): KvsError {
+    return this.#hasJwt && error.code === "UNAUTHENTICATED" ? retryable(error) : error;
+  }
+
+  #explainRefusal(error: KvsError, secret: string | undefined): KvsError {
+    if (!this.hasJwtFunction || error.code !== "UNAUTHENTICATED" || error.retryable) return error;
+    if (secret !== undefined)
+      return error.details["reason"] === "expired" ? retryable(error) : error;
+    const details = { isSignedOut: true };
+    return protocolError("UNAUTHENTICATED", JWT_FUNCTION + NO_JWT, { details, cause: error });
   }
 
   /** On a slow device, the hash of the password may take longer than a server waits. It is kept, so a second attempt is quick. */
@@ -137,10 +172,10 @@ export class ClientLogin {
     }
   }
 
-  #remember(name: string, refusal: Refusal): void {
-    const { code, retryable } = refusal.error;
-    const isFinal = code === "UNAUTHENTICATED" && !retryable;
-    const forMs = isFinal ? REFUSED_MS : retryAfterMsOf(refusal.error);
+  /** @param error As the server has sent it. */
+  #remember(name: string, error: KvsError, refusal: Refusal): void {
+    const isFinal = error.code === "UNAUTHENTICATED" && !error.retryable;
+    const forMs = isFinal ? REFUSED_MS : retryAfterMsOf(error);
     if (forMs === undefined) return;
     this.#refusals.set(name, refusal);
     scheduleUpkeep(this.#environment.clock, Math.min(forMs, REFUSED_MS), () => {
@@ -152,8 +187,9 @@ export class ClientLogin {
   #secretSteps(text: string | undefined): LoginSteps {
     const { jwt } = this.#options;
     const method = jwt === undefined ? "key" : "jwt";
+    const isRenewable = this.hasJwtFunction && text !== undefined;
     const renewal = {
-      credentials: async () => ({ method, text: await this.#jwt() }),
+      credentials: async () => ({ method, text: (await this.#jwt())! }),
       renewed: () => undefined,
     };
     return {
@@ -161,9 +197,10 @@ export class ClientLogin {
       answer: () => Promise.reject(needlessChallenge()),
       welcomed: (login) => {
         if (text !== undefined && login === undefined) throw ignored();
+        this.#hasJwt ||= isRenewable;
         this.#welcomed(login);
       },
-      ...(typeof jwt === "function" && { renewal }),
+      ...(isRenewable && { renewal }),
     };
   }
 
@@ -227,7 +264,7 @@ export class ClientLogin {
   }
 
   /** @throws {KvsError} `UNAUTHENTICATED`, retryable: the issuer may be back soon. */
-  async #jwt(): Promise<string> {
+  async #jwt(): Promise<string | undefined> {
     const { jwt } = this.#options;
     if (typeof jwt !== "function") return jwt!.trim();
     const late = Promise.withResolvers<never>();
@@ -237,15 +274,17 @@ export class ClientLogin {
     try {
       const text: unknown = await Promise.race([jwt(), late.promise]);
       if (isSecret(text)) return text.trim();
-      if (!text) what = "gave no JWT; is the user signed in?";
+      if (!text && !this.#hasJwt) return undefined;
+      if (!text) what = NO_JWT;
       else if (typeof text === "object") what = "gave an object; return the text of the JWT";
+      else if (typeof text === "string" && text.length > SECRET_MAX)
+        what = `gave ${text.length} characters, but a JWT must have at most ${SECRET_MAX}; remove claims from it`;
     } catch (error) {
       cause = error;
     } finally {
       timer.cancel();
     }
-    const message = `the function of the option jwt ${what}`;
-    throw protocolError("UNAUTHENTICATED", message, { retryable: true, cause });
+    throw protocolError("UNAUTHENTICATED", JWT_FUNCTION + what, { retryable: true, cause });
   }
 }
 
@@ -287,6 +326,15 @@ function isSecret(value: unknown): value is string {
   return (
     typeof value === "string" && value !== "" && value.length <= SECRET_MAX && value.isWellFormed()
   );
+}
+
+function retryable(error: KvsError): KvsError {
+  const { outcome, details } = error;
+  return protocolError("UNAUTHENTICATED", withoutCode(error), {
+    outcome,
+    details,
+    retryable: true,
+  });
 }
 
 function overheard(address: string): KvsError {

@@ -2,7 +2,6 @@ import { type Connection, type Environment } from "@kvs/env";
 import { type DatabaseExecutor } from "@kvs/protocol";
 import { type ClientOptions } from "./client-options.ts";
 import { openClient } from "./open-client.ts";
-import { RemoteExecutor } from "./remote-executor.ts";
 
 export interface LocalClient {
   readonly executor: DatabaseExecutor;
@@ -39,11 +38,11 @@ export async function connectLocal(
     request: environment.network.request.bind(environment.network),
   };
   const url = `kvs://${address}/${encodeURIComponent(database)}`;
-  const { dispatcher } = await openClient({ ...environment, network }, url, options, {
+  const { executor } = await openClient({ ...environment, network }, url, options, {
     explainFailure(_address, cause) {
       if (cause === failure) throw cause;
       return undefined;
     },
   });
-  return { executor: new RemoteExecutor(dispatcher), close: () => dispatcher.close() };
+  return { executor, close: () => executor.dispatcher.close() };
 }

@@ -4,7 +4,6 @@ import {
   ExecutorOperations,
   ExecutorTenants,
   ExecutorUsers,
-  type Identity,
   type Operations,
   type Tenants,
   TracedExecutor,
@@ -12,10 +11,9 @@ import {
 } from "@kvs/protocol";
 import { explainSocketFailure } from "./client-error.ts";
 import { type ClientOptions } from "./client-options.ts";
-import { type Dispatcher } from "./dispatcher.ts";
-import { ClientDatabase, type OpenClient, openClient } from "./open-client.ts";
+import { ClientDatabase, type LoginCalls, type OpenClient, openClient } from "./open-client.ts";
 import { type Cluster, RemoteCluster } from "./remote-cluster.ts";
-import { RemoteExecutor } from "./remote-executor.ts";
+import { type RemoteExecutor } from "./remote-executor.ts";
 
 /**
  * Connects to the database that a URL names: `kvs://host:port,host:port/database`, or `kvss://…` for TLS.
@@ -38,11 +36,9 @@ export async function connectWith(
 }
 
 /** A database on a server, or on a cluster. */
-export interface ConnectedDatabase extends Database {
+export interface ConnectedDatabase extends Database, LoginCalls {
   /** The nodes that hold it. */
   cluster(): Cluster;
-  /** Who the server takes this client for, as of its newest connection. */
-  whoami(): Identity;
   /** The users, roles and API keys of those nodes. */
   users(): Users;
   /** The tenants of those nodes. */
@@ -52,18 +48,18 @@ export interface ConnectedDatabase extends Database {
 }
 
 class RemoteDatabase extends ClientDatabase implements ConnectedDatabase {
-  readonly #dispatcher: Dispatcher;
+  readonly #remote: RemoteExecutor;
   readonly #users: Users;
   readonly #tenants: Tenants;
 
   constructor(environment: Environment, client: OpenClient) {
     const { tracer } = environment;
-    const remote = new RemoteExecutor(client.dispatcher);
+    const remote = client.executor;
     const executor = tracer
       ? new TracedExecutor(remote, { tracer, database: client.database, kind: "client" })
       : remote;
     super(environment, client, executor);
-    this.#dispatcher = client.dispatcher;
+    this.#remote = remote;
     this.#users = new ExecutorUsers(environment, executor);
     this.#tenants = new ExecutorTenants(environment, executor);
   }
@@ -81,6 +77,6 @@ class RemoteDatabase extends ClientDatabase implements ConnectedDatabase {
   }
 
   cluster(): Cluster {
-    return new RemoteCluster(this.#dispatcher);
+    return new RemoteCluster(this.#remote.dispatcher);
   }
 }

@@ -111,6 +111,11 @@ export class ConnectionPool {
       if (!isStandbyLeft) throw error;
       await this.#openStandby();
     }
+    this.keepOpen();
+  }
+
+  /** Opens the missing connections in the background, and retries until the pool is closed. */
+  keepOpen(): void {
     for (const slot of this.#slots) this.#openSoon(slot, 0);
   }
 

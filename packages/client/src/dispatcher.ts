@@ -11,15 +11,21 @@
  * 5. While a server refuses requests with `RATE_LIMITED`, or writes with `OVERLOADED`, those of its channel wait in order
  *    (pacer.ts).
  * 6. Numbered writes keep their order when they move to another connection, leader or session (repeater.ts).
+ * 7. A dispatcher serves one login. `reauthenticate` replaces it together with its connections and its
+ *    session, so no request, cursor or transaction can pass from one user to the next.
  */
 import {
   type CancelSignal,
+  CancelSource,
   type Clock,
   type Environment,
   type KvsError,
   ManyFields,
   type Span,
   type Timer,
+  isKvsError,
+  sleep,
+  throwIfCanceled,
 } from "@kvs/env";
 import {
   type ClusterStatus,
@@ -38,7 +44,8 @@ import {
   isPoll,
 } from "@kvs/protocol";
 import { type Channel, HELLO_ID } from "./channel.ts";
-import { anotherLeads, clientClosed } from "./client-error.ts";
+import { anotherLeads, clientClosed, loginChanged } from "./client-error.ts";
+import { type ClientLogin } from "./client-login.ts";
 import { type ClientSettings, REQUESTS_MAX_DEFAULT } from "./client-options.ts";
 import { NodeConnections, type NodeOptions } from "./node-connections.ts";
 import { Pacer } from "./pacer.ts";
@@ -101,6 +108,9 @@ const SHARED_CODES: ReadonlySet<string> = new Set([
 export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   readonly pinned: ChannelPath = this;
   readonly isRepeatable = true;
+  readonly login: ClientLogin;
+  readonly #replaced = new CancelSource();
+  readonly loginEnd: CancelSignal = this.#replaced.signal;
   readonly #environment: Environment;
   readonly #settings: ClientSettings;
   readonly #nodes: NodeConnections;
@@ -136,6 +146,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     super();
     this.#environment = environment;
     this.#settings = options.settings;
+    this.login = options.login;
     this.#ids = new UuidSource(environment.clock, environment.random, environment.lastId);
     this.#sendsSingly = environment.hooks.buggify("client.single-requests");
     this.session = new WriteSession(environment, {
@@ -179,7 +190,39 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   /** Connects. @throws {KvsError} `CONNECTION_FAILED`, or the server's refusal of the HELLO. */
   async open(): Promise<void> {
     await this.#nodes.pool.open();
-    this.#timer.start();
+    if (this.#closing === undefined) this.#timer.start();
+  }
+
+  /**
+   * Ends the dispatcher of the earlier login at once, and then connects. Unlike `open`, it keeps
+   * trying in the background after a failure.
+   *
+   * @throws {KvsError} as `open`, unless the only cause is that nobody is signed in.
+   */
+  async replace(earlier: Dispatcher): Promise<void> {
+    this.#seenVersion = earlier.#seenVersion;
+    this.#nodes.pool.hasSessions = earlier.hasSessions;
+    earlier.#endLogin();
+    try {
+      await this.open();
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      this.#nodes.pool.keepOpen();
+      this.#connectFailed(error);
+      if (this.#closing !== undefined) return;
+      this.#timer.start();
+      if (error.details["isSignedOut"] !== true) throw error;
+    }
+  }
+
+  #endLogin(): void {
+    for (const request of this.#pending.all()) {
+      const isSent = request.channel !== undefined || request.isInDoubt;
+      const outcome = isSent && request.kind.isWrite ? "unknown" : "none";
+      this.#pending.reject(request, loginChanged(outcome));
+    }
+    void this.close();
+    this.#replaced.cancel(loginChanged("none"));
   }
 
   /** Whether writes have numbers: the cluster remembers which it has executed. */
@@ -214,7 +257,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   /** Waits as long as before the last attempt of a request. */
   backOff(): Promise<void> {
     const { clock, random } = this.#environment;
-    return new Promise((resolve) => void clock.schedule(backoffMs(ATTEMPTS_MAX, random), resolve));
+    return sleep(clock, backoffMs(ATTEMPTS_MAX, random), this.loginEnd);
   }
 
   /** Updates the topology from the status of a channel's node, and switches to the leader. */
@@ -408,7 +451,9 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
 
   /** @throws {KvsError} `CLIENT_CLOSED`. */
   requireOpen(): void {
-    if (this.#closing !== undefined) throw clientClosed();
+    if (this.#closing === undefined) return;
+    throwIfCanceled(this.loginEnd);
+    throw clientClosed();
   }
 
   /** Flushes at the end of the turn, or at once if the frame is large. */
@@ -500,7 +545,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       }
       hasAnswers = true;
       if (reader.code === ResponseStatus.OK) this.#succeed(request, reader, channel);
-      else this.#refused(request, explained(readError(reader)), redirected);
+      else this.#refused(request, this.login.explain(explained(readError(reader))), redirected);
     }
     if (hasAnswers) this.#seenVersion = Math.max(this.#seenVersion, channel.version);
     if (hasPing) this.#nodes.members.pinged(channel);

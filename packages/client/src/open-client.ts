@@ -1,17 +1,34 @@
 import { type Environment } from "@kvs/env";
-import { type DatabaseExecutor, ExecutorDatabase, type Identity } from "@kvs/protocol";
+import { type DatabaseExecutor, ExecutorDatabase, type Identity, badArgument } from "@kvs/protocol";
 import { ClientLogin } from "./client-login.ts";
 import { type ClientOptions, resolveClientOptions } from "./client-options.ts";
 import { tlsSource } from "./client-tls.ts";
 import { parseConnectionUrl } from "./connection-url.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import type { NodeOptions } from "./node-connections.ts";
+import { RemoteExecutor } from "./remote-executor.ts";
 
 /** A client whose first connection is open. */
 export interface OpenClient {
   readonly database: string;
-  readonly dispatcher: Dispatcher;
-  readonly login: ClientLogin;
+  readonly executor: RemoteExecutor;
+  /** Makes a dispatcher with a login of its own, which is not connected yet. */
+  readonly newDispatcher: () => Dispatcher;
+}
+
+/** The calls about the login of a connected database. */
+export interface LoginCalls {
+  /** Who the server takes this client for, as of its newest connection. */
+  whoami(): Identity;
+  /**
+   * Ends the present login at once, and logs in with what the `jwt` function returns now. Call it when
+   * the user signs in, signs out or changes: docs/browser.md. Live queries start again for the new user.
+   * Unanswered calls, cursors, change feeds and transactions fail with `LOGIN_CHANGED`.
+   *
+   * @throws {KvsError} `BAD_OPTION` if `jwt` is no function; as `connect` if the new login fails. The
+   *   client then keeps trying, and never returns to the earlier login.
+   */
+  reauthenticate(): Promise<void>;
 }
 
 /** @throws {KvsError} as `connectWith`. */
@@ -24,30 +41,46 @@ export async function openClient(
   const target = parseConnectionUrl(url);
   const settings = resolveClientOptions(options, target);
   const tls = tlsSource(target.isEncrypted, options.tls);
-  const login = new ClientLogin(environment, target, options, settings.timeoutMs);
-  const dispatcher = new Dispatcher(environment, {
-    target,
-    settings,
-    tls,
-    login,
-    onEvent: options.onEvent,
-    ...transport,
-  });
-  await dispatcher.open();
-  return { database: target.database, dispatcher, login };
+  const newDispatcher = (): Dispatcher =>
+    new Dispatcher(environment, {
+      target,
+      settings,
+      tls,
+      login: new ClientLogin(environment, target, options, settings.timeoutMs),
+      onEvent: options.onEvent,
+      ...transport,
+    });
+  const executor = new RemoteExecutor(newDispatcher());
+  await executor.dispatcher.open();
+  return { database: target.database, executor, newDispatcher };
 }
 
 /** What the databases of `connectWith` and `connectWeb` have in common. */
-export class ClientDatabase extends ExecutorDatabase {
-  readonly #login: ClientLogin;
+export class ClientDatabase extends ExecutorDatabase implements LoginCalls {
+  readonly #client: OpenClient;
 
   constructor({ clock, random }: Environment, client: OpenClient, executor: DatabaseExecutor) {
-    const { database, dispatcher, login } = client;
-    super(database, { clock, random, executor, close: () => dispatcher.close() });
-    this.#login = login;
+    super(client.database, {
+      clock,
+      random,
+      executor,
+      loginEnd: () => client.executor.dispatcher.loginEnd,
+      close: () => client.executor.dispatcher.close(),
+    });
+    this.#client = client;
   }
 
   whoami(): Identity {
-    return this.#login.identity;
+    return this.#client.executor.dispatcher.login.identity;
+  }
+
+  async reauthenticate(): Promise<void> {
+    const { executor, newDispatcher } = this.#client;
+    const earlier = executor.dispatcher;
+    earlier.requireOpen();
+    if (!earlier.login.hasJwtFunction)
+      throw badArgument("jwt", "the option `jwt` must be a function to use reauthenticate");
+    executor.dispatcher = newDispatcher();
+    await executor.dispatcher.replace(earlier);
   }
 }

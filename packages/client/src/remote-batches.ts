@@ -1,3 +1,4 @@
+import { throwIfCanceled } from "@kvs/env";
 import {
   type Batch,
   type Batches,
@@ -72,11 +73,13 @@ export class RemoteBatches<I> implements Batches<I> {
   async next(itemsMax: number): Promise<Batch<I>> {
     if (this.#channel === undefined) await this.#open(itemsMax);
     else if (this.#ahead.length === 0 && this.#cursor !== 0) await this.#read(itemsMax);
+    const { loginEnd } = this.#path.pinned;
+    throwIfCanceled(loginEnd);
     const items = this.#ahead.shift();
     if (this.#ahead.length === 0) this.#aheadBytes = 0;
     if (items === undefined && this.#failure !== undefined) throw this.#failure.error;
     const isMore = this.#ahead.length > 0 || this.#cursor !== 0 || this.#failure !== undefined;
-    return { items: items ?? [], isEnd: !isMore };
+    return { items: items ?? [], isEnd: !isMore, loginEnd };
   }
 
   /** Requests leave at the end of the turn, so a caller that went on at once would hold this one back. */

@@ -41,10 +41,11 @@ const VERIFYING: ReadonlySet<string> = new Set(["verify", "verifyStatus", "repai
 
 /** Answers requests by asking a server, or a cluster. */
 export class RemoteExecutor implements DatabaseExecutor {
-  readonly #dispatcher: Dispatcher;
+  /** That of the present login. */
+  dispatcher: Dispatcher;
 
   constructor(dispatcher: Dispatcher) {
-    this.#dispatcher = dispatcher;
+    this.dispatcher = dispatcher;
   }
 
   execute<R extends DataRequest>(
@@ -53,7 +54,7 @@ export class RemoteExecutor implements DatabaseExecutor {
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { scope, kind } = REQUEST_FORMATS[request.type];
     const isRead = scope === "data" && !kind.isWrite;
-    const plain = isRead ? this.#dispatcher.readsAs(consistency) : this.#dispatcher;
+    const plain = isRead ? this.dispatcher.readsAs(consistency) : this.dispatcher;
     const fenced = lease === undefined ? plain : pathFenced(plain, lease);
     const ruled = claims === undefined ? fenced : pathAs(fenced, claims);
     const path = shutdown === undefined ? ruled : this.#pathUntil(ruled, shutdown);
@@ -64,7 +65,7 @@ export class RemoteExecutor implements DatabaseExecutor {
   }
 
   #pathUntil(path: RequestPath, shutdown: CancelSignal): RequestPath {
-    const dispatcher = this.#dispatcher;
+    const dispatcher = this.dispatcher;
     return {
       ...copyOf(path),
       submit: (...given) => dispatcher.expireOnShutdown(path.submit(...given), shutdown),
@@ -73,7 +74,7 @@ export class RemoteExecutor implements DatabaseExecutor {
 
   async #verify<R extends DataRequest>(path: RequestPath, request: R): Promise<AnswerTo<R>> {
     const wait = request.type === "verify" && {
-      waitMs: Math.min(request.waitMs, this.#dispatcher.pollMs),
+      waitMs: Math.min(request.waitMs, this.dispatcher.pollMs),
     };
     try {
       return await send<R>(path, { ...request, ...wait });
@@ -86,7 +87,8 @@ export class RemoteExecutor implements DatabaseExecutor {
 
   /** A reader that has a result keeps it while no node answers: after a pause, it hears of no difference and asks again. */
   async #poll(path: RequestPath, request: LiveRequest | LiveAllRequest): Promise<unknown> {
-    const waitMs = Math.min(request.waitMs, this.#dispatcher.pollMs);
+    const { dispatcher } = this;
+    const waitMs = Math.min(request.waitMs, dispatcher.pollMs);
     try {
       return await send(path, { ...request, waitMs });
     } catch (error) {
@@ -98,15 +100,15 @@ export class RemoteExecutor implements DatabaseExecutor {
       // `TXN_CLOSED` is about the node's store, not about this handle.
       const isAway = error.retryable || ["DEADLINE_EXCEEDED", "TXN_CLOSED"].includes(error.code);
       if (!isAway || polledQueries(request).some(({ since }) => since === undefined)) throw error;
-      await this.#dispatcher.backOff();
+      await dispatcher.backOff();
       return request.type === "live" ? { ...request.since, isWhole: false, steps: [] } : [];
     }
   }
 
   /** Begins a transaction on any available connection. */
   async begin({ claims, ...options }: BeginOptions): Promise<TransactionExecutor> {
-    const path = claims === undefined ? this.#dispatcher : pathAs(this.#dispatcher, claims);
-    const [dispatcher, document] = [this.#dispatcher, transactionOptionsDocument(options)];
+    const path = claims === undefined ? this.dispatcher : pathAs(this.dispatcher, claims);
+    const [dispatcher, document] = [this.dispatcher, transactionOptionsDocument(options)];
     const begin = (): Promise<BegunTransaction> =>
       ask(path, BEGIN, 1, readBegun, (frame) => frame.document(document));
     const channel = options.isAhead === true ? dispatcher.readyChannel() : undefined;

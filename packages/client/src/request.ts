@@ -1,4 +1,4 @@
-import { type Span } from "@kvs/env";
+import { type CancelSignal, type Span } from "@kvs/env";
 import {
   type Claims,
   type FrameWriter,
@@ -39,6 +39,8 @@ export interface RequestPath {
 
 /** The path for requests that are valid on one connection only. They never move to another. */
 export interface ChannelPath {
+  /** Fires with `LOGIN_CHANGED` when the login of these connections is replaced. */
+  readonly loginEnd: CancelSignal;
   /** As `begin`; then `submitOn`, or `abortOn`. @throws {KvsError} `CLIENT_CLOSED`, `OVERLOADED`. */
   beginOn(channel: Channel, kind: RequestKind, fields: number): FrameWriter;
   abortOn(channel: Channel): void;

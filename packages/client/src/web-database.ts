@@ -1,17 +1,13 @@
 import { type Environment } from "@kvs/env";
-import { type Database, type Identity, badArgument, protocolError } from "@kvs/protocol";
+import { type Database, badArgument, protocolError } from "@kvs/protocol";
 import { type ClientOptions } from "./client-options.ts";
-import { ClientDatabase, openClient } from "./open-client.ts";
-import { RemoteExecutor } from "./remote-executor.ts";
+import { ClientDatabase, type LoginCalls, openClient } from "./open-client.ts";
 
 /** Options of `connect` over a platform's WebSocket. The platform decides about TLS, and nothing is compressed. */
 export type WebClientOptions = Omit<ClientOptions, "tls" | "compression">;
 
 /** A database on a server, or on a cluster, without the calls that administer them. */
-export interface WebDatabase extends Database {
-  /** Who the server takes this client for, as of its newest connection. */
-  whoami(): Identity;
-}
+export interface WebDatabase extends Database, LoginCalls {}
 
 /** As `connectWith`, for an environment whose connections are WebSockets of a browser, or like them. */
 export async function connectWeb(
@@ -27,7 +23,7 @@ export async function connectWeb(
     throw badArgument("tls", message);
   }
   const client = await openClient(environment, url, options, { isWeb: true });
-  return new DataOnlyDatabase(environment, client, new RemoteExecutor(client.dispatcher));
+  return new DataOnlyDatabase(environment, client, client.executor);
 }
 
 /**

@@ -8,7 +8,13 @@ import {
   encodeValueKey,
   toExact,
 } from "@kvs/codec";
-import { type CancelSignal, CancelSource, isKvsError, throwIfCanceled } from "@kvs/env";
+import {
+  type CancelSignal,
+  CancelSource,
+  eitherSignal,
+  isKvsError,
+  throwIfCanceled,
+} from "@kvs/env";
 import { badArgument, describeGiven } from "../base/arguments.ts";
 import { withCallerStack } from "./caller-stack.ts";
 import {
@@ -116,7 +122,12 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
   #token: string | undefined;
 
   /** @throws {KvsError} `BAD_OPTION`, `QUERY_…`, `CODEC_…`. */
-  constructor(executor: Executor, options: WatchOptions | undefined, watched?: Watched) {
+  constructor(
+    executor: Executor,
+    options: WatchOptions | undefined,
+    watched?: Watched,
+    loginEnd?: CancelSignal,
+  ) {
     const { from, snapshot = false, signal } = WATCH_OPTIONS.read(options);
     checkFlag("snapshot", snapshot);
     if (from !== undefined && typeof from !== "string")
@@ -128,7 +139,7 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
     this.#query = filter === undefined ? filter : encodeWatch({ pipeline: [{ $match: filter }] });
     this.#executor = executor;
     this.#watched = watched;
-    this.#signal = signal;
+    this.#signal = loginEnd ? eitherSignal(loginEnd, signal) : signal;
     this.#needsSnapshot = snapshot;
     this.#token = from;
   }

@@ -1,5 +1,5 @@
 import { type DocumentValue, toPlain } from "@kvs/codec";
-import { type Clock, type Random, quote } from "@kvs/env";
+import { type CancelSignal, type Clock, type Random, quote, throwIfCanceled } from "@kvs/env";
 import type { RunningCommits } from "./transactions/at-commit.ts";
 import { CallerStackExecutor, withCallerStack } from "./caller-stack.ts";
 import {
@@ -253,6 +253,11 @@ export interface ExecutorDatabaseDependencies {
   readonly executor: DatabaseExecutor;
   /** Those of the handle that closes the executor, if that is another. */
   readonly commits?: RunningCommits;
+  /**
+   * Gives a signal that fires when a client's present login is replaced. Work that takes several
+   * requests must end or start again then, because the executor goes on as another user.
+   */
+  readonly loginEnd?: (() => CancelSignal) | undefined;
   close(): Promise<void>;
 }
 
@@ -284,12 +289,13 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
       polls: new Map(),
       executor: deps.executor,
       groups: new Set(),
+      loginEnd: deps.loginEnd,
     };
     this.#calls = new CallerStackExecutor(deps.executor);
   }
 
   /** For calls that span several databases, and so are no methods. */
-  get environment(): Pick<ExecutorDatabaseDependencies, "clock" | "random"> {
+  get environment(): Pick<ExecutorDatabaseDependencies, "clock" | "random" | "loginEnd"> {
     return this.#deps;
   }
 
@@ -362,7 +368,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   }
 
   watch(options?: WatchOptions): ChangeFeed<DatabaseChange> {
-    return new ExecutorFeed(this.executor, options);
+    return new ExecutorFeed(this.executor, options, undefined, this.#deps.loginEnd?.());
   }
 
   async changeRetention(): Promise<ChangeLogStatus> {
@@ -387,11 +393,14 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
 
   transaction<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R> {
     const { clock, random } = this.#deps;
-    // A program may replace `begin`, and then sees every attempt.
-    const begin: TransactionRunner["begin"] = (given, retryOf) =>
-      this.begin !== ExecutorDatabase.prototype.begin
+    const loginEnd = this.#deps.loginEnd?.();
+    const begin: TransactionRunner["begin"] = (given, retryOf) => {
+      throwIfCanceled(loginEnd);
+      // A program may replace `begin`, and then sees every attempt.
+      return this.begin !== ExecutorDatabase.prototype.begin
         ? this.begin(given)
         : this.#beginAttempt(given, retryOf);
+    };
     return runTransaction({ clock, random, begin, slotWaiters: this.#slotWaiters }, body, options);
   }
 
@@ -518,8 +527,15 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
 
 /** A further handle on a database, whose requests go to this executor, and whose `close` leaves the database open. */
 export function handleOver(
-  { name, runningCommits: commits, environment: { clock, random } }: ExecutorDatabase,
+  { name, runningCommits: commits, environment: { clock, random, loginEnd } }: ExecutorDatabase,
   executor: DatabaseExecutor,
 ): ExecutorDatabase {
-  return new ExecutorDatabase(name, { clock, random, executor, commits, close: async () => {} });
+  return new ExecutorDatabase(name, {
+    clock,
+    random,
+    loginEnd,
+    executor,
+    commits,
+    close: async () => {},
+  });
 }

@@ -1,4 +1,5 @@
 import { type DocumentValue, type Key, type KeyPart, decodeDocument, decodeKey } from "@kvs/codec";
+import { throwIfCanceled } from "@kvs/env";
 import { batchTooLarge, checkInteger, refuseCallback } from "../base/arguments.ts";
 import { withCallerStack } from "./caller-stack.ts";
 import { type Executor, OpenBatches, PLAIN } from "../executors/executor.ts";
@@ -177,6 +178,7 @@ export class ExecutorKeyValue implements KeyValue {
       for (let isEnd = false; !isEnd;) {
         const batch = await batches.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
         for (const { key, value, version } of batch.items) {
+          throwIfCanceled(batch.loginEnd);
           const decoded = (value === undefined ? undefined : decodeDocument(value)) as V;
           yield { key: decodeKey(key) as K, value: decoded, version };
         }

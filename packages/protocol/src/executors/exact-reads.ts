@@ -24,8 +24,8 @@ export function exactReads(inner: Executor): Executor {
 function exactBatches(batches: OpenBatches<FoundDocument>): Batches<FoundDocument> {
   return {
     async next(itemsMax, bytesMax) {
-      const { items, isEnd } = await batches.next(itemsMax, bytesMax);
-      return { items: items.map(exact), isEnd };
+      const { items, isEnd, loginEnd } = await batches.next(itemsMax, bytesMax);
+      return { items: items.map(exact), isEnd, loginEnd };
     },
     close: () => batches.close(),
     get isRepeatable() {

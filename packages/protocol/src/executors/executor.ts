@@ -281,6 +281,8 @@ export interface Batch<T> {
   readonly isEnd: boolean;
   /** Bytes of stored documents that a query in this process holds until the next step, whatever it gives of them. */
   readonly heldBytes?: number;
+  /** A client sets it. Once it has fired, the items belong to an earlier user and must not be shown. */
+  readonly loginEnd?: CancelSignal | undefined;
 }
 
 /** Wraps a promise of batches, so that callers can use them before it resolves. */

@@ -49,7 +49,7 @@ export class PipelineCursor<T> implements AggregateCursor<T> {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<T, void, undefined> {
-    for await (const documents of stepsOf(this.#use()())) yield* documents as readonly T[];
+    for await (const documents of stepsOf(this.#use()())) yield* documents as Iterable<T>;
   }
 
   async toArray(callback?: unknown): Promise<T[]> {

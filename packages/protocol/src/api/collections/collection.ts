@@ -564,7 +564,8 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   watch(filter?: object, options?: WatchOptions): ChangeFeed<DocumentChange<T, Id>> {
     this.#refuseTransaction("changes are not watched");
     const find = (): Cursor<Stored<T, Id>> => this.find(filter === undefined ? {} : { filter });
-    return new ExecutorFeed(this.#executor, options, { name: this.name, filter, find });
+    const watched = { name: this.name, filter, find };
+    return new ExecutorFeed(this.#executor, options, watched, this.#readers?.loginEnd?.());
   }
 
   async updateOne(

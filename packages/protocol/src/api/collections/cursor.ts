@@ -1,5 +1,5 @@
 import type { DocumentObject } from "@kvs/codec";
-import { type CancelSignal, isKvsError } from "@kvs/env";
+import { type CancelSignal, isKvsError, throwIfCanceled } from "@kvs/env";
 import { refuseCallback } from "../../base/arguments.ts";
 import { withCallerStack } from "../caller-stack.ts";
 import { type FoundDocument, objectOf } from "../../data/encoded.ts";
@@ -176,7 +176,7 @@ export class ExecutorCursor<T> implements Cursor<T> {
   async *[Symbol.asyncIterator](): AsyncGenerator<T, void, undefined> {
     this.#use();
     for await (const documents of stepsOf(this.#find(this.#query))) {
-      yield* documents as readonly T[];
+      yield* documents as Iterable<T>;
     }
   }
 
@@ -241,12 +241,14 @@ export class ExecutorCursor<T> implements Cursor<T> {
     } as const;
     const step = (): Batches<FoundDocument> =>
       new OpenBatches(this.#executor.execute({ ...request }, this.#context));
+    const loginEnd = this["~loginEnd"]();
     for (;;) {
       if (signal?.aborted === true) return;
+      throwIfCanceled(loginEnd);
       const [position, ...documents] = await readAll(step);
       // An older server answers without a proof, and the last one is not that of the new position.
       Object.assign(request, { proof: undefined }, position);
-      yield* documents as T[];
+      yield* untilLoginEnd(documents, loginEnd) as Iterable<T>;
     }
   }
 
@@ -264,6 +266,11 @@ export class ExecutorCursor<T> implements Cursor<T> {
     if (readers === undefined) throw liveInTransaction();
     const fields = withEncodedQuery({ collection: this.#collection, query: this.#query });
     return { executor, fields, context, readers };
+  }
+
+  /** See `JoiningCursor`. */
+  "~loginEnd"(): CancelSignal | undefined {
+    return this.#readers?.loginEnd?.();
   }
 
   /** See `JoiningCursor`. */
@@ -380,14 +387,25 @@ export async function readFirst(
   }
 }
 
+/** Gives fetched documents for as long as their login lasts. @throws {KvsError} `LOGIN_CHANGED`. */
+function* untilLoginEnd<T>(
+  documents: readonly T[],
+  loginEnd: CancelSignal | undefined,
+): Generator<T> {
+  for (const document of documents) {
+    throwIfCanceled(loginEnd);
+    yield document;
+  }
+}
+
 /** The results of a query, in batches of at least one document. */
 export async function* stepsOf(
   found: Batches<FoundDocument>,
-): AsyncGenerator<readonly DocumentObject[], void, undefined> {
+): AsyncGenerator<Iterable<DocumentObject>, void, undefined> {
   try {
     for (let isEnd = false; !isEnd;) {
       const batch = await found.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
-      if (batch.items.length > 0) yield batch.items.map(objectOf);
+      if (batch.items.length > 0) yield untilLoginEnd(batch.items.map(objectOf), batch.loginEnd);
       isEnd = batch.isEnd;
     }
   } catch (error) {

@@ -132,6 +132,7 @@ export function retryMs(ttlMs: number): number {
 const PASSING: ReadonlySet<string> = new Set([
   "CONNECTION_LOST",
   "DEADLINE_EXCEEDED",
+  "LOGIN_CHANGED",
   "MEMORY_LIMIT",
   "SESSION_EXPIRED",
   "TENANT_READ_ONLY",

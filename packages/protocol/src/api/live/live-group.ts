@@ -8,9 +8,17 @@
  *    If the queries fail only together, the new ones leave first.
  * 5. A query that joins a shared group gets its first result by a poll of its own, so that a slow first run holds up no other
  *    member. That result is shown at once if it has the version that the others show, and otherwise with the group's next answer.
+ * 6. All members leave when the login of the handle ends. Their owners add them again for the next login.
  */
 import type { DocumentObject } from "@kvs/codec";
-import { type CancelSignal, CancelSource, isKvsError, orCanceled, sleep } from "@kvs/env";
+import {
+  type CancelSignal,
+  CancelSource,
+  eitherSignal,
+  isKvsError,
+  orCanceled,
+  sleep,
+} from "@kvs/env";
 import {
   LIVE_GROUP_MAX,
   LIVE_WAIT_MS,
@@ -81,7 +89,8 @@ export class LiveGroup {
     }, member.leave);
   }
 
-  #enter(source: LiveSource, listener: LiveListener<DocumentObject>, signal: CancelSignal): Member {
+  #enter(source: LiveSource, listener: LiveListener<DocumentObject>, given: CancelSignal): Member {
+    const signal = eitherSignal(given, this.#readers.loginEnd?.());
     const member: Member = {
       source,
       listener,
@@ -184,6 +193,7 @@ export class LiveGroup {
 
   /** Rule 4. Queries that begin together also fail together, for any error of their first poll. */
   async #dropFailing(members: readonly Member[], error: unknown): Promise<undefined> {
+    if (isKvsError(error, "LOGIN_CHANGED")) return;
     const isClosed = isKvsError(error, "TXN_CLOSED", "CLIENT_CLOSED");
     const isOfAll =
       members.length === 1 || this.#hasFailedTogether || isKvsError(error, "PROTOCOL_UNKNOWN_CODE");
@@ -205,7 +215,7 @@ export class LiveGroup {
 export interface LiveListener<T> {
   /** Takes the first result, and each later one that differs. If it throws, the query ends with that error. */
   show(entries: readonly LiveEntry<T>[], version: number): void;
-  /** It has no error if the signal was aborted, or the database closed. */
+  /** It has no error if the signal was aborted, the login ended, or the database closed. */
   end(error?: unknown): void;
 }
 
@@ -221,6 +231,8 @@ export interface JoiningCursor<T> {
     signal: CancelSignal,
     isAlone?: boolean,
   ): Promise<{ caughtUp(): Promise<void> }>;
+  /** Fires when the present login of the handle ends. The caller must drop its result then, and join again. */
+  "~loginEnd"?(): CancelSignal | undefined;
 }
 
 /** Implements `JoiningCursor`. A handle has further groups for other consistencies, and beyond `LIVE_GROUP_MAX` queries. */

@@ -1,5 +1,5 @@
 /** Implements `Database.live`: a loop over a `LiveGroup` of its own, which polls only while somebody waits for it. */
-import { CancelSource } from "@kvs/env";
+import { type CancelSignal, CancelSource } from "@kvs/env";
 import { badArgument } from "../../base/arguments.ts";
 import { checkGroupSize } from "../../requests/live-requests.ts";
 import { type LiveEntry, changesBetween } from "./live-changes.ts";
@@ -50,6 +50,7 @@ export class GroupLoop implements LiveLoop<Named> {
   readonly #ending = new CancelSource();
   /** The calls of `next` that wait. */
   readonly #takers: ((step: Step | Promise<Step>) => void)[] = [];
+  #loginEnd: CancelSignal | undefined;
   #starting: Promise<void> | undefined;
   /** Present while the loop has not received the latest results. */
   #version: number | undefined;
@@ -90,15 +91,27 @@ export class GroupLoop implements LiveLoop<Named> {
     if (this.#signal?.aborted === true || this.#ending.signal.aborted) return this.#end();
     this.#signal?.addEventListener("abort", this.#abort);
     for (const { source } of this.#queries) await source.readers.setUp?.().catch(this.#end);
+    this.#addQueries();
+  }
+
+  /** Runs again for each login. The results of an earlier login that the loop has not received are dropped. */
+  readonly #addQueries = (): void => {
+    if (this.#ending.signal.aborted) return;
+    const loginEnd = (this.#loginEnd = this.#queries[0]!.source.readers.loginEnd?.());
+    const end = (error?: unknown): void => {
+      if (loginEnd?.aborted !== true) this.#end(error);
+    };
+    this.#version = undefined;
     for (const query of this.#queries) {
       const show = (entries: NamedQuery["latest"], version: number): void => {
         query.latest = entries;
         this.#version = version;
         void Promise.resolve().then(() => this.#give()); // after the other queries of this answer
       };
-      this.#group.add(query.source, { show, end: this.#end }, this.#ending.signal);
+      this.#group.add(query.source, { show, end }, this.#ending.signal);
     }
-  }
+    loginEnd?.addEventListener("abort", this.#addQueries);
+  };
 
   #give(): void {
     const [version, error] = [this.#version, this.#error];
@@ -125,6 +138,7 @@ export class GroupLoop implements LiveLoop<Named> {
     if (this.#ending.signal.aborted) return;
     this.#error = error as Error | undefined;
     this.#signal?.removeEventListener("abort", this.#abort);
+    this.#loginEnd?.removeEventListener("abort", this.#addQueries);
     this.#ending.cancel();
     this.#give();
   };

@@ -56,6 +56,8 @@ export interface LiveReaders {
   readonly executor: Executor;
   /** Those that the callers of `joinGroup` share. */
   readonly groups: Set<LiveGroup>;
+  /** As in `ExecutorDatabaseDependencies`. */
+  readonly loginEnd?: (() => CancelSignal) | undefined;
   /** Present for a collection with a schema or indexes in its options, which have to be there before a group reads it. */
   readonly setUp?: () => Promise<unknown>;
 }
@@ -114,7 +116,10 @@ class LiveReader {
   readonly #source: LiveSource;
   readonly #signal: CancelSignal;
   readonly #consistency: string;
+  /** It belongs to one login. The next login starts without a position, and gets a whole result. */
   #since: LivePosition | undefined;
+  #loginEnd: CancelSignal | undefined;
+  #hasResult = false;
   #stored: readonly LiveDocument[] = [];
   #documents: readonly DocumentObject[] = [];
   /** Ends the latest wait. */
@@ -130,14 +135,19 @@ class LiveReader {
   /** The results of the next answer, which may be none. Gives `undefined` if the query has ended. */
   next(): Promise<Iterable<Result> | undefined> | undefined {
     if (this.#signal.aborted) return undefined;
+    if (this.#loginEnd?.aborted === true) this.#since = undefined;
+    const loginEnd = (this.#loginEnd = this.#source.readers?.loginEnd?.());
     const poll = this.#poll();
     return new Promise((resolve, reject) => {
       this.#resolve = resolve;
-      poll.reply.then((answer) => {
-        if (answer !== undefined) resolve(this.#resultsOf(poll, answer));
-        // If only the sender of the poll has ended, this reader asks again.
-        else resolve(poll.signal.aborted ? [] : undefined);
-      }, reject);
+      poll.reply.then(
+        (answer) => {
+          if (answer !== undefined) resolve(this.#resultsOf(poll, answer));
+          // If only the sender of the poll has ended, this reader asks again.
+          else resolve(poll.signal.aborted ? [] : undefined);
+        },
+        (error: unknown) => (loginEnd?.aborted === true ? resolve([]) : reject(error)),
+      );
     });
   }
 
@@ -152,7 +162,7 @@ class LiveReader {
         const request = { type: "live", ...fields, since, waitMs: LIVE_WAIT_MS } as const;
         return await executor.execute(request, { ...context, signal });
       } catch (error) {
-        const isClosed = isKvsError(error, "TXN_CLOSED", "CLIENT_CLOSED") && since !== undefined;
+        const isClosed = isKvsError(error, "TXN_CLOSED", "CLIENT_CLOSED") && this.#hasResult;
         if (isClosed || signal.aborted) return undefined;
         throw error;
       }
@@ -165,7 +175,7 @@ class LiveReader {
   *#resultsOf(poll: Poll, { steps, isWhole, version, token }: LiveAnswer): Generator<Result> {
     const clock = steps.length > FEW_STEPS ? this.#source.readers?.clock : undefined;
     const startMs = clock?.monotonicMs();
-    for (let at = 0; at < steps.length && !this.#signal.aborted;) {
+    for (let at = 0; at < steps.length && this.#mayShow;) {
       const isSlow =
         clock && steps.length - at > FEW_STEPS && clock.monotonicMs() - startMs! > SLOW_MS;
       const taken = steps.slice(at, isSlow === true ? undefined : at + 1);
@@ -176,11 +186,16 @@ class LiveReader {
     this.#since = { version, token };
   }
 
+  get #mayShow(): boolean {
+    return !this.#signal.aborted && this.#loginEnd?.aborted !== true;
+  }
+
   #apply(poll: Poll, step: LiveStep, isWhole: boolean): Result {
     if (poll.difference?.step !== step) poll.difference = differenceOf(this.#stored, step, isWhole);
     const { difference } = poll;
     const added = decoded(difference.added, this.#source);
     const result = resultOf([...this.#documents, ...added], difference);
+    this.#hasResult = true;
     this.#stored = difference.stored;
     this.#documents = [...result.documents];
     return result;

@@ -298,7 +298,7 @@ export class RunningWorker implements QueueWorker {
   }
 
   #isFinal(error: unknown): boolean {
-    if (!isKvsError(error) || FINAL.includes(error.code)) return true;
+    if (!isKvsError(error) || (FINAL.includes(error.code) && !error.retryable)) return true;
     return this.#progress.beatMs === undefined && !isOutage(error);
   }
 

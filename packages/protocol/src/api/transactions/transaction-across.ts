@@ -30,6 +30,7 @@ import {
   isKvsError,
   scheduleUpkeep,
   sleep,
+  throwIfCanceled,
   withoutCode,
 } from "@kvs/env";
 import { badArgument, describeGiven } from "../../base/arguments.ts";
@@ -99,11 +100,13 @@ export async function transactionAcross<const Databases extends readonly AnyData
   const { clock, random } = all[0]!.environment;
   let lookedMs = clock.monotonicMs();
   let previous: Attempt | undefined;
+  const loginEnds = all.map(({ environment }) => environment.loginEnd?.());
   const begin = async (given: Isolation | TransactionOptions): Promise<Attempt> => {
     if (previous !== undefined && clock.monotonicMs() - lookedMs >= BLOCKED_MS) {
       await previous.resolveEmbedded();
       lookedMs = clock.monotonicMs();
     }
+    for (const loginEnd of loginEnds) throwIfCanceled(loginEnd);
     return (previous = new Attempt({ clock, random }, await enlistAll(all, given)));
   };
   return runTransaction({ clock, random, begin }, (attempt) => attempt.run(run), options);
