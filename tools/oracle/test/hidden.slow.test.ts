@@ -1,16 +1,18 @@
 import { expect, test } from "vitest";
+import { FORMS } from "../src/hidden/draw-rules.ts";
 import { runHidden } from "../src/hidden/run.ts";
 
-const SHORT = { seed: 1, cases: 5, callsOfCase: 40 };
+const SHORT = { seed: 1, cases: FORMS.length, callsOfCase: 40 };
 
 test.each([
   { isEmbedded: true, hasShortcuts: true },
   { isEmbedded: true, hasShortcuts: false },
   { isEmbedded: false, hasShortcuts: true },
 ])("hidden documents change no answer: %j", async (way) => {
-  const { differences, requests, errors } = await runHidden({ ...SHORT, ...way });
+  const { differences, requests, forms, errors } = await runHidden({ ...SHORT, ...way });
 
   expect(differences).toEqual([]);
+  expect(Object.keys(forms)).toEqual(FORMS);
   // A protocol that refused every call would show no difference either.
   expect(errors).toBeLessThan(Math.min(...Object.values(requests)));
 });

@@ -7,13 +7,16 @@ import { ignoreFailure } from "@kvs/env";
 import type { Database } from "@kvs/protocol";
 import { show } from "../show.ts";
 import type { Outcome } from "./callers.ts";
-import { HIDDEN, MEMBERS, type RuledCase } from "./draw-case.ts";
+import { HIDDEN, type RuledCase } from "./draw-case.ts";
+import { MEMBERS } from "./draw-rules.ts";
 import type { Store } from "./stores.ts";
 import { textOf, verdictOn } from "./verdict.ts";
 
 export interface Tally {
   /** By protocol. Each was made in all three stores. */
   readonly requests: Record<string, number>;
+  /** The same requests, by the form of their rules. */
+  readonly forms: Record<string, number>;
   errors: number;
   /** The requests whose outcomes differ only by the order in which their plans read the visible documents. */
   byPlan: number;
@@ -21,7 +24,7 @@ export interface Tally {
 }
 
 export function newTally(): Tally {
-  return { requests: {}, errors: 0, byPlan: 0, differences: [] };
+  return { requests: {}, forms: {}, errors: 0, byPlan: 0, differences: [] };
 }
 
 /** @param name Of a new collection. */
@@ -31,7 +34,10 @@ export async function compareStores(
   drawn: RuledCase,
   tally: Tally,
 ): Promise<void> {
-  const protocols = Object.keys(stores[0]!.callers);
+  const callers = stores.map((store) =>
+    drawn.form === "visitor" ? store.visitors : store.callers,
+  );
+  const protocols = Object.keys(callers[0]!);
   const hiddenIn = ({ administrator }: Store): Promise<unknown> =>
     administrator
       .collection(name)
@@ -43,9 +49,10 @@ export async function compareStores(
   const before = show((await Promise.all(stores.map(hiddenIn))) as DocumentValue);
   for (const [at, call] of drawn.calls.entries()) {
     const protocol = protocols[at % protocols.length]!;
-    const outcomes = await Promise.all(stores.map(({ callers }) => callers[protocol]!(name, call)));
+    const outcomes = await Promise.all(callers.map((each) => each[protocol]!(name, call)));
     if (outcomes[0] === undefined) continue;
     tally.requests[protocol] = (tally.requests[protocol] ?? 0) + 1;
+    tally.forms[drawn.form] = (tally.forms[drawn.form] ?? 0) + 1;
     if (outcomes[0].isError) tally.errors++;
     const verdict = verdictOn(call, outcomes as Outcome[]);
     if (verdict === "byPlan") tally.byPlan++;

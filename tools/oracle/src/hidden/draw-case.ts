@@ -14,6 +14,7 @@ import {
   needsIndex,
   thenById,
 } from "../scenario.ts";
+import { FORMS, type Form, HIDDEN_FIELDS, drawRules } from "./draw-rules.ts";
 import { drawSearches } from "./draw-searches.ts";
 
 /** `get` and `delete` have an id as their operand, `search` its options, and `complete` its text. */
@@ -22,6 +23,7 @@ export type RuledCall = Omit<Call, "method"> & {
 };
 
 export interface RuledCase {
+  readonly form: Form;
   readonly rules: DocumentRules;
   readonly indexes: readonly RuledCall[];
   readonly shown: readonly DocumentValue[];
@@ -32,25 +34,18 @@ export interface RuledCase {
 
 /** Each hidden document has this text in its id. */
 export const HIDDEN = "hidden";
-export const MEMBERS: readonly object[] = [
-  { user: "ada", team: ["red", "green"], foreign: ["blue", "black"] },
-  { user: "bob", team: ["blue", "black"] },
-];
 const KINDS = ["scans", "indexes", "writes", "pipelines", "searches"] as const satisfies (
   | Kind
   | "searches"
 )[];
-const LOOKUPS = {
-  teams: { from: "members", match: { user: "$$user.sub" }, field: "team" },
-  foreign: { from: "members", match: { user: "$$user.sub" }, field: "foreign" },
-};
-/** These also show the documents without a team, which the drawn writes make. */
-const OPEN_FILTERS = [
-  { team: { $nin: "$$foreign" } },
-  { team: { $in: [null, "$$teams"] } },
-  { $or: [{ team: { $in: "$$teams" } }, { team: { $exists: false } }] },
+const QUERIES: readonly RuledCall["method"][] = ["find", "page", "countDocuments", "distinct"];
+const READS: readonly RuledCall["method"][] = [
+  ...QUERIES,
+  "get",
+  "aggregate",
+  "search",
+  "complete",
 ];
-const BY_TEAM = { team: { $in: "$$teams" } };
 
 export function drawCase(seed: number, number: number, callCount: number): RuledCase {
   const [random, kind] = [createRandom(seed).split(String(number)), KINDS[number % KINDS.length]!];
@@ -62,13 +57,14 @@ export function drawCase(seed: number, number: number, callCount: number): Ruled
       method === "insertMany" ? (operand as DocumentValue[]) : [],
     ),
   ];
-  const filter = kind === "writes" || random.chance(0.3) ? pick(random, OPEN_FILTERS) : BY_TEAM;
+  const form = formOf(number, kind);
   const asked = calls.filter(
     (call) =>
       call.method !== "createIndex" && (call.method !== "aggregate" || isRead(call as Call)),
   );
   return {
-    rules: { let: LOOKUPS, read: filter, write: filter },
+    form,
+    rules: drawRules(random, form, kind === "writes"),
     indexes: calls
       .filter(({ method }) => method === "createIndex")
       .map((call) => (kind === "searches" ? call : withTeam(random, call))),
@@ -78,11 +74,29 @@ export function drawCase(seed: number, number: number, callCount: number): Ruled
     hidden: [1 + random.below(8), 20 + random.below(80)].map((length) =>
       Array.from({ length }, (_, at) => drawHidden(random, models, at)),
     ),
-    calls: asked.flatMap((call) => [
-      settled(random, call),
-      ...(random.chance(0.1) ? [drawProbe(random)] : []),
-    ]),
+    calls: asked
+      .flatMap((call) => [
+        settled(random, call),
+        ...(random.chance(0.1) ? [drawProbe(random)] : []),
+      ])
+      .flatMap((call) => callsUnder(form, call)),
   };
+}
+
+/** The numbers of forms and kinds have no common divisor, so the cases go through all pairs that make sense. */
+function formOf(number: number, kind: (typeof KINDS)[number]): Form {
+  const form = FORMS[number % FORMS.length]!;
+  if (form === "visitor" && kind === "writes") return "operations";
+  return form === "longLookup" && kind !== "scans" && kind !== "indexes" ? "plain" : form;
+}
+
+/** A visitor only reads. Under a long lookup, a query names its teams, and a hidden one too. */
+function callsUnder(form: Form, call: RuledCall): RuledCall[] {
+  if (form === "visitor") return READS.includes(call.method) ? [call] : [];
+  if (form !== "longLookup" || call.method === "get" || call.method === "delete") return [call];
+  if (!QUERIES.includes(call.method)) return [];
+  const team = { $in: ["red", "green", "blue"] };
+  return [{ ...call, filter: documentOf([["team", team], ...entriesIn(call.filter)]) }];
 }
 
 /** It mixes the members of other documents, so the drawn filters match it as often as those. */
@@ -96,6 +110,7 @@ function drawHidden(random: Random, models: readonly DocumentValue[], at: number
     ["_id", `${HIDDEN}${at}`],
     ["team", pick(random, ["blue", "black"])],
     ["secret", HIDDEN],
+    ...entriesIn(HIDDEN_FIELDS),
   ]);
 }
 

@@ -6,6 +6,7 @@ import { open } from "@kvs/query";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { MongoClient } from "mongodb";
 import { type Caller, driverCaller, httpCaller, nativeCaller } from "./callers.ts";
+import { ADA } from "./draw-rules.ts";
 
 const PASSWORD = "a long password";
 
@@ -13,11 +14,13 @@ const PASSWORD = "a long password";
 export interface Store {
   readonly administrator: Database;
   readonly callers: Readonly<Record<string, Caller>>;
+  /** Callers without claims. */
+  readonly visitors: Readonly<Record<string, Caller>>;
 }
 
 export interface StoreOptions {
   readonly folder: string;
-  /** Whether the callers are Ada, or an administrator. */
+  /** Whether the callers are Ada and visitors, or an administrator. */
   readonly isRuled: boolean;
   readonly hasShortcuts: boolean;
 }
@@ -29,7 +32,8 @@ export async function openEmbedded(
   const db = held.use(await open(":memory:", { shortcutsOff: hasShortcuts ? [] : ["all"] }));
   return {
     administrator: db,
-    callers: { embedded: nativeCaller(isRuled ? db.as({ sub: "ada" }) : db) },
+    callers: { embedded: nativeCaller(isRuled ? db.as({ sub: ADA }) : db) },
+    visitors: { embedded: nativeCaller(isRuled ? db.as({}) : db) },
   };
 }
 
@@ -60,8 +64,8 @@ export async function startServer(
   const administrator = await logIn("root");
   await administrator
     .users()
-    .create("ada", { password: PASSWORD, roles: [isRuled ? "ruled@app" : "admin"] });
-  const auth = { username: "ada", password: PASSWORD };
+    .create(ADA, { password: PASSWORD, roles: [isRuled ? "ruled@app" : "admin"] });
+  const auth = { username: ADA, password: PASSWORD };
   const driver = held.use(
     new MongoClient(`mongodb://127.0.0.1:${server.mongodbPort}`, {
       auth,
@@ -70,13 +74,14 @@ export async function startServer(
     }),
   );
   const callers = {
-    native: nativeCaller(await logIn("ada")),
-    as: nativeCaller(isRuled ? administrator.as({ sub: "ada" }) : administrator),
+    native: nativeCaller(await logIn(ADA)),
+    as: nativeCaller(isRuled ? administrator.as({ sub: ADA }) : administrator),
     http: httpCaller(
       `http://127.0.0.1:${server.port}/v1/databases/app`,
-      `Basic ${btoa(`ada:${PASSWORD}`)}`,
+      `Basic ${btoa(`${ADA}:${PASSWORD}`)}`,
     ),
     mongodb: driverCaller(driver.db("app")),
   };
-  return { administrator, callers };
+  const visitors = { as: nativeCaller(isRuled ? administrator.as({}) : administrator) };
+  return { administrator, callers, visitors };
 }
