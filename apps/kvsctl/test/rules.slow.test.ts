@@ -48,6 +48,18 @@ test("show prints the types of numbers and the order of members that set was giv
   expect(await lines("rules", "show", "numbers")).toEqual([text]);
 });
 
+test("explain prints a verdict for each operation if the rules tell them apart", async () => {
+  await lines("import", "chat", write("chat.jsonl", '{"_id":"a"}'));
+  await lines("rules", "set", "chat", '{"read":{},"insert":{},"delete":false}');
+
+  expect(await lines("rules", "explain", "chat", "a", "--as", "{}")).toEqual([
+    "read: allowed",
+    "insert: allowed",
+    'update: refused, because there is no rule "write"',
+    'delete: refused, because the rule "delete" is false',
+  ]);
+});
+
 test("a mistake changes nothing, and its cause is named", async () => {
   await lines("rules", "set", "posts", OWN);
   const banned = '"let":{"banned":{"from":"b","match":{},"field":"n"}}';
@@ -57,6 +69,7 @@ test("a mistake changes nothing, and its cause is named", async () => {
     ["set posts {read:{owner:4711user.sub}}", "a shell has replaced $$"],
     [`set posts {${banned},"read":{"n":{"$nin":["4711banned"]}}}`, "in place of $$banned"],
     ['set posts {"read":{"owner":"$user.sub"}}', "a variable begins with $$"],
+    ['set posts {"read":{"end":{"$ne":"4711NOW"}}}', "in place of $$NOW"],
     ['set posts {"raed":{}}', "raed"],
     [`set posts ${write("empty.json", "")}`, "not nothing"],
     ["drop psots", "did you mean posts?"],

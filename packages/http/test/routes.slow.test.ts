@@ -682,6 +682,11 @@ test("rules are set, read exactly, explained and removed", async () => {
     read: { isAllowed: false, reason: expect.stringContaining('{"owner":"$$user.sub"}') },
     variables: [{ name: "$$user.sub", value: "bob" }],
   });
+  await read(`PUT ${tasks}/rules`, { read: {}, write: {}, delete: false });
+  expect(await read(`POST ${tasks}/rules/explain`, { id: "a", claims: {} })).toMatchObject({
+    update: { isAllowed: true },
+    delete: { isAllowed: false },
+  });
   expect(await outcome(`DELETE ${tasks}/rules`)).toBe("204");
   for (const method of ["GET", "DELETE"])
     expect(await outcome(`${method} ${tasks}/rules`)).toBe("404 HTTP_NOT_FOUND");

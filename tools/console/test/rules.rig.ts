@@ -78,4 +78,10 @@ test("a collection shows as a user sees it, with the reason for what is hidden",
   await write(field(page, "Id"), '"plan"');
   await button(page, "Explain").click();
   await dialog.getByText('may not read it: {"team":{"$in":"$$teams"}}').waitFor();
+  await button(dialog, "Close").click();
+
+  await db.collection("tasks").setRules({ read: {}, write: {}, delete: false });
+  await button(page, "Explain").click();
+  await dialog.getByText("may update it").waitFor();
+  await dialog.getByText('may not delete it: the rule "delete" is false').waitFor();
 });

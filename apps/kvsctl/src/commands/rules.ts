@@ -78,8 +78,11 @@ export async function explainRules(
     const explanation = await documents.explainRules(await resolveId(documents, id), claims);
     if (!explanation.exists) process.exitCode = 1;
     if (output.isJson) return output.value(explanation);
-    for (const use of ["read", "write"] as const) {
-      const { isAllowed, reason } = explanation[use];
+    const writes = explanation.update
+      ? (["insert", "update", "delete"] as const)
+      : ["write" as const];
+    for (const use of ["read", ...writes] as const) {
+      const { isAllowed, reason } = explanation[use]!;
       await output.line(`${use}: ${isAllowed ? "allowed" : `refused, because ${reason}`}`);
     }
     for (const { name, value } of explanation.variables)
@@ -111,7 +114,7 @@ function refuseExpanded(text: string, lookups: readonly string[]): void {
     /(?<=["':[{,\s])(\d+|\$)(\p{L}[\p{L}\d_.]*)/gu,
   )) {
     const isUnusedLookup = lookups.includes(name) && !text.includes(`$$${name}`);
-    if (!name.startsWith("user.") && !isUnusedLookup) continue;
+    if (!name.startsWith("user.") && name !== "NOW" && !isUnusedLookup) continue;
     const cause =
       start === "$"
         ? "a variable begins with $$, which a Makefile or a Compose file writes as $$$$"

@@ -100,8 +100,10 @@ function RulesForm({ name, stored, onChange }: FormProps): VNode {
         onSubmit={save.run}
       />
       <small>
-        <code>read</code> and <code>write</code> are filters, <code>fixed</code> lists the paths
-        that no update changes, and <code>let</code> looks up values in other collections.
+        <code>read</code> and <code>write</code> are filters. <code>insert</code>,{" "}
+        <code>update</code> and <code>delete</code> each override <code>write</code>, and can be{" "}
+        <code>false</code>. <code>fixed</code> lists the paths that no update changes, and{" "}
+        <code>let</code> looks up values in other collections.
       </small>
       <ErrorNotice error={save.error} />
       <div class="row">

@@ -1,5 +1,5 @@
 import { type AnyDocument, type DocumentValue, memberOf } from "@kvs/codec";
-import type { RulesExplanation } from "@kvs/protocol";
+import type { RuleVerdict, RulesExplanation } from "@kvs/protocol";
 import { type VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import {
@@ -103,17 +103,21 @@ function Verdicts({ name, claims, id }: ViewProps & { readonly id: DocumentValue
   );
   return (
     <Loaded load={load}>
-      {({ read, write, variables }) => (
+      {(explanation) => (
         <>
-          {Object.entries({ read, write }).map(([use, { isAllowed, reason }]) => (
+          {verdictsOf(explanation).map(([use, { isAllowed, reason }]) => (
             <Notice key={use} kind={isAllowed ? "success" : "warning"}>
               {isAllowed ? `The user may ${use} it.` : `The user may not ${use} it: ${reason}.`}
             </Notice>
           ))}
-          {variables.length > 0 && (
+          {explanation.variables.length > 0 && (
             <ValueTree
               label="Claims and lookups"
-              value={new Map(variables.map((each) => [each.name, each.value as DocumentValue]))}
+              value={
+                new Map(
+                  explanation.variables.map((each) => [each.name, each.value as DocumentValue]),
+                )
+              }
               openLevels={1}
             />
           )}
@@ -121,6 +125,14 @@ function Verdicts({ name, claims, id }: ViewProps & { readonly id: DocumentValue
       )}
     </Loaded>
   );
+}
+
+/** The verdicts on single operations replace the one on `write`, if the rules have any. */
+function verdictsOf(explanation: RulesExplanation): [string, RuleVerdict][] {
+  const writes = explanation.update
+    ? (["insert", "update", "delete"] as const)
+    : ["write" as const];
+  return (["read", ...writes] as const).map((use) => [use, explanation[use]!]);
 }
 
 interface ValueBarProps {
