@@ -8,8 +8,8 @@ export interface FindQuery {
   /** Accepts a JavaScript `RegExp` wherever MongoDB accepts a regular expression. */
   readonly filter?: object;
   readonly sort?: Sort;
-  /** The `next` of a page: only the results behind that page are found. "" stands for the beginning. */
-  readonly after?: string | undefined;
+  /** The `next` of a page: only the results behind that page are found. "" and `null` stand for the beginning. */
+  readonly after?: string | null | undefined;
   readonly skip?: number;
   /** 0 is no limit, and -5 is 5. */
   readonly limit?: number;

@@ -66,7 +66,7 @@ export function queryDocument(query: FindQuery): DocumentObject {
     hint: hint === undefined ? hint : new QueryWalk("hint").without(hint),
     maxTimeMS,
     comment: comment as DocumentValue | undefined,
-    after,
+    after: after === null ? "" : after,
   };
   return expressions.length === 0 ? plain : { ...plain, expressions };
 }

@@ -53,7 +53,7 @@ export class Paging {
   /** True once `dropEarlier` has met a document that follows the position. */
   #hasPassed = false;
 
-  /** @param after The caller's token, or "" for the first page. @throws {KvsError} `BAD_OPTION`. */
+  /** @param after The caller's token, or "" or null for the first page. @throws {KvsError} `BAD_OPTION`. */
   constructor(plan: QueryPlan, after: unknown, source: DocumentSource, turns: Turns) {
     const { sort, collation, hint, skip, indexSearch } = plan;
     if (skip > 0)
@@ -64,7 +64,7 @@ export class Paging {
     this.#source = source;
     this.#turns = turns;
     this.#scope = { collection: source.collection, sort, collation, natural };
-    this.#position = after === "" ? undefined : decodeToken(this.#scope, after);
+    this.#position = after === "" || after === null ? undefined : decodeToken(this.#scope, after);
   }
 
   /** The query in its total order, from the position on. @throws {KvsError} `BAD_OPTION`, `QUERY_BAD_HINT`. */

@@ -98,6 +98,16 @@ export const PAGING_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "after: null, which searchParams.get returns for a missing token, is the first page",
+    async run(database) {
+      const items = await itemsIn(database);
+      const first = await items.find(BY_A).page();
+
+      assert.deepEqual(await items.find({ ...BY_A, after: null }).page(), first);
+      assert.deepEqual(await items.find({ ...BY_A, after: null }).toArray(), first.documents);
+    },
+  },
+  {
     name: "a wrong or foreign token, and what cannot be paged, are refused with the reason",
     async run(database) {
       const items = await itemsIn(database);
@@ -114,7 +124,6 @@ export const PAGING_CASES: readonly ConformanceCase[] = [
       for (const [reason, call] of [
         [/not a token/, paged({ after: after.slice(0, -1) })],
         [/not a token/, paged({ after: 7 as never })],
-        [/not a token/, paged({ after: null as never })],
         [/another collection, sort/, paged({ sort: { a: -1 } })],
         [/another collection, sort/, paged({ collation: { locale: "en" } })],
         [/another collection, sort/, paged({}, "others")],
