@@ -15,6 +15,7 @@ import {
 import { hasBrackets, isListOrObject, readJsonField } from "./field-lists.ts";
 import { isTextFormula } from "./csv-fields.ts";
 import type { ColumnType } from "./source-format.ts";
+import { typeOption } from "./shell-word.ts";
 
 export type DecimalMark = "." | ",";
 const MARKS: readonly DecimalMark[] = [".", ","];
@@ -150,7 +151,7 @@ export function valueOf(
   }
   const json = type === "json" ? readJsonField(field, notes) : undefined;
   if (json !== undefined) return json;
-  const advice = `--type ${name}=text keeps it`;
+  const advice = `${typeOption(name, "text")} keeps it`;
   throw new UnfitValue(
     `${JSON.stringify(field.slice(0, 200))} is no ${type === "json" ? "JSON" : type}, as column ${name} has them; ${advice}`,
   );
@@ -416,14 +417,14 @@ export class ColumnNotes {
     const { name } = this;
     const what = `${name} is text, for line ${line} has ${JSON.stringify(field.slice(0, 40))}`;
     if (this.#otherTypes.length > 0) {
-      const options = this.#otherTypes.map((type) => `${name}=${type}`).join(" or ");
-      return [`${what}; --type ${options} ${TYPE_EFFECTS[this.#otherTypes.join()]}`];
+      const option = typeOption(name, ...this.#otherTypes);
+      return [`${what}; ${option} ${TYPE_EFFECTS[this.#otherTypes.join()]}`];
     }
     // Codes such as 01234 are text for everybody.
     if (!this.#hasNumbers || /^\d+$/.test(field)) return [];
     if (line === totalLine) return [`${what}; without that line it has numbers`];
     return /\d/.test(field)
-      ? [`${what}; --type ${name}=number refuses such records`]
+      ? [`${what}; ${typeOption(name, "number")} refuses such records`]
       : [`${what}; --null TEXT leaves out fields that say so`];
   }
 
@@ -438,7 +439,7 @@ export class ColumnNotes {
     if (isCode || this.type(undefined) !== "number") return [];
     const { field, line } = this.#first;
     const what = `${this.name} is text, for line ${line} has "${field}" in quotes`;
-    return [`${what}; --type ${this.name}=number stores numbers`];
+    return [`${what}; ${typeOption(this.name, "number")} stores numbers`];
   }
 
   /** That a column of numbers may be one of dates. */
@@ -449,7 +450,7 @@ export class ColumnNotes {
       .toISOString()
       .slice(0, 10);
     return [
-      `${this.name} has numbers such as ${field} in line ${line}, which spreadsheets show as ${day}; --type ${this.name}=excel stores dates`,
+      `${this.name} has numbers such as ${field} in line ${line}, which spreadsheets show as ${day}; ${typeOption(this.name, "excel")} stores dates`,
     ];
   }
 
@@ -459,7 +460,7 @@ export class ColumnNotes {
     const { field, line, type } = this.#unix;
     const time = dateOfUnix(field.replace(",", "."), type, { losses: [] })!.toISOString();
     return [
-      `${this.name} has numbers such as ${field} in line ${line}, which as a time since 1970 is ${time}; --type ${this.name}=${type} stores dates`,
+      `${this.name} has numbers such as ${field} in line ${line}, which as a time since 1970 is ${time}; ${typeOption(this.name, type)} stores dates`,
     ];
   }
 
@@ -472,7 +473,7 @@ export class ColumnNotes {
     const [whole, part] = field.split(/[.,]/);
     throw new TransferFailure(
       `line ${line}: ${field} in column ${this.name} may be ${whole}${part} or ${whole}.${part}\n` +
-        `  say --decimal . or --decimal , for the mark before decimals, or --type ${this.name}=text`,
+        `  say --decimal . or --decimal , for the mark before decimals, or ${typeOption(this.name, "text")}`,
     );
   }
 }

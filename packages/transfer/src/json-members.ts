@@ -7,12 +7,14 @@ import {
   UnfitValue,
   documentOf,
   entriesOf,
+  isDocument,
   memberOf,
 } from "@kvs/codec";
 import { closestName } from "@kvs/env";
 import { TransferFailure } from "./transfer-failure.ts";
 import { ColumnNotes, type ColumnWishes, valueOf } from "./csv-columns.ts";
 import { isUnixType } from "./field-dates.ts";
+import { shellWord, typeOption } from "./shell-word.ts";
 
 /** Records whose texts are looked at: what they hold shows early, and JSON is read once. */
 const RECORDS_SEEN = 10_000;
@@ -33,6 +35,8 @@ export class JsonMembers {
   readonly #missing: Set<string>;
   #recordsLeft = RECORDS_SEEN;
   #hasFeatures = false;
+  /** The hint for the first record, as long as it is the only one. */
+  #wrapperHint: string | undefined;
 
   /** @throws {TransferFailure} if other values are to become texts: their spelling in the file is lost by then. */
   constructor(given: ColumnWishes & { readonly isStrict?: boolean }) {
@@ -45,7 +49,7 @@ export class JsonMembers {
     const [asText] = [...wishes.types].find(([, type]) => type === "text") ?? [];
     if (asText !== undefined) {
       const reason = "JSON tells texts and numbers apart, and they stay what they are";
-      throw new TransferFailure(`--type ${asText}=text is for CSV; ${reason}`);
+      throw new TransferFailure(`${typeOption(asText, "text")} is for CSV; ${reason}`);
     }
     this.#wishes = wishes;
     this.#missing = new Set([...wishes.types.keys(), ...wishes.renames.keys()]);
@@ -58,6 +62,7 @@ export class JsonMembers {
    * @throws {UnfitValue} if a text is none of the type wanted.
    */
   read(document: AnyDocument, line: number, notes: ReadNotes): object {
+    this.#wrapperHint = this.#recordsLeft === RECORDS_SEEN ? wrapperHintOn(document) : undefined;
     const isSeen = this.#recordsLeft-- > 0;
     if (!isSeen && this.#wishes.types.size === 0) return document;
     this.#hasFeatures ||=
@@ -93,7 +98,8 @@ export class JsonMembers {
     });
     const map =
       "a FeatureCollection is stored as one document; --format geojson stores each of its features";
-    return [...(this.#hasFeatures ? [map] : []), ...missing, ...texts];
+    const wrapper = this.#hasFeatures ? map : this.#wrapperHint;
+    return [...(wrapper === undefined ? [] : [wrapper]), ...missing, ...texts];
   }
 
   #notesOf(name: string): ColumnNotes | undefined {
@@ -118,6 +124,24 @@ export class JsonMembers {
     }
     return valueOf(text.trim(), { name, type, decimal: decimal ?? "." }, notes);
   }
+}
+
+/** Many APIs wrap their records in one object, such as `{"elements": [...]}`. */
+function wrapperHintOn(document: AnyDocument): string | undefined {
+  if (memberOf(document, "_id") !== undefined) return undefined;
+  const lists = entriesOf(document).flatMap(([name, value]) =>
+    Array.isArray(value) && value.length > 1 && value.every(isDocument)
+      ? [{ name, count: value.length }]
+      : [],
+  );
+  const [longest] = lists.toSorted((a, b) => b.count - a.count);
+  if (longest === undefined) return undefined;
+  const { name, count } = longest;
+  const path = /^[a-z_]\w*$/i.test(name) ? `.${name}` : `.[${JSON.stringify(name)}]`;
+  return (
+    `the whole file is one document; to store each of the ${count} objects in ${name}, ` +
+    `import the output of: jq -c ${shellWord(`${path}[]`)} FILE`
+  );
 }
 
 function digitsOf(value: DocumentValue): string | undefined {

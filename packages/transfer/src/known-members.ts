@@ -9,6 +9,7 @@ import {
   toJson,
 } from "@kvs/codec";
 import type { SourceRecord } from "./source-record.ts";
+import { shellWord } from "./shell-word.ts";
 
 /** Documents of the collection, and records of the file, that are compared. */
 const DOCUMENTS_SEEN = 100;
@@ -117,10 +118,6 @@ export class KnownMembers {
 /** The same for `birth_date`, `Birth Date` and `birthDate`. */
 function lettersOf(name: string): string {
   return name.toLowerCase().replaceAll(/[\s_.-]/g, "");
-}
-
-function shellWord(text: string): string {
-  return /^[\w.=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 /** Short enough for a message; lists and objects may be long, and are not written out. */

@@ -5,6 +5,7 @@ import {
   documentOf,
   entriesOf,
 } from "@kvs/codec";
+import { shellWord } from "./shell-word.ts";
 
 /** A document that is being put together. It has a class of its own, since a value in JSON may be a Map, too. */
 class Members extends Map<string, Members | DocumentValue> {}
@@ -50,6 +51,6 @@ function toDocument(members: Members): AnyDocument {
 
 function bothWays(name: string): UnfitValue {
   return new UnfitValue(
-    `it has a value for ${name}, and values for members of it; --rename ${name}=NEW keeps both`,
+    `it has a value for ${name}, and values for members of it; --rename ${shellWord(`${name}=NEW`)} keeps both`,
   );
 }

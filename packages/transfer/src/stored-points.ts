@@ -18,6 +18,7 @@ import {
 } from "@kvs/codec";
 import { assert, isKvsError } from "@kvs/env";
 import { unixTypeOf } from "./field-dates.ts";
+import { typeOption } from "./shell-word.ts";
 
 /** Points that one scan may return for each id that it looks for. An id may be that of millions. */
 const POINTS_PER_ID = 4;
@@ -194,8 +195,8 @@ export class StoredPoints {
 function adviceOnTime(field: string, time: DocumentValue): string {
   const unix = typeof time === "object" ? undefined : unixTypeOf(String(time));
   return unix === undefined
-    ? `; for CSV say --type ${field}=date, and in JSON write {"$date":"2026-03-01T10:00:00Z"}`
-    : `; for such a time since 1970 say --type ${field}=${unix}`;
+    ? `; for CSV say ${typeOption(field, "date")}, and in JSON write {"$date":"2026-03-01T10:00:00Z"}`
+    : `; for such a time since 1970 say ${typeOption(field, unix)}`;
 }
 
 function byId(points: readonly object[]): Map<string, object[]> {

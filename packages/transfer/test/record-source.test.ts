@@ -123,3 +123,29 @@ test("the type json reads lists of JSON and of Python, and texts in brackets get
     expect.stringContaining("is no JSON"),
   ]);
 });
+
+test("advice quotes a column name that a shell would split", async () => {
+  const text = "Date Egg,Owner's day\n3 Mar 2024,01/02/2026\n";
+
+  const { hints } = await read("a.csv", text);
+
+  expect(hints).toEqual([
+    expect.stringContaining("--type 'Date Egg=date' stores"),
+    expect.stringContaining(String.raw`--type 'Owner'\''s day=dmy' or 'Owner'\''s day=mdy' stores`),
+  ]);
+});
+
+test.each([
+  ['{"version":1,"elements":[{"a":1},{"a":2}]}', "jq -c '.elements[]' FILE"],
+  ['{"tags":[{}],"all items":[{"a":1},{"a":2}]}', `jq -c '.["all items"][]' FILE`],
+])("a file that wraps its records in one object gets a hint: %s", async (text, advice) => {
+  expect((await read("a.json", text)).hints).toEqual([expect.stringContaining(advice)]);
+});
+
+test.each([
+  '{"lines":[{"a":1},{"a":2}]}{"lines":[{"a":1},{"a":2}]}',
+  '{"_id":"order","lines":[{"a":1},{"a":2}]}',
+  '{"sizes":[1,2]}',
+])("documents with arrays get no hint about a wrapper: %s", async (text) => {
+  expect((await read("a.json", text)).hints).toEqual([]);
+});

@@ -291,6 +291,12 @@ const FIELDS_OF_FLAGS: readonly (readonly [RegExp, string])[] = [
   [/\n\s*/g, "; "],
 ];
 
+/** An argument of a flag that the message has quoted for a shell. */
+const QUOTED_ARGUMENT = /(?<=--type |--rename |' or )'((?:'\\''|[^'])+)'/g;
+
 export function inWordsOfForm(message: string): string {
-  return FIELDS_OF_FLAGS.reduce((text, [flag, words]) => text.replace(flag, words), message);
+  const unquoted = message.replaceAll(QUOTED_ARGUMENT, (_, word: string) =>
+    word.replaceAll("'\\''", "'"),
+  );
+  return FIELDS_OF_FLAGS.reduce((text, [flag, words]) => text.replace(flag, words), unquoted);
 }
