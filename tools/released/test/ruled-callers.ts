@@ -3,6 +3,7 @@ import { createHmac } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
+import { type DocumentRules, migrate } from "@kvs/protocol";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { expect, onTestFinished, vi } from "vitest";
 import { PATIENCE_MS, RunningNodes, type ServerProgram } from "./running-nodes.ts";
@@ -75,6 +76,43 @@ export async function setRulesWhileHalfUpgraded(
 
   await vi.waitFor(setRules, PATIENCE_MS);
   expect(await db.as({ sub: "ada" }).collection("tasks").count()).toBe(1);
+}
+
+const EXTENDED: readonly DocumentRules[] = [
+  { read: {}, write: false },
+  { read: { end: { $gt: "$$NOW" } } },
+  { read: { owner: { $toObjectId: "$$user.sub" } } },
+  { read: {}, write: {}, delete: false },
+];
+
+export async function extendRulesWhileHalfUpgraded(
+  folder: string,
+  released: ServerProgram,
+): Promise<void> {
+  await using nodes = await RunningNodes.start(folder, ["n1"]);
+  await nodes.join("n2", released);
+  await using db = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+  const tasks = db.collection("tasks");
+  await tasks.insert({ _id: "a" });
+  await vi.waitFor(() => tasks.setRules({ read: {} }), PATIENCE_MS);
+
+  for (const [leader, refusal] of [
+    ["n1", /CLUSTER_VERSION.*n2/],
+    ["n2", /BAD_OPTION|QUERY_BAD_OPERAND|QUERY_UNKNOWN_OPERATOR/],
+  ] as const) {
+    await vi.waitFor(async () => {
+      if ((await nodes.whenWhole()) !== leader) await db.cluster().transferLeadership(leader);
+      for (const rules of EXTENDED) await expect(tasks.setRules(rules)).rejects.toThrow(refusal);
+      const definition = { collections: { notes: { rules: EXTENDED[0]! } } };
+      await expect(migrate(db, definition)).rejects.toThrow(refusal);
+    }, PATIENCE_MS);
+  }
+  expect(await tasks.rules()).toEqual({ read: {} });
+  await nodes.stop("n2");
+  await nodes.start("n2");
+
+  await vi.waitFor(() => tasks.setRules(EXTENDED.at(-1)!), PATIENCE_MS);
+  await expect(db.as({}).collection("tasks").delete("a")).rejects.toThrow('"delete" is false');
 }
 
 function jwtFor(role: string): string {

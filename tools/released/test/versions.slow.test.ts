@@ -36,7 +36,11 @@ import { upgradeWithFallbacks } from "./fallback-forms.ts";
 import { commitBehindBurst } from "./full-connection.ts";
 import { useReleasedServer, workWhileHalfUpgraded } from "./leases-and-queues.ts";
 import { writeAtCommitWhileHalfUpgraded } from "./round-trips.ts";
-import { askReleasedUnderRules, setRulesWhileHalfUpgraded } from "./ruled-callers.ts";
+import {
+  askReleasedUnderRules,
+  extendRulesWhileHalfUpgraded,
+  setRulesWhileHalfUpgraded,
+} from "./ruled-callers.ts";
 import {
   KVSCTL,
   PATIENCE_MS,
@@ -98,6 +102,9 @@ for (const release of RELEASES) {
       } else {
         testSharedApplication();
       }
+      if (release.format === 22)
+        test("the rules of format 23 are refused, whichever release leads, until the last node is upgraded", () =>
+          extendRulesWhileHalfUpgraded(folder, releasedServer));
       if (release.format > 1 && release.format < 21) testDeclarations();
       if (release.format === 2) testLocations();
       if (release.format === 2) testNewerIndexes();

@@ -75,6 +75,37 @@ export const RULES_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "each operation obeys its own rule, and a rule compares with the time",
+    async run(database) {
+      const current = { end: { $gt: "$$NOW" } };
+      await database.collection("tasks").insert({ _id: "old", end: new Date(0) });
+      await database.collection("tasks").setRules({ read: current, write: current, delete: false });
+      const tasks = database.as({ sub: "ada" }).collection("tasks");
+
+      await tasks.insert({ _id: "new", end: new Date("2999-01-01") });
+
+      await expectError("FORBIDDEN", () => tasks.update("new", { $set: { end: new Date(0) } }));
+      await expectError("FORBIDDEN", () => tasks.delete("new"));
+      assert.deepEqual(await tasks.distinct("_id"), ["new"]);
+    },
+  },
+  {
+    name: "a request that names its team works with a lookup of more than a thousand values",
+    async run(database) {
+      const tasks = (await asAda(database)).collection("tasks");
+      const team = ["red", ...Array.from({ length: 1000 }, (_, at) => `team ${at}`)];
+      await database.collection("members").update("ada", { team });
+
+      await tasks.insert({ _id: "d", team: "red", owner: "ada" });
+      await tasks.updateMany({ team: "red", owner: "ada" }, { $set: { done: true } });
+
+      assert.equal(await tasks.count({ team: { $in: ["red", "blue"] } }), 3);
+      assert.equal(await tasks.count({ _id: { $in: ["a", "b", "c", "d"] }, done: true }), 2);
+      await expectError("FORBIDDEN", () => tasks.insert({ team: "blue", owner: "ada" }));
+      await expectError("QUERY_TOO_LARGE", () => tasks.count());
+    },
+  },
+  {
     name: "a ruled caller reads the past under the present rules",
     needs: "history",
     async run(database) {
