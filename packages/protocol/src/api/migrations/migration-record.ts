@@ -2,6 +2,7 @@
 import { type Clock, type CancelSignal, type KvsError, throwIfCanceled } from "@kvs/env";
 import { foreignCollection } from "../../base/names.ts";
 import { protocolError } from "../../base/protocol-error.ts";
+import type { RetryOptions } from "../../data/transaction-options.ts";
 import type { Database } from "../database.ts";
 import type { Lease } from "../leases/lease.ts";
 import { requireOwn } from "../own-collections.ts";
@@ -35,7 +36,10 @@ export interface MigrationRecord extends MigrationStatus {
 export interface CheckedCollection {
   readonly name: string;
   readonly id: number;
+  /** See declaration-digests.ts. */
   readonly digest: string;
+  /** Absent if release 4e992dc7 has completed the revision. */
+  readonly canonicalDigest?: string;
 }
 
 export interface MigrationProgress {
@@ -106,13 +110,14 @@ export class RecordWriter {
   /** Commits the writes of a body together with the changes of the record that the body returns. */
   async commit(
     body: (tx: Transaction) => Partial<MigrationRecord> | Promise<Partial<MigrationRecord>>,
+    retries?: RetryOptions,
   ): Promise<void> {
     this.record = await this.#lease.transaction(async (tx) => {
       this.requireHeld();
       const record = { ...this.record, ...(await body(tx)), _kvs: "migrations" };
       await tx.collection<MigrationRecord>(MIGRATIONS).update(ID, record, { upsert: true });
       return record;
-    });
+    }, retries);
   }
 
   /** The changes of the record by which one migration changes. */

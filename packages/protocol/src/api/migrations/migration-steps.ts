@@ -5,6 +5,8 @@
  * 2. A transaction, and each batch of a walk, commits together with the record, under the lease. So it takes effect once.
  * 3. A batch reads its documents in the serializable transaction that rewrites them, so it overwrites no other write.
  * 4. A failed step fails its migration even if `run` catches the error, because a later step would take its place in the record.
+ * 5. A batch ends after `BATCH_MS`. A longer transaction would conflict with most concurrent writes, and lose all its work.
+ * 6. If a batch of one document conflicts, its retry locks that document first. The priority of a retry lasts only a few seconds.
  */
 import {
   type DocumentObject,
@@ -16,14 +18,16 @@ import {
   toJson,
   toPlain,
 } from "@kvs/codec";
-import { assert, isKvsError, quote } from "@kvs/env";
+import { KvsError, assert, isKvsError, quote } from "@kvs/env";
 import { badArgument, checkInteger, describeGiven } from "../../base/arguments.ts";
 import { KnownOptions } from "../../base/known-options.ts";
 import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT, CURSOR_BATCH_MAX } from "../../base/limits.ts";
 import { checkCollectionName } from "../../base/names.ts";
-import { givenMembers } from "../../data/query-spelling.ts";
+import { type FindQuery, givenMembers } from "../../data/query-spelling.ts";
+import type { RetryOptions } from "../../data/transaction-options.ts";
 import { exactReads } from "../../executors/exact-reads.ts";
 import {
+  type Executor,
   OpenBatches,
   PLAIN,
   type RequestContext,
@@ -41,18 +45,37 @@ import { WRITE_METHODS, checkFlag, insertion } from "../collections/write-option
 
 /** Every commit rewrites the record, which lists the steps. */
 const STEPS_MAX = 1000;
+/** A batch takes no further document after this time. A commit is still cheap beside that much work. */
+const BATCH_MS = 1000;
+/**
+ * Attempts are counted, because one slow document can outlast any deadline. The pauses between this
+ * many add up to about 25 s.
+ */
+const BATCH_RETRIES: RetryOptions = { attempts: 100, deadlineMs: Number.MAX_SAFE_INTEGER };
 const WALK_OPTIONS: KnownOptions<WalkOptions> = new KnownOptions("walk", {
   batchSize: true,
   exact: true,
 });
 /** Documents are stored by the bytes of their ids, whatever the collation of their collection. */
 const BY_BYTES = { collation: { locale: "simple" } } as const;
+const LATEST: RequestContext = { consistency: { consistency: "linearizable" } };
 
 interface Walk {
   readonly collection: string;
   readonly change: DocumentRewrite<never>;
   readonly exact: boolean;
   readonly lastKey: Uint8Array;
+}
+
+interface Page {
+  readonly documents: readonly DocumentObject[];
+  readonly next: string | undefined;
+}
+
+interface Batch {
+  readonly progress: Partial<RecordedMigration>;
+  /** The number of documents that it has visited, if its time ran out before the end of its page. */
+  readonly countInTime: number | undefined;
 }
 
 export class MigrationSteps {
@@ -166,7 +189,10 @@ export class MigrationSteps {
   }
 
   /** Rule 2. */
-  #commit(body: (tx: ExecutorTransaction) => Promise<Partial<RecordedMigration>>): Promise<void> {
+  #commit(
+    body: (tx: ExecutorTransaction) => Promise<Partial<RecordedMigration>>,
+    retries?: RetryOptions,
+  ): Promise<void> {
     const writer = this.#writer;
     return writer.commit(async (tx) => {
       const written = new Set(writer.record.written);
@@ -185,10 +211,13 @@ export class MigrationSteps {
         ...writer.withMigration(this.#at, { ...changes, steps: [...this.#steps] }),
         written: [...written],
       };
-    });
+    }, retries);
   }
 
-  /** A batch is halved after each attempt that conflicts or is too large, and grows back slowly. */
+  /**
+   * A batch shrinks to what fits into its time, and is halved after each attempt that conflicts or
+   * is too large. It grows back slowly.
+   */
   async #walk(
     collection: string,
     change: Walk["change"],
@@ -200,14 +229,21 @@ export class MigrationSteps {
     checkFlag("exact", exact);
     const lastKey = this.#recorded.walk?.lastKey ?? (await lastKeyOf(this.#database, collection));
     let [limit, isRetry] = [batchSize, false];
-    const attempt = (tx: ExecutorTransaction): Promise<Partial<RecordedMigration>> => {
+    const attempt = async (tx: ExecutorTransaction): Promise<Partial<RecordedMigration>> => {
+      const isContended = isRetry && limit === 1;
       if (isRetry) limit = Math.ceil(limit / 2);
       isRetry = true;
-      return this.#batch(tx, { collection, change, exact, lastKey }, limit);
+      const after = this.#recorded.walk?.after ?? "";
+      const page = isContended
+        ? await this.#lockNext(tx, collection, after)
+        : await readPage(tx.executor, collection, { after, limit });
+      const batch = await this.#batch(tx, { collection, change, exact, lastKey }, page);
+      limit = batch.countInTime ?? limit;
+      return batch.progress;
     };
     for (; ; isRetry = false) {
       try {
-        await this.#commit(attempt);
+        await this.#commit(attempt, BATCH_RETRIES);
         if (this.#recorded.walk === undefined) return;
         limit = Math.min(batchSize, Math.ceil(1.25 * limit));
       } catch (error) {
@@ -220,25 +256,28 @@ export class MigrationSteps {
     }
   }
 
-  /** Rule 3. */
+  /** Rules 3 and 5. */
   async #batch(
     tx: ExecutorTransaction,
     { collection, change, exact, lastKey }: Walk,
-    limit: number,
-  ): Promise<Partial<RecordedMigration>> {
+    { documents, next }: Page,
+  ): Promise<Batch> {
+    const { clock } = this.#database.environment;
     const { walk = { after: "" } } = this.#recorded;
     let { documentCount } = this.#recorded;
-    const query = { ...BY_BYTES, sort: { _id: 1 }, after: walk.after, limit } as const;
-    const request = { type: "page", collection, query, bytesMax: CURSOR_BATCH_BYTES } as const;
-    const documents = await readAll(
-      () => new OpenBatches(exactReads(tx.executor).execute(request, PLAIN)),
-    );
-    let after = documents.pop()!["next"] as string | undefined;
+    const endMs = clock.monotonicMs() + BATCH_MS;
+    let after = next;
+    let countInTime: number | undefined;
     const operations: Modification[] = [];
-    for (const document of documents) {
+    for (const [at, document] of documents.entries()) {
       const id = memberOf(document, "_id")!;
       if (compareBytes(encodeValueKey(id), lastKey) > 0) {
         after = undefined;
+        break;
+      }
+      if (at > 0 && clock.monotonicMs() >= endMs) {
+        after = await this.#tokenAfter(collection, walk.after, documents.slice(0, at));
+        countInTime = at;
         break;
       }
       this.#visited = { collection, id };
@@ -257,8 +296,66 @@ export class MigrationSteps {
       documentCount++;
     }
     await (tx.executor as Unvalidated).writeResults(collection, operations);
-    return { documentCount, walk: after === undefined ? undefined : { after, lastKey } };
+    const position = after === undefined ? undefined : { after, lastKey };
+    return { progress: { documentCount, walk: position }, countInTime };
   }
+
+  /**
+   * Rule 6. The next id is looked up outside the transaction, because a page also reads the following
+   * document, and would conflict with its writers. A document that is inserted before that id
+   * meanwhile is not visited, like any other that is inserted behind the walk.
+   */
+  async #lockNext(tx: ExecutorTransaction, collection: string, after: string): Promise<Page> {
+    const { documents, next } = await this.#readIds(collection, after, 1);
+    if (documents.length === 0) return { documents, next };
+    const filter = { _id: memberOf(documents[0]!, "_id")! };
+    await (tx.executor as Unvalidated).lock(collection, filter);
+    return { ...(await readPage(tx.executor, collection, { filter })), next };
+  }
+
+  /** Reads outside the transaction. */
+  #readIds(collection: string, after: string, limit: number): Promise<Page> {
+    const query = { after, limit, projection: { _id: 1 } };
+    return readPage(this.#database.executor, collection, query, LATEST);
+  }
+
+  /**
+   * Returns the token that follows the visited part of a page. Only the database makes tokens, so this
+   * reads that part again. It reads outside the transaction, which may have deleted those documents.
+   *
+   * @throws {KvsError} `TXN_CONFLICT` if another client has inserted or deleted one meanwhile.
+   */
+  async #tokenAfter(
+    collection: string,
+    after: string,
+    visited: readonly DocumentObject[],
+  ): Promise<string> {
+    const { documents, next } = await this.#readIds(collection, after, visited.length);
+    if (next !== undefined && compareBytes(lastKeyIn(documents), lastKeyIn(visited)) === 0)
+      return next;
+    const message = `another client has inserted or deleted documents in a batch of ${quote(collection)}`;
+    throw new KvsError("TXN_CONFLICT", message, { outcome: "none", retryable: true });
+  }
+}
+
+/** Reads exact documents in the order of their ids. */
+async function readPage(
+  executor: Executor,
+  collection: string,
+  options: Pick<FindQuery, "filter" | "after" | "limit" | "projection">,
+  context: RequestContext = PLAIN,
+): Promise<Page> {
+  const query = { ...BY_BYTES, sort: { _id: 1 }, ...options } as const;
+  const request = { type: "page", collection, query, bytesMax: CURSOR_BATCH_BYTES } as const;
+  const documents = await readAll(
+    () => new OpenBatches(exactReads(executor).execute(request, context)),
+  );
+  const next = documents.pop()!["next"] as string | undefined;
+  return { documents, next };
+}
+
+function lastKeyIn(documents: readonly DocumentObject[]): Uint8Array {
+  return encodeValueKey(memberOf(documents.at(-1)!, "_id")!);
 }
 
 async function lastKeyOf(database: Database, collection: string): Promise<Uint8Array> {
@@ -351,6 +448,16 @@ class Unvalidated implements TransactionExecutor {
     if (type !== "insert" && type !== "update" && type !== "modify")
       return this.#inner.execute(request, context);
     return this.#write(request, context) as Promise<AnswerTo<R>>;
+  }
+
+  /** Locks the document with an `_id`, by an update that changes nothing. */
+  async lock(collection: string, filter: { readonly _id: DocumentValue }): Promise<void> {
+    const unchanged = { $setOnInsert: { unused: true } };
+    const operations = [WRITE_METHODS.updateOne.operation(filter, unchanged, BY_BYTES)];
+    await this.#inner.execute(
+      { type: "modify", collection, operations, onError: "undo", bypassValidation: true },
+      PLAIN,
+    );
   }
 
   /** Writes what the function of a walk has returned for the documents as they were at the start of the batch. */

@@ -50,7 +50,7 @@ export type DocumentRewrite<T> = (
 ) => object | void | Promise<object | void>;
 
 export interface WalkOptions {
-  /** The most documents of one transaction, 1 to 10,000. A batch also ends at 1 MiB. Default: 500. */
+  /** The most documents of one transaction, 1 to 10,000. A batch also ends at 1 MiB, or after a second. Default: 500. */
   readonly batchSize?: number;
   /** As that of a read. Without it, a replacement keeps the types only of the numbers that stay as they are. Default: false. */
   readonly exact?: boolean;
