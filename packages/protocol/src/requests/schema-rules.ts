@@ -11,6 +11,7 @@ import { KvsError, type Outcome, isKvsError, withoutCode } from "@kvs/env";
 import type { AnswerFormat } from "./answer-formats.ts";
 import { badArgument, describeGiven } from "../base/arguments.ts";
 import { Encoded } from "../data/encoded.ts";
+import { mapSchema, withoutEmptyLists } from "../data/json-schema.ts";
 import { type Executor, PLAIN } from "../executors/executor.ts";
 import { readId, writeId } from "./request-fields.ts";
 import { deriveSchema, isStandardSchema } from "../data/standard-schema.ts";
@@ -76,7 +77,10 @@ export function encodeRules(given: JsonSchema, options: ValidationOptions): Enco
   const schema = isStandardSchema(given) ? deriveSchema(given) : given;
   const rules = { schema, validationLevel, validationAction };
   checkRules(rules);
-  return new Encoded(encodeDocument(rules as DocumentObject));
+  // Encoding first refuses a cyclic object, on which `mapSchema` would overflow the stack.
+  const exact = decodeExact(encodeDocument(schema as DocumentObject));
+  const stored = { ...rules, schema: mapSchema(exact, withoutEmptyLists) };
+  return new Encoded(encodeDocument(stored as DocumentObject));
 }
 
 /** Twice what a schema may take, so that the database can name that limit. */

@@ -45,7 +45,7 @@ check(
     await migrate(database, appOf({ indexes: indexes.toReversed(), ...NEEDS_N }, fail));
     await migrate(database, appOf({}));
     await expect(migrate(database, appOf(NEEDS_N, idle))).rejects.toThrow(
-      '"things" is new or has changed',
+      '"things" has changed: its options or indexes differ',
     );
     await expect(migrate(database, { ...app, migrations: [{ name: "other" }] })).rejects.toThrow(
       'migration 1 is "m1"',

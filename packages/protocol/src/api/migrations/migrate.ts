@@ -10,7 +10,7 @@
  * 4. Every stage can be repeated. After a lost lease or an unknown outcome, all begins again under a new lease: a commit that
  *    was under way then comes before the new read of the record, or fails.
  */
-import { type DocumentValue, digestOf, encodeDocument, toHex, toJson } from "@kvs/codec";
+import { type DocumentValue, toJson } from "@kvs/codec";
 import {
   AssertionFailure,
   type CancelSignal,
@@ -23,7 +23,6 @@ import { badArgument, describeGiven } from "../../base/arguments.ts";
 import { KnownOptions } from "../../base/known-options.ts";
 import { ERROR_TEXT_MAX } from "../../base/limits.ts";
 import { protocolError } from "../../base/protocol-error.ts";
-import { withoutDefaults } from "../../data/standard-schema.ts";
 import { PLAIN } from "../../executors/executor.ts";
 import {
   type CollectionChanges,
@@ -31,7 +30,7 @@ import {
   encodeCatalogOptions,
 } from "../../requests/catalog-requests.ts";
 import { type Declaration, checkAgainst, decodeRules } from "../../requests/schema-rules.ts";
-import { comparableOptions, createMissingIndexes } from "../collections/collection-setup.ts";
+import { createMissingIndexes } from "../collections/collection-setup.ts";
 import { type AnyDatabase, type ExecutorDatabase, handleOver } from "../database.ts";
 import {
   type CollectionDeclaration,
@@ -39,6 +38,7 @@ import {
   declarationsOf,
 } from "../typed/definition.ts";
 import { checkedTtlMs, isOutage } from "../leases/holding.ts";
+import { describeChange, digestsOf, matchesDigests } from "./declaration-digests.ts";
 import { fencedHandle } from "./fenced-handle.ts";
 import {
   type CheckedCollection,
@@ -206,7 +206,7 @@ class Migrator {
     if (record.completed === undefined || record.completed < revision) return false;
     if (record.revision > revision) return true;
     if (record.collections === undefined) return false;
-    requireUnchanged(record.collections, this.#collections);
+    await requireUnchanged(this.#database, record.collections, this.#collections);
     if (this.#wasInterrupted) return false;
     // A drop takes the declaration with it, and a restore may bring an older one.
     const found = await listCollections(this.#database);
@@ -349,13 +349,12 @@ async function complete(
   if (hasLayout(collection) || (capped ?? collation ?? timeseries) !== undefined)
     await applyLayout(database, collection, found);
   const { id } = found;
-  const checked = { name, id, digest: digestOfDeclaration(collection) };
   const isSame = record.collections?.some(
-    (each) => each.id === id && each.digest === checked.digest,
+    (each) => each.id === id && matchesDigests(collection, each),
   );
   if (isSame !== true || record.written.includes(name)) await requireValid(database, collection);
   await createMissingIndexes(database.collection(name), indexes);
-  return checked;
+  return { name, id, ...digestsOf(collection) };
 }
 
 /** @throws {KvsError} `COLLECTION_EXISTS` if an option differs that never changes, such as the collation. */
@@ -411,21 +410,6 @@ async function listCollections(
   return new Map(all.map((each) => [each.name, each]));
 }
 
-/** The order of the options and of the indexes does not count. Digests are stored, so this form never changes. */
-function digestOfDeclaration({
-  rules,
-  documentRules,
-  options,
-  indexes,
-}: CollectionDeclaration): string {
-  const sorted = indexes.map((index) => toHex(comparableOptions(index))).toSorted();
-  const demands =
-    rules && encodeDocument(withoutDefaults(decodeRules(rules.bytes)) as DocumentValue);
-  const parts = [demands ?? null, comparableOptions(options), sorted];
-  if (documentRules !== undefined) parts.push(documentRules.bytes);
-  return toHex(digestOf(encodeDocument(parts)));
-}
-
 function withoutEndOfWalk({ walk, ...migration }: RecordedMigration): RecordedMigration {
   return { ...migration, walk: walk && { after: walk.after } };
 }
@@ -463,21 +447,29 @@ function changedSince(
   recorded: readonly CheckedCollection[],
   collections: readonly CollectionDeclaration[],
 ): CollectionDeclaration[] {
-  const digests = new Map(recorded.map(({ name, digest }) => [name, digest]));
-  return collections.filter((each) => digests.get(each.name) !== digestOfDeclaration(each));
+  return collections.filter(
+    (collection) =>
+      !recorded.some((each) => each.name === collection.name && matchesDigests(collection, each)),
+  );
 }
 
-function requireUnchanged(
+async function requireUnchanged(
+  { executor }: ExecutorDatabase,
   recorded: readonly CheckedCollection[],
   collections: readonly CollectionDeclaration[],
-): void {
-  const [changed] = changedSince(recorded, collections);
-  if (changed === undefined) return;
-  const name = quote(changed.name);
-  throw mismatch(
-    `the collection ${name} is new or has changed, but the definition has no new migration, so no process could tell which ` +
-      `definition is newer; add one such as { name: ${quote(`change ${changed.name}`)} }`,
-  );
+): Promise<void> {
+  for (const collection of changedSince(recorded, collections)) {
+    const { name } = collection;
+    const digests = recorded.find((each) => each.name === name);
+    const change = digests && (await describeChange(executor, collection, digests));
+    if (digests !== undefined && change === undefined) continue;
+    throw mismatch(
+      `the collection ${quote(name)} ${change === undefined ? "is new" : `has changed: ${change}`}. ` +
+        "The definition has no new migration, so no process could tell which definition is newer; " +
+        `add one such as { name: ${quote(`change ${name}`)} }. If you have edited nothing, look for ` +
+        "a value that is computed at each start, such as a limit from new Date()",
+    );
+  }
 }
 
 function checkedMigrations(migrations: readonly Migration[]): readonly Migration[] {

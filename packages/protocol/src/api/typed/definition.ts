@@ -88,6 +88,8 @@ export interface QueueDefinition {
 /** What a definition demands of one collection, in the forms that requests take. */
 export interface CollectionDeclaration {
   readonly name: string;
+  /** The schema as the definition gives it. */
+  readonly schema: object | undefined;
   /** The schema with its level and action, as `encodeRules` gives them. */
   readonly rules: Encoded | undefined;
   readonly documentRules: Encoded | undefined;
@@ -112,6 +114,7 @@ export function declarationsOf(definition: DatabaseDefinition): CollectionDeclar
         const lacksRules = isOnlyParsed || (schema === undefined && hasValidator);
         return {
           name,
+          schema,
           rules: lacksRules ? undefined : rulesOf(given),
           documentRules: rules === undefined ? undefined : encodeDocumentRules(rules),
           indexes: indexesOf(given),
