@@ -6,13 +6,15 @@ const text = z.string().trim().min(1).max(200);
 const myTeams = { from: "members", match: { email: "$$user.email" }, field: "team" };
 const ownedTeams = { from: "teams", match: { owner: "$$user.email" }, field: "_id" };
 const inMyTeams = { team: { $in: "$$myTeams" } };
+const inOwnedTeams = { team: { $in: "$$ownedTeams" } };
+const isMe = { email: "$$user.email" };
 
 export const tracker = defineDatabase({
   collections: {
     attachments: {
       schema: z.object({ team: text, issue: text, name: text, bytes: z.instanceof(Uint8Array) }),
       indexes: [{ key: { team: 1, issue: 1 } }],
-      rules: { let: { myTeams }, read: inMyTeams, write: inMyTeams, fixed: ["team"] },
+      rules: { let: { myTeams, ownedTeams }, read: inMyTeams, insert: inMyTeams, delete: inOwnedTeams },
     },
     teams: {
       schema: z.object({ name: text, owner: z.email() }),
@@ -21,11 +23,12 @@ export const tracker = defineDatabase({
     },
     members: {
       schema: z.object({ team: text, email: z.email().toLowerCase() }),
-      indexes: [{ key: { team: 1, email: 1 }, unique: true }, { key: { email: 1 } }],
+      indexes: [{ key: { team: 1, email: 1 }, unique: true }, { key: { email: 1, team: 1 } }],
       rules: {
         let: { myTeams, ownedTeams },
-        read: inMyTeams,
-        write: { team: { $in: "$$ownedTeams" } },
+        read: { $or: [inMyTeams, isMe] },
+        insert: inOwnedTeams,
+        delete: { $or: [inOwnedTeams, isMe] },
       },
     },
     issues: {
@@ -42,9 +45,10 @@ export const tracker = defineDatabase({
         { key: { title: "search", team: 1 }, language: "english" },
       ],
       rules: {
-        let: { myTeams },
+        let: { myTeams, ownedTeams },
         read: inMyTeams,
         write: { ...inMyTeams, author: "$$user.email", status: "open" },
+        delete: inOwnedTeams,
         fixed: ["team"],
       },
     },

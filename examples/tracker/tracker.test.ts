@@ -33,6 +33,13 @@ test("only the owner adds members", async (t) => {
   await assert.rejects(bob.collection("members").insert({ team, email: EVE }), FORBIDDEN);
 });
 
+test("a member can leave, but cannot remove others", async (t) => {
+  const { bob, team } = await setUp(t);
+  await assert.rejects(bob.collection("members").deleteOne({ team, email: ADA }), FORBIDDEN);
+  await bob.collection("members").deleteOne({ team, email: BOB });
+  assert.equal(await bob.collection("issues").count(), 0);
+});
+
 test("nobody writes in another user's name", async (t) => {
   const { bob, team } = await setUp(t);
   const forged = { team, title: "I quit", author: ADA };
@@ -56,10 +63,12 @@ test("only a member can close an issue, and its author gets one email", async (t
   assert.deepEqual(jobs.map((job) => job.data.to), [ADA]);
 });
 
-test("a removed member loses access to files", async (t) => {
+test("nobody replaces a file, and a removed member loses access to it", async (t) => {
   const { ada, bob, team, issue } = await setUp(t);
   const file = { team, issue, name: "plan.txt", bytes: new Uint8Array(3) };
-  const id = await bob.collection("attachments").insert(file);
+  const id = await ada.collection("attachments").insert(file);
+  await assert.rejects(bob.collection("attachments").update(id, { $set: { bytes: new Uint8Array(1) } }), FORBIDDEN);
+  await assert.rejects(bob.collection("attachments").delete(id), FORBIDDEN);
   await ada.collection("members").deleteOne({ team, email: BOB });
   assert.equal(await bob.collection("attachments").get(id), undefined);
   await assert.rejects(bob.collection("attachments").insert(file), FORBIDDEN);

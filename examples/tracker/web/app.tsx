@@ -10,10 +10,18 @@ import { Search } from "./search.tsx";
 const tabs = Object.entries({ Issues, Closed, Search, Members });
 
 export default function App({ email }: { email: string }) {
-  const { documents: teams, error } = useLiveQuery(() => db.collection("teams").find(), []);
+  const mine = useLiveQuery(
+    () => db.collection("members").find({ filter: { email }, sort: { team: 1 }, limit: 100 }),
+    [email],
+  );
+  const ids = mine.documents?.map(({ team }) => team) ?? [];
+  const { documents: teams, error } = useLiveQuery(
+    () => db.collection("teams").find({ filter: { _id: { $in: ids } } }),
+    [ids.join()],
+  );
   const [teamId, setTeamId] = useState("");
   const [[tabName, Tab], setTab] = useState(tabs[0]);
-  if (!teams) return <p>{error?.message ?? "Loading…"}</p>;
+  if (!mine.documents || !teams) return <p>{(mine.error ?? error)?.message ?? "Loading…"}</p>;
 
   const team = teams.find(({ _id }) => _id === teamId) ?? teams.at(0);
   const create = (data: FormData) => post("/api/teams", data.get("name") as string).then(setTeamId);
