@@ -30,3 +30,10 @@ export {
   withChecks,
 } from "./call-checks.ts";
 export { readFile, replaceFile } from "./small-files.ts";
+export {
+  SUBJECT_SHARE,
+  SubjectTurns,
+  belongsToOwner,
+  groupOfOwner,
+  subjectOwner,
+} from "./subjects.ts";

@@ -2,14 +2,20 @@ import { assert } from "./assert.ts";
 import { type CancelSignal, CancelSource, throwIfCanceled } from "./cancel-signal.ts";
 import { type Clock, type Timer } from "./clock.ts";
 import { KvsError } from "./kvs-error.ts";
+import { SUBJECT_SHARE, SubjectTurns, groupOfOwner } from "./subjects.ts";
 
 /** Somebody who waits for room. */
 interface Waiting {
   readonly bytes: number;
   readonly owner: string | undefined;
   readonly queue: QueueName;
+  /** The group of `queue` if that names a subject, and otherwise `queue` itself. */
+  readonly group: QueueName;
   readonly admitted: () => void;
 }
+
+/** The queues of one owner and of its subjects, in the order of their turns. No queue is empty. */
+type GroupQueues = Map<QueueName, Set<Waiting>>;
 
 /** Names those who wait one behind the other: an owner, or the `TurnBudget.owner` of their work. */
 export type QueueName = string | object | undefined;
@@ -42,6 +48,8 @@ const SHARE = 1 / 2;
  * 5. What exists already, or frees memory, is noted with `charge`: it may exceed the limit and the share, and then
  *    others wait for longer.
  * 6. Room that is held only for a step of work needs turns, but no share: see `takeInTurn`.
+ * 7. Rules 1 and 2 hold again among the subjects of an owner, within that owner's share and turns.
+ *    What a subject holds also counts for its group. See subjects.ts.
  *
  * Refusing requests while resident memory is high would not work: it falls only when garbage is collected, and does not show
  * what admitted requests will still need. Callers estimate their need from a request's length, so a layer that adds a copy
@@ -58,8 +66,8 @@ export class MemoryBudget {
   onExhausted: (() => void) | undefined = undefined;
   readonly #share: number;
   readonly #heldBytes = new Map<string, number>();
-  /** By owner, in the order of their turns. No queue is empty. */
-  readonly #queues = new Map<QueueName, Set<Waiting>>();
+  /** By `Waiting.group`, in the order of their turns. No entry is empty. */
+  readonly #groups = new Map<QueueName, GroupQueues>();
   #waitingCount = 0;
   /** Whether a waiter has its turn, and lacks room. */
   #isBlocked = false;
@@ -89,7 +97,9 @@ export class MemoryBudget {
 
   /** The most that an owner can hold with `tryTake`, which is its share while nobody else holds anything. */
   limitOf(owner: string | undefined): number {
-    return owner === undefined ? this.limitBytes : Math.ceil(this.#share * this.limitBytes);
+    if (owner === undefined) return this.limitBytes;
+    const shareBytes = Math.ceil(this.#share * this.limitBytes);
+    return groupOfOwner(owner) === undefined ? shareBytes : Math.ceil(SUBJECT_SHARE * shareBytes);
   }
 
   heldBy(owner: string): number {
@@ -98,14 +108,22 @@ export class MemoryBudget {
 
   /** What an owner may hold now. It shrinks as others take room, but nothing is taken away from the owner. */
   shareOf(owner: string): number {
-    const leftBytes = this.limitBytes - this.#usedBytes + this.heldBy(owner);
-    return Math.ceil(this.#share * Math.max(0, leftBytes));
+    const group = groupOfOwner(owner);
+    const freeBytes =
+      group === undefined
+        ? this.limitBytes - this.#usedBytes
+        : this.shareOf(group) - this.heldBy(group);
+    const share = group === undefined ? this.#share : SUBJECT_SHARE;
+    return Math.ceil(share * Math.max(0, freeBytes + this.heldBy(owner)));
   }
 
   /** Whether so many more bytes stay within the limit and the owner's share. With 0: whether neither is exceeded. */
   fits(bytes: number, owner?: string): boolean {
     if (this.#usedBytes + bytes > this.limitBytes) return false;
-    return owner === undefined || this.heldBy(owner) + bytes <= this.shareOf(owner);
+    if (owner === undefined) return true;
+    if (this.heldBy(owner) + bytes > this.shareOf(owner)) return false;
+    const group = groupOfOwner(owner);
+    return group === undefined || this.fits(bytes, group);
   }
 
   /** What has refused one more item: the owner's share if the pool still has room, or else the limit. */
@@ -116,7 +134,10 @@ export class MemoryBudget {
 
   /** Whether a new request of this owner would have to wait behind another. */
   hasWaiters(owner?: string): boolean {
-    return this.#waitingCount > 0 && (this.#isBlocked || this.#queues.has(owner));
+    if (this.#waitingCount === 0) return false;
+    if (this.#isBlocked) return true;
+    const queues = this.#groups.get(groupOfQueue(owner));
+    return queues !== undefined && (queues.has(owner) || this.#nextOfGroup(queues) !== undefined);
   }
 
   /** Takes room if it `fits` and nobody waits for it; otherwise nothing. */
@@ -154,7 +175,7 @@ export class MemoryBudget {
     bytes: number,
     signal: CancelSignal | undefined,
     owner: string | undefined,
-    queue: QueueName,
+    queueName: QueueName,
   ): Promise<void> {
     throwIfCanceled(signal);
     if (bytes > this.limitBytes) throw memoryLimit(bytes, this.limitBytes);
@@ -169,8 +190,11 @@ export class MemoryBudget {
         signal?.removeEventListener("abort", canceled);
         resolve();
       };
-      const waiting: Waiting = { bytes, owner, queue, admitted };
-      this.#queues.set(queue, (this.#queues.get(queue) ?? new Set<Waiting>()).add(waiting));
+      const queue = queueName instanceof SubjectTurns ? queueName.name : queueName;
+      const waiting: Waiting = { bytes, owner, queue, group: groupOfQueue(queue), admitted };
+      const queues: GroupQueues = this.#groups.get(waiting.group) ?? new Map();
+      queues.set(queue, (queues.get(queue) ?? new Set<Waiting>()).add(waiting));
+      this.#groups.set(waiting.group, queues);
       this.#waitingCount++;
       signal?.addEventListener("abort", canceled);
       if (!this.#isBlocked) this.#admit();
@@ -227,42 +251,73 @@ export class MemoryBudget {
 
   /** Rule 2. Cost: it passes the owners that wait for themselves, which are few because each holds much. */
   #nextInTurn(): Waiting | undefined {
-    for (const queue of this.#queues.values()) {
-      const waiting = queue.values().next().value!;
-      const { owner } = waiting;
-      if (owner === undefined) return waiting;
-      const heldBytes = this.heldBy(owner);
-      const [wantedBytes, shareBytes] = [heldBytes + waiting.bytes, this.shareOf(owner)];
-      const mayPassShare = heldBytes <= shareBytes / 2 && wantedBytes <= this.limitBytes;
-      if (heldBytes === 0 || wantedBytes <= shareBytes || mayPassShare) return waiting;
+    for (const queues of this.#groups.values()) {
+      const waiting = this.#nextOfGroup(queues);
+      if (waiting === undefined) continue;
+      const { bytes, owner } = waiting;
+      if (this.#shareAdmits(bytes, groupOfOwner(owner) ?? owner)) return waiting;
     }
     return undefined;
+  }
+
+  /** Rule 7: the first waiter of a group that does not wait for its own subject's share. */
+  #nextOfGroup(queues: GroupQueues): Waiting | undefined {
+    for (const queue of queues.values()) {
+      const waiting = queue.values().next().value!;
+      const isSubject = waiting.queue !== waiting.group;
+      if (!isSubject || this.#shareAdmits(waiting.bytes, waiting.owner)) return waiting;
+    }
+    return undefined;
+  }
+
+  /** Whether the owner's share lets a waiter have its turn. See `take`. */
+  #shareAdmits(bytes: number, owner: string | undefined): boolean {
+    if (owner === undefined) return true;
+    const heldBytes = this.heldBy(owner);
+    const shareBytes = this.shareOf(owner);
+    const mayPassShare = heldBytes <= shareBytes / 2 && heldBytes + bytes <= this.limitBytes;
+    return heldBytes === 0 || heldBytes + bytes <= shareBytes || mayPassShare;
   }
 
   /** The owner's next waiter comes after those of all other owners. */
   #enter(waiting: Waiting): void {
     const { bytes, owner } = waiting;
-    const queue = this.#queues.get(waiting.queue)!;
+    const queues = this.#groups.get(waiting.group)!;
     this.#dequeue(waiting);
-    if (this.#queues.delete(waiting.queue)) this.#queues.set(waiting.queue, queue);
+    moveToEnd(queues, waiting.queue);
+    moveToEnd(this.#groups, waiting.group);
     this.#add(bytes, owner);
     waiting.admitted();
   }
 
   #dequeue(waiting: Waiting): void {
-    const queue = this.#queues.get(waiting.queue)!;
+    const queues = this.#groups.get(waiting.group)!;
+    const queue = queues.get(waiting.queue)!;
     queue.delete(waiting);
-    if (queue.size === 0) this.#queues.delete(waiting.queue);
+    if (queue.size === 0) queues.delete(waiting.queue);
+    if (queues.size === 0) this.#groups.delete(waiting.group);
     this.#waitingCount--;
   }
 
   #add(bytes: number, owner: string | undefined): void {
     this.#usedBytes += bytes;
-    if (owner === undefined) return;
-    const heldBytes = this.heldBy(owner) + bytes;
-    if (heldBytes === 0) this.#heldBytes.delete(owner);
-    else this.#heldBytes.set(owner, heldBytes);
+    for (let name = owner; name !== undefined; name = groupOfOwner(name)) {
+      const heldBytes = this.heldBy(name) + bytes;
+      if (heldBytes === 0) this.#heldBytes.delete(name);
+      else this.#heldBytes.set(name, heldBytes);
+    }
   }
+}
+
+function groupOfQueue(queue: QueueName): QueueName {
+  return typeof queue === "string" ? (groupOfOwner(queue) ?? queue) : queue;
+}
+
+function moveToEnd<Value>(map: Map<QueueName, Value>, key: QueueName): void {
+  const value = map.get(key);
+  if (value === undefined) return;
+  map.delete(key);
+  map.set(key, value);
 }
 
 /**

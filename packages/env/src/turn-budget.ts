@@ -1,5 +1,6 @@
 import { type Clock } from "./clock.ts";
 import { ManyFields } from "./many-fields.ts";
+import { SubjectTurns } from "./subjects.ts";
 
 /** How long a turn may last before remaining work waits for the next one, so that other connections are served. */
 export const TURN_BUDGET_MS = 5;
@@ -26,6 +27,9 @@ const CALLBACKS_MAX = 128;
  * 4. Owners resume in round-robin order, and the tasks of one owner take its turns. A hundred scans of one tenant so get as
  *    much time as one scan of another. A task has the owner that was set last in its turn, and keeps it while it waits here.
  *    After a wait for anything else, such as a page, it may have none or another, which costs fairness and nothing more.
+ * 5. The subjects of a group take that group's turns in round-robin order. See subjects.ts.
+ * 6. A resumed task that waits again leaves no owner behind. Work that goes on next, such as a commit
+ *    whose sync has ended, would otherwise inherit that owner, and wait behind all of its tasks.
  *
  * In a simulation, computation takes no time, so work is never interrupted.
  *
@@ -46,6 +50,8 @@ export class TurnBudget extends ManyFields {
   readonly #goingOn: Queues = new Map();
   /** The number of those tasks. Each of the first `CALLBACKS_MAX` has a deferred call of `#admit`. */
   #waitingCount = 0;
+  /** The owner of the task that resumed last, until that task waits again or the turn ends. */
+  #resumedOwner: object | undefined;
   /** Whether a task resumed in this turn. */
   #hasGoneOn = false;
   /** Whether short work ran at the end of this turn. */
@@ -82,6 +88,7 @@ export class TurnBudget extends ManyFields {
       this.#clock.defer(() => {
         this.#startMs = undefined;
         this.owner = undefined;
+        this.#resumedOwner = undefined;
         this.#hasGoneOn = false;
         this.#isShort = false;
         this.#isLeftOut = undefined;
@@ -126,11 +133,14 @@ export class TurnBudget extends ManyFields {
 
   #queue(queues: Queues, queue: object | undefined): Promise<void> {
     const owner = queue ?? this.owner;
-    const waiting = queues.get(queue) ?? [];
-    queues.set(queue, waiting);
+    const waiting =
+      queue instanceof SubjectTurns ? tasksOfSubject(queues, queue) : tasksOf(queues, queue);
+    if (this.owner === this.#resumedOwner) this.owner = undefined;
+    this.#resumedOwner = undefined;
     return new Promise((resolve) => {
       waiting.push(() => {
         this.owner = owner;
+        this.#resumedOwner = owner;
         resolve();
       });
       if (++this.#waitingCount <= CALLBACKS_MAX) this.#clock.defer(this.#admit);
@@ -179,15 +189,34 @@ export class TurnBudget extends ManyFields {
   }
 }
 
-/** In the order of their turns. No queue is empty. */
-type Queues = Map<object | undefined, (() => void)[]>;
+type Tasks = (() => void)[];
+
+/**
+ * The tasks of each owner, and under the name of a group the queues of its subjects, in the order
+ * of their turns. No entry is empty.
+ */
+type Queues = Map<object | string | undefined, Tasks | Queues>;
+
+function tasksOf(queues: Queues, owner: object | string | undefined): Tasks {
+  let tasks = queues.get(owner) as Tasks | undefined;
+  if (tasks === undefined) queues.set(owner, (tasks = []));
+  return tasks;
+}
+
+function tasksOfSubject(queues: Queues, { name, group }: SubjectTurns): Tasks {
+  let subjects = queues.get(group) as Queues | undefined;
+  if (subjects === undefined) queues.set(group, (subjects = new Map()));
+  return tasksOf(subjects, name);
+}
 
 /** The first task of the first queue, which then goes to the end. */
 function takeNext(queues: Queues): (() => void) | undefined {
   for (const [owner, waiting] of queues) {
     queues.delete(owner);
-    if (waiting.length > 1) queues.set(owner, waiting);
-    return waiting.shift();
+    const hasSubjects = waiting instanceof Map;
+    const next = hasSubjects ? takeNext(waiting) : waiting.shift();
+    if ((hasSubjects ? waiting.size : waiting.length) > 0) queues.set(owner, waiting);
+    return next;
   }
   return undefined;
 }

@@ -1,5 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { type Clock, TurnBudget } from "../src/index.ts";
+import { SubjectTurns } from "../src/subjects.ts";
 
 /** A clock that stands still, and turns that end when told. */
 class ManualClock implements Clock {
@@ -178,6 +179,50 @@ test("owners take turns, however many tasks each has", async () => {
   while (loud.slices + quiet.slices < 20) await clock.endTurnSlowly();
 
   expect([loud.slices, quiet.slices]).toEqual([10, 10]);
+});
+
+test("subjects share the turns of their group equally, however many tasks each has", async () => {
+  const clock = new ManualClock();
+  const budget = new TurnBudget(clock, 5);
+  const slices = { ada: 0, bob: 0, app: 0 };
+  const workFor = async (name: keyof typeof slices): Promise<void> => {
+    budget.owner = name === "app" ? slices : new SubjectTurns(name, "the issuer");
+    for (;;) {
+      await budget.wait();
+      slices[name]++;
+      clock.nowMs += 6;
+    }
+  };
+  budget.isSpent();
+  clock.nowMs = 6;
+
+  for (const name of ["bob", "bob", "bob", "bob", "ada", "app"] as const) void workFor(name);
+  while (slices.ada + slices.bob + slices.app < 20) await clock.endTurnSlowly();
+
+  expect(slices).toEqual({ ada: 5, bob: 5, app: 10 });
+});
+
+test("a resumed task that waits again does not pass its owner on to the next work", async () => {
+  const clock = new ManualClock();
+  const budget = new TurnBudget(clock, 5);
+  const owner = {};
+  const seen: unknown[] = [];
+  const workForOwner = async (): Promise<void> => {
+    budget.owner = owner;
+    for (;;) {
+      await budget.wait();
+      seen.push(budget.owner);
+      clock.nowMs += 6;
+    }
+  };
+  budget.isSpent();
+  clock.nowMs = 6;
+
+  void workForOwner();
+  while (seen.length < 2) await clock.endTurnSlowly();
+
+  expect(seen.every((each) => each === owner)).toBe(true);
+  expect(budget.owner).toBeUndefined();
 });
 
 test("turns are shorter while several owners have work", () => {

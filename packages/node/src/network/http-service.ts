@@ -16,6 +16,7 @@ import {
   type Trace,
   type UnreadBody,
 } from "@kvs/env";
+import { belongsToOwner } from "@kvs/env/internal";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Untimed } from "./socket-bounds.ts";
 import { headerMap, splitTarget } from "./http-message.ts";
@@ -101,7 +102,8 @@ export class HttpService {
 
   /** As `Listener.cutHttpOf`. */
   cut(owner: string): void {
-    for (const [message, name] of this.#owners) if (name === owner) message.socket.destroy();
+    for (const [message, name] of this.#owners)
+      if (belongsToOwner(name, owner)) message.socket.destroy();
   }
 
   async #serveWithBody(
