@@ -62,6 +62,10 @@ export interface RequestContext {
   readonly memoryBytes?: number | undefined;
   /** The most that a write with `claims` may store outside a transaction. It has no form on the wire. */
   readonly writeBytesMax?: number | undefined;
+  /** Charges the commit of a write or a transaction with `claims` to its caller. It has no form on the wire. */
+  readonly chargeCommit?: CommitCharge | undefined;
+  /** The longest time that one run of a live query may take, even if no poll waits for it. It has no form on the wire. */
+  readonly liveRunMsMax?: number | undefined;
   /** The memory that the query shares with others of its caller. It has no form on the wire. */
   readonly memoryQuota?: MemoryQuota | undefined;
   /** What a write in parts or the build of an index asks between its commits. It has no form on the wire. */
@@ -110,6 +114,13 @@ export interface RequestContext {
   readonly hold?: (() => () => void) | undefined;
 }
 
+/**
+ * Calls `commit`, which writes so many bytes, once the caller's write budget allows it.
+ *
+ * @throws {KvsError} `QUOTA_EXCEEDED`, or the reason of the request's `kill`, without calling `commit`.
+ */
+type CommitCharge = <T>(bytes: number, commit: () => Promise<T>) => Promise<T>;
+
 /** Lets a gateway make entity tags, and check a condition atomically with its write. */
 export interface RowWitness {
   /**
@@ -139,6 +150,8 @@ export interface MemoryQuota extends ShareOwned {
   require(bytes: number): void;
   /** Counts bytes whether they fit or not. A negative number gives them back. */
   add(bytes: number): void;
+  /** Makes the quota's subject the `TurnBudget.owner` of the running work. Absent for other owners. */
+  readonly takeTurn?: (() => void) | undefined;
 }
 
 export interface OwnedQuota extends MemoryQuota {

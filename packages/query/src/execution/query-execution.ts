@@ -27,7 +27,12 @@ import { planForSource } from "../indexes/series/sorted-meta.ts";
 import { PAUSE_WORK } from "../language/element-stack.ts";
 import { type FilterNode, isChangedByPlain } from "../language/filter/filter-node.ts";
 import { geoTestsAt } from "../language/filter/geo-test.ts";
-import { AT_ONCE_WORK_MAX, SlicedFilter, costOf } from "../language/filter/sliced-filter.ts";
+import {
+  AT_ONCE_WORK_MAX,
+  SlicedFilter,
+  WHOLE_DOCUMENT_COST,
+  costOf,
+} from "../language/filter/sliced-filter.ts";
 import { NO_COLLECTION } from "../plans/describe-plan.ts";
 import { DocumentSearch, type Need } from "../plans/document-search.ts";
 import { type Step, type Sink } from "../plans/plan-reader.ts";
@@ -171,6 +176,7 @@ export class QueryExecution extends ManyFields implements Turns {
   wait(): Promise<void> | undefined {
     this.#check();
     this.#unpaused = 0;
+    this.#source.sortSpace.quota?.takeTurn?.();
     return this.#source.turns.wait();
   }
 
@@ -483,6 +489,7 @@ export class QueryExecution extends ManyFields implements Turns {
     if (this.plan.lists.length > 0) await finish(this.#index());
     const { names, testCost, decoding } = this.plan;
     const { turns } = this.#source;
+    const atOnceWorkMax = this.#atOnceWorkMax;
     const found: Match[] = [];
     for (const document of documents) {
       const { data } = document;
@@ -491,7 +498,7 @@ export class QueryExecution extends ManyFields implements Turns {
       if (isShort && work > AT_ONCE_WORK_MAX && decoding !== "whole")
         work = testedBytesOf(document, names) * testCost;
       const match =
-        isShort && work <= AT_ONCE_WORK_MAX
+        isShort && work <= atOnceWorkMax
           ? this.#testShort(document)
           : await this.#testLong(document);
       if (match !== undefined) found.push(match);
@@ -500,6 +507,15 @@ export class QueryExecution extends ManyFields implements Turns {
       if (this.#unpaused >= PAUSE_WORK) await this.wait();
     }
     return found;
+  }
+
+  /**
+   * The most work for a test that does not pause. One `$expr` may take a tenth of a second on the
+   * shortest document, and a filter may have many. So the query of a subject pauses before each.
+   */
+  get #atOnceWorkMax(): number {
+    if (this.plan.testCost < WHOLE_DOCUMENT_COST) return AT_ONCE_WORK_MAX;
+    return this.#source.sortSpace.quota?.takeTurn === undefined ? AT_ONCE_WORK_MAX : -1;
   }
 
   /** The shortcut `short-document`: as `#testLong`, without the promises that each scanned document would pay for. */
@@ -562,7 +578,7 @@ export class QueryExecution extends ManyFields implements Turns {
   /** @param part The filter of the plan, or some of its conditions. */
   #matches(part: FilterNode, members: AnyDocument, bytes: number): Soon<boolean> {
     const { filter, matches, testCost, collation, scope } = this.plan;
-    if (part === filter && bytes * testCost <= AT_ONCE_WORK_MAX) return matches(members);
+    if (part === filter && bytes * testCost <= this.#atOnceWorkMax) return matches(members);
     if (this.#sliced === undefined) {
       const paths = this.#isGivenDocuments ? [] : (this.#search?.validShapePaths ?? []);
       this.#sliced = new SlicedFilter(this, collation, scope, geoTestsAt(paths, filter));

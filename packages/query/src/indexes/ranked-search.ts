@@ -93,6 +93,8 @@ export interface RankedFilter {
   readonly isCollated: boolean;
   /** For the predicate that a serializable search notes. It is `undefined` if every document counts as matching. */
   readonly rowFilter: RowFilter | undefined;
+  /** Whether the caller's rule hides a document, which then never matches. Absent without a rule. */
+  readonly isHidden?: ((document: StoredDocument) => Promise<boolean>) | undefined;
 
   /** Those of the documents that match, in their order. They are the same objects. */
   matching(documents: readonly StoredDocument[]): Promise<StoredDocument[]>;

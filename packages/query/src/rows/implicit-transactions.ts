@@ -219,10 +219,12 @@ export class ImplicitTransactions {
 
 async function commit(
   transaction: Transaction,
-  { write, witness, onCommit }: RequestContext,
+  { write, witness, onCommit, chargeCommit }: RequestContext,
 ): Promise<void> {
   const { hasWrites } = transaction;
-  const { version } = await transaction.commit(write);
+  const { version } = await (hasWrites && chargeCommit !== undefined
+    ? chargeCommit(transaction.writtenBytes, () => transaction.commit(write))
+    : transaction.commit(write));
   witness?.committed(version);
   if (hasWrites) onCommit?.(version);
 }

@@ -27,6 +27,7 @@ import {
   type VersionedValue,
   type CatalogDependency,
   type WriteCall,
+  type Transaction,
 } from "@kvs/txn";
 import { type SlowQueryTable } from "./slow-query-table.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
@@ -141,6 +142,8 @@ export interface StoreAccess extends CommonAccess {
 export interface TransactionAccess extends CommonAccess {
   readonly type: "transaction";
   readonly transactionId: string;
+  /** The transaction's owner and state. It is the same object for all its requests. */
+  readonly writer: Pick<Transaction, "shareOwner" | "isOpen" | "isDecided">;
   /** Whether `atomically` has begun the transaction for one request. */
   readonly isImplicit: boolean;
   readonly isReadOnly: boolean;

@@ -69,6 +69,10 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
     this.#isOfOneMoment = isolation !== "read-committed";
   }
 
+  get writer(): TransactionAccess["writer"] {
+    return this.#transaction;
+  }
+
   get transactionId(): string {
     return this.#transaction.id;
   }
@@ -266,6 +270,7 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
     const { clock, random, uuids, budget, sortSpace, publishedTs } = this;
     return {
       type: "transaction",
+      writer: this.writer,
       clock,
       random,
       timeZones: this.timeZones,

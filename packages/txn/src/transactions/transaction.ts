@@ -157,6 +157,11 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     return this.#state === "committing";
   }
 
+  /** Internal to KVS. The size of its writes, as `writeBytesMax` counts it. */
+  get writtenBytes(): number {
+    return this.#writes.sizeBytes;
+  }
+
   get hasWrites(): boolean {
     return this.#writes.size > 0;
   }

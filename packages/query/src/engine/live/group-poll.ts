@@ -326,10 +326,13 @@ function hasSameRule({ admission, lookups }: Member, fromTs: Timestamp, toTs: Ti
   );
 }
 
-/** Rule 5. Errors of memory and of lookups quote no document. */
+/** Rule 5. Errors of memory, of the time limit and of lookups quote no document. */
 function requireOpen({ query, admission, lookups }: Member): void {
   for (const { closed } of lookups) throwIfCanceled(closed);
-  if (admission === undefined || isKvsError(query.closed.reason, "MEMORY_LIMIT"))
+  if (
+    admission === undefined ||
+    isKvsError(query.closed.reason, "MEMORY_LIMIT", "OPERATION_KILLED")
+  )
     throwIfCanceled(query.closed);
 }
 

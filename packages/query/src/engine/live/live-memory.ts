@@ -1,4 +1,5 @@
 import { KvsError, MemoryBudget } from "@kvs/env";
+import { SUBJECT_SHARE, groupOfOwner } from "@kvs/env/internal";
 
 /** Of a server's memory for requests. Live queries hold theirs for long, so most of it stays for others. */
 const SHARE = 1 / 4;
@@ -34,6 +35,16 @@ export class LiveMemory {
     return this.#held.usedBytes;
   }
 
+  heldBy(owner: string): number {
+    return this.#held.heldBy(owner);
+  }
+
+  /** Counts bytes that are taken already for another owner. */
+  move(bytes: number, from: string, to: string): void {
+    this.#held.give(bytes, from);
+    this.#held.charge(bytes, to);
+  }
+
   /** @param isNew Whether the query has given no result yet. */
   hasRoom(bytes: number, isNew: boolean, owner: string | undefined): boolean {
     const held = this.#held;
@@ -62,6 +73,11 @@ export class LiveMemory {
   }
 
   #newShareOf(owner: string): number {
+    const group = groupOfOwner(owner);
+    if (group !== undefined) {
+      const leftBytes = this.#newShareOf(group) - this.heldBy(group) + this.heldBy(owner);
+      return Math.floor(SUBJECT_SHARE * Math.max(0, leftBytes));
+    }
     const othersBytes = this.#held.usedBytes - this.#held.heldBy(owner);
     return Math.floor(NEW_SHARE * Math.max(0, this.#limitBytes - othersBytes));
   }

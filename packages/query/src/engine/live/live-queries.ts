@@ -22,6 +22,7 @@ import {
   scheduleUpkeep,
   throwIfCanceled,
 } from "@kvs/env";
+import { belongsToOwner, groupOfOwner } from "@kvs/env/internal";
 import {
   Encoded,
   LIVE_WAIT_MS,
@@ -36,7 +37,6 @@ import {
   polledQueries,
   protocolError,
   queryDocument,
-  type MemoryLimits,
   type OwnedQuota,
 } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
@@ -45,6 +45,7 @@ import { type SpaceList } from "../../indexes/space-list.ts";
 import { queryError } from "../../language/query-error.ts";
 import { type RowSource, type RowStore } from "../../rows/row-store.ts";
 import { CommitFeed } from "./commit-feed.ts";
+import { DeliveryTime } from "./delivery-time.ts";
 import { GroupPoll, type GroupPollDependencies } from "./group-poll.ts";
 import { LiveCollection, type LiveCollectionDependencies } from "./live-collection.ts";
 import { LiveMemory } from "./live-memory.ts";
@@ -83,6 +84,7 @@ export class LiveQueries {
         this.#forget(KEPT_SHORTLY_MS, Infinity, owner),
       ),
       runs: new MemoryBudget(RUNS_AT_ONCE),
+      deliveryTime: new DeliveryTime(rows.clock),
       onRerun: () => void this.#rerunCount++,
       onClosed: (query) => this.#remove(query),
     };
@@ -161,13 +163,13 @@ export class LiveQueries {
   }
 
   /**
-   * Callers with different limits of memory share no query, so that each is held to its own. Accounts with equal limits do, and
-   * the query counts towards the shares of the one that asked first.
+   * Callers with different limits of memory or time share no query, so that each is held to its own. Accounts with equal limits do,
+   * and the query counts towards the shares of the one that asked first. For subjects, see `LiveQuery.offerTo`.
    */
   #queryOf(
     database: string,
     request: QueryFields,
-    { memoryBytes, memoryQuota }: MemoryLimits,
+    { memoryBytes, memoryQuota, liveRunMsMax: runMsMax }: RequestContext,
     rule?: LiveRule,
   ): LiveQuery {
     if (this.#closedFor !== undefined) throw this.#closedFor;
@@ -175,13 +177,14 @@ export class LiveQueries {
     const encoded = encodedQuery(request.query);
     const name = JSON.stringify([database, request.collection]);
     const quota: OwnedQuota | undefined = memoryQuota;
-    const hasQuota = quota !== undefined && quota.isShareOnly !== true;
-    const key = `${name}${memoryBytes ?? ""}${rule?.key ?? ""}${hasQuota ? ";" : ":"}${textOfBytes(encoded)}`;
+    const key = `${name}${limitsKey(memoryBytes, runMsMax, quota)}${rule?.key ?? ""}:${textOfBytes(encoded)}`;
     const known = this.#queries.get(key);
+    known?.offerTo({ memoryBytes, memoryQuota });
     if (known !== undefined) return known;
+    const owner = quota?.shareOwner;
     const collection =
       this.#collections.get(name) ??
-      this.#addCollection(name, database, request.collection, quota?.shareOwner);
+      this.#addCollection(name, database, request.collection, groupOfOwner(owner) ?? owner);
     const token = [0, 1, 2].map(() => this.#random.nextUint32().toString(36)).join("-");
     const options = {
       key,
@@ -190,6 +193,7 @@ export class LiveQueries {
       encoded: encoded.slice(),
       rule,
       limits: { memoryBytes, memoryQuota },
+      runMsMax,
     };
     const query = new LiveQuery(this.#deps, options);
     this.#queries.set(key, query);
@@ -229,6 +233,7 @@ export class LiveQueries {
     const { clock, publishedTs } = this.#deps.rows;
     this.#sweep = scheduleUpkeep(clock, KEPT_MS, () => {
       this.#forget(KEPT_MS, publishedTs);
+      this.#deps.deliveryTime.sweep();
       if (this.#queries.size > 0) this.#scheduleSweep();
     });
   }
@@ -236,12 +241,24 @@ export class LiveQueries {
   /** Closes the queries that have had no poll for so long. The others forget their steps up to a version. */
   #forget(idleMs: number, untilTs: Timestamp, owner?: string): void {
     const nowMs = this.#deps.rows.clock.monotonicMs();
+    const group = groupOfOwner(owner);
     for (const query of this.#queries.values()) {
-      if (owner !== undefined && query.owner !== owner) continue;
+      // What the other subjects of a group give back also enlarges the share of this one.
+      if (owner !== undefined && !belongsToOwner(query.owner, group ?? owner)) continue;
       if (query.waiting.size === 0 && nowMs - query.polledAtMs >= idleMs) query.close();
-      else query.forgetSteps(untilTs);
+      else if (group === undefined || query.owner === owner) query.forgetSteps(untilTs);
     }
   }
+}
+
+/** The part of a query's key that differs between callers with different limits. */
+function limitsKey(
+  memoryBytes: number | undefined,
+  runMsMax: number | undefined,
+  quota: OwnedQuota | undefined,
+): string {
+  const hasQuota = quota !== undefined && quota.isShareOnly !== true;
+  return `${memoryBytes ?? ""},${runMsMax ?? ""}${hasQuota ? ";" : ""}`;
 }
 
 function encodedQuery(query: LiveRequest["query"]): Uint8Array {

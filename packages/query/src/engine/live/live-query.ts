@@ -9,6 +9,7 @@
  * 2. A run reads one snapshot. The commits that are delivered meanwhile wait, and are applied afterwards.
  * 3. Each commit that changes the result is one step of the history. A later run is one step for all that it has passed.
  * 4. A document for which the filter throws only leads to a run, which fails as a fresh query does. Then the query is closed.
+ * 5. A run that exceeds its time limit closes the query, whether or not a poll still waits for it.
  */
 import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
 import {
@@ -23,6 +24,7 @@ import {
   sleep,
   throwIfCanceled,
 } from "@kvs/env";
+import { groupOfOwner } from "@kvs/env/internal";
 import {
   type FindQuery,
   type LiveAnswer,
@@ -45,6 +47,7 @@ import { type RowView } from "../../rows/row-access.ts";
 import { type RowStore } from "../../rows/row-store.ts";
 import { rowKey, sequenceOf } from "../../rows/rows.ts";
 import { type CollectionCommit, type CommitFeed } from "./commit-feed.ts";
+import { type DeliveryTime } from "./delivery-time.ts";
 import {
   type DocumentChange,
   type LiveCollection,
@@ -62,6 +65,8 @@ import { comparePlaces } from "./result-order.ts";
 const PAUSE_FACTOR = 4;
 /** The least pause of a query that runs again for each change. */
 const RERUN_PAUSE_MS = 50;
+/** A query with a time limit does not begin its first run once it has had no poll for so long. */
+const ABANDONED_MS = 1000;
 /** About what a query takes without documents, and for each byte of its encoded form. */
 const QUERY_BYTES = 4096;
 const QUERY_BYTE_FACTOR = 16;
@@ -72,6 +77,7 @@ export interface LiveQueryDependencies {
   readonly memory: LiveMemory;
   /** Each run takes 1 of it. */
   readonly runs: MemoryBudget;
+  readonly deliveryTime: DeliveryTime;
   readonly onRerun: () => void;
   readonly onClosed: (query: LiveQuery) => void;
 }
@@ -84,6 +90,8 @@ export interface LiveQueryOptions {
   readonly encoded: Uint8Array;
   readonly rule: LiveRule | undefined;
   readonly limits: MemoryLimits;
+  /** As `RequestContext.liveRunMsMax`. */
+  readonly runMsMax?: number | undefined;
 }
 
 interface SharedRead {
@@ -104,9 +112,11 @@ export class LiveQuery extends ManyFields {
   /** When a poll last began or ended. */
   polledAtMs = 0;
   readonly #deps: LiveQueryDependencies;
-  readonly #options: LiveQueryOptions;
+  #options: LiveQueryOptions;
+  /** Ends the wait for a run under the former owner, when the query gets another. */
+  #ownerChange: CancelSource | undefined;
   readonly #closing = new CancelSource();
-  readonly #source: DocumentSource;
+  #source: DocumentSource;
   readonly #resultBytesMax: number;
   #state: "waiting" | "running" | "following" | "closed" = "waiting";
   #result: LiveResult | undefined;
@@ -172,6 +182,27 @@ export class LiveQuery extends ManyFields {
   /** Runs the query, as soon as its pause is over and there is room for another run. */
   start(): void {
     void this.#run().catch((error: unknown) => this.#fail(error));
+  }
+
+  /**
+   * Makes a reader the owner if the present owner is a subject that uses more of its shares. A subject
+   * could otherwise open a popular query first, and starve it by filling its own shares.
+   */
+  offerTo(limits: MemoryLimits): void {
+    const { runs, memory } = this.#deps;
+    const from = this.owner;
+    const to = limits.memoryQuota?.shareOwner;
+    if (to === undefined || from === to || groupOfOwner(from) === undefined) return;
+    const bytes = this.#chargedBytes;
+    const moreRuns = runs.heldBy(from!) - runs.heldBy(to);
+    const holdsMore = memory.heldBy(from!) > memory.heldBy(to) + bytes;
+    if (moreRuns < 0 || !(holdsMore || (moreRuns > 0 && this.#state === "waiting"))) return;
+    memory.move(bytes, from!, to);
+    this.#source.sortSpace.quota!.add(-bytes);
+    limits.memoryQuota!.add(bytes);
+    this.#options = { ...this.#options, limits };
+    this.#source = { ...this.collection.source(limits), kill: this.closed };
+    this.#ownerChange?.cancel();
   }
 
   close(reason?: KvsError): void {
@@ -244,7 +275,8 @@ export class LiveQuery extends ManyFields {
     signal: CancelSignal | undefined,
   ): Promise<readonly LiveDocument[]> {
     const { runs, onRerun } = this.#deps;
-    await runs.take(1, signal, this.owner);
+    const { owner } = this;
+    await runs.take(1, signal, owner);
     const copy = new LiveQuery({ ...this.#deps, onClosed: () => undefined }, this.#options);
     const close = (): void => copy.close();
     signal?.addEventListener("abort", close);
@@ -256,7 +288,7 @@ export class LiveQuery extends ManyFields {
     } finally {
       signal?.removeEventListener("abort", close);
       close();
-      runs.give(1, this.owner);
+      runs.give(1, owner);
     }
   }
 
@@ -309,7 +341,7 @@ export class LiveQuery extends ManyFields {
 
   /** Takes one row of a commit. Readers see it after `endCommit`. */
   applyChange(commit: CollectionCommit, change: DocumentChange): Promise<void> | undefined {
-    return this.#follows(commit) ? this.#apply(commit, change) : undefined;
+    return this.#follows(commit) ? this.#applyInTime(commit, change) : undefined;
   }
 
   endCommit(commit: CollectionCommit): void {
@@ -323,6 +355,17 @@ export class LiveQuery extends ManyFields {
   /** A run may have read a snapshot that is newer than the commits that are still being delivered. */
   #follows({ timestamp }: CollectionCommit): boolean {
     return this.#state === "following" && timestamp > this.#version;
+  }
+
+  /** Runs again in place of a change for which its subject has no time left. */
+  #applyInTime(commit: CollectionCommit, change: DocumentChange): Promise<void> {
+    const { owner } = this;
+    if (groupOfOwner(owner) === undefined) return this.#apply(commit, change);
+    const result = this.#result;
+    const giveUp = (): void => {
+      if (result === this.#result) this.#runAgain(commit);
+    };
+    return this.#deps.deliveryTime.spend(owner!, () => this.#apply(commit, change), giveUp);
   }
 
   async #apply(commit: CollectionCommit, { key, document }: DocumentChange): Promise<void> {
@@ -375,14 +418,13 @@ export class LiveQuery extends ManyFields {
   }
 
   async #run(): Promise<void> {
-    const { rows, runs } = this.#deps;
-    const { clock } = rows;
+    const { clock } = this.#deps.rows;
     const pauseMs = this.#nextRunMs - clock.monotonicMs();
     if (pauseMs > 0) await sleep(clock, pauseMs, this.closed);
-    await runs.take(1, this.closed, this.owner);
+    const endRun = await this.#beginRun();
     const isFirst = this.#history === undefined;
     const startMs = clock.monotonicMs();
-    const result = await this.#read().finally(() => runs.give(1, this.owner));
+    const result = await this.#read().finally(endRun);
     throwIfCanceled(this.closed);
     const endMs = clock.monotonicMs();
     // The first run is often followed at once by the creation of the collection.
@@ -391,10 +433,48 @@ export class LiveQuery extends ManyFields {
     await this.#catchUp(result);
   }
 
+  /** Waits for room for a run, and starts the timer of rule 5. @returns What to call when the run has ended. */
+  async #beginRun(): Promise<() => void> {
+    const { rows, runs } = this.#deps;
+    const owner = await this.#takeRun();
+    const { runMsMax } = this.#options;
+    if (runMsMax === undefined) return () => runs.give(1, owner);
+    const isIdle = rows.clock.monotonicMs() - this.polledAtMs >= ABANDONED_MS;
+    if (this.isStarting && this.waiting.size === 0 && isIdle) this.close();
+    const timer = rows.clock.schedule(runMsMax, () => this.close(runTooSlow(runMsMax)));
+    return () => {
+      timer.cancel();
+      runs.give(1, owner);
+    };
+  }
+
+  /** @returns The owner under which it has taken the room. */
+  async #takeRun(): Promise<string | undefined> {
+    for (;;) {
+      const { owner } = this;
+      const change = new CancelSource();
+      this.#ownerChange = change;
+      // A listener that stayed on `closed` would be kept for each run of the query's life.
+      const cancel = (): void => change.cancel();
+      throwIfCanceled(this.closed);
+      this.closed.addEventListener("abort", cancel);
+      try {
+        await this.#deps.runs.take(1, change.signal, owner);
+        return owner;
+      } catch (error) {
+        if (!change.signal.aborted) throw error;
+      } finally {
+        this.closed.removeEventListener("abort", cancel);
+        this.#ownerChange = undefined;
+      }
+    }
+  }
+
   async #plan(): Promise<QueryPlan> {
     const { encoded, rule } = this.#options;
     const { budget } = this.#deps.rows;
     await budget.begin();
+    this.#source.sortSpace.quota?.takeTurn?.();
     this.#charge();
     const query = await decodeQueryInTurns(encoded, budget);
     const given = planOf(query);
@@ -472,7 +552,7 @@ export class LiveQuery extends ManyFields {
       if (commit.timestamp <= this.#version) continue;
       if (commit.rows === undefined) return this.#runAgain(commit);
       for (const row of commit.rows) {
-        await this.#apply(commit, changeOf(row));
+        await this.#applyInTime(commit, changeOf(row));
         await this.#deps.rows.budget.wait();
         if (result !== this.#result) return;
       }
@@ -576,6 +656,11 @@ function changingIn(value: DocumentValue | undefined): string | undefined {
     if (name !== undefined) return name;
   }
   return undefined;
+}
+
+function runTooSlow(limitMs: number): KvsError {
+  const message = `one run of a ruled caller's live query may take ${limitMs} ms; add an index, ask for less, or raise limits.ruled.query_time`;
+  return protocolError("OPERATION_KILLED", message);
 }
 
 function resultTooLarge(limitBytes: number): KvsError {

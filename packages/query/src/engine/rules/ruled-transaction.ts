@@ -50,7 +50,10 @@ export function ruledTransaction({
     if (!skipsRules) requireUnderRules(request);
     if (scope === "transaction") {
       const run = (): unknown => local.execute(request, { ...given, claims: undefined });
-      if (request.type === "commit") transaction.isCommitDue = true;
+      if (request.type === "commit") {
+        transaction.isCommitDue = true;
+        return inOrder(() => commitCharged(transaction, given, run));
+      }
       return request.type === "rollback" && !transaction.isCommitDue ? run() : inOrder(run);
     }
     const start = (): unknown => {
@@ -66,4 +69,23 @@ export function ruledTransaction({
     } satisfies Batches<unknown>;
   };
   return new PassedTransaction(local, execute as Executor["execute"]);
+}
+
+/** Commits within the caller's write budget. A commit that the budget refuses ends the transaction, like any other. */
+async function commitCharged(
+  transaction: Transaction,
+  { chargeCommit }: RequestContext,
+  commit: () => unknown,
+): Promise<unknown> {
+  if (chargeCommit === undefined || !transaction.isOpen || !transaction.hasWrites) return commit();
+  let isAllowed = false;
+  try {
+    return await chargeCommit(transaction.writtenBytes, async () => {
+      isAllowed = true;
+      return commit();
+    });
+  } catch (error) {
+    if (!isAllowed) await transaction.rollback();
+    throw error;
+  }
 }

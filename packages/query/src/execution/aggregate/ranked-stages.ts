@@ -277,6 +277,7 @@ class StageFilter implements RankedFilter {
   readonly node: RankedFilter["node"];
   readonly isCollated: boolean;
   readonly rowFilter: RankedFilter["rowFilter"];
+  readonly isHidden: RankedFilter["isHidden"];
   readonly #plan: QueryPlan;
   readonly #deps: FilterDependencies;
   readonly #tests: QueryExecution;
@@ -289,6 +290,12 @@ class StageFilter implements RankedFilter {
     this.#plan = plan;
     this.#deps = deps;
     this.#tests = new QueryExecution(plan, run.noSource, false);
+    const { rule } = deps.source;
+    let ruleTests: QueryExecution | undefined;
+    this.isHidden =
+      rule &&
+      (async (document) =>
+        !(await (ruleTests ??= new QueryExecution(rule, run.noSource, false)).matches(document)));
   }
 
   matching(documents: readonly StoredDocument[]): Promise<StoredDocument[]> {

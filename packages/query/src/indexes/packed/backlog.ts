@@ -10,9 +10,14 @@ import {
   isPendingKey,
   pendingKey,
 } from "./pending-rows.ts";
+import { SubjectBacklogs, type SubjectWriter } from "./subject-backlogs.ts";
 
 /** Writers fill one slice while the packer packs another. More would only make queries slower. */
 const SLICES_MAX = 2;
+/** A subject waits while it has so much pending itself. The searches of all users analyze what is pending. */
+const SUBJECT_SLICES_MAX = 1 / 8;
+/** How often a waiting subject checks whether a transaction has ended. No step of the packer follows a rollback. */
+const SUBJECT_POLL_MS = 100;
 /** A writer gives up when the packer has failed for so long, or when it has itself waited for so long. */
 const FAILING_MS_MAX = 3000;
 const WAIT_MS_MAX = 60_000;
@@ -81,6 +86,10 @@ export class Backlog {
   /** What the packer's latest snapshot had and it has not packed, and what was committed since. */
   #counted: Amount = NOTHING;
   #added: Amount = NOTHING;
+  /** All documents that `add` has counted. */
+  #committedCount = 0;
+  /** Made at the first write of a subject. */
+  #subjects: SubjectBacklogs | undefined;
   #failure: { readonly error: KvsError; readonly sinceMs: number } | undefined;
   /** Settles when the packer has ended a step. */
   #step: PromiseWithResolvers<void> | undefined;
@@ -99,12 +108,17 @@ export class Backlog {
 
   /** Whether so many slices are pending. */
   fills(slices: number): boolean {
-    const { documents, bytes } = this.amount;
+    return this.#reaches(this.amount, slices);
+  }
+
+  #reaches({ documents, bytes }: Amount, slices: number): boolean {
     return documents >= slices * this.#slice.documents || bytes >= slices * this.#slice.bytes;
   }
 
   add(amount: Amount): void {
+    this.#advanceSubjects();
     this.#added = sum(this.#added, amount);
+    this.#committedCount += amount.documents;
     this.#onGrowth();
   }
 
@@ -134,6 +148,11 @@ export class Backlog {
   endStep(error?: unknown): void {
     const sinceMs = this.#failure?.sinceMs ?? this.#clock.monotonicMs();
     this.#failure = isKvsError(error) ? { error, sinceMs } : undefined;
+    this.#advanceSubjects();
+    this.#wakeWriters();
+  }
+
+  #wakeWriters(): void {
     this.#step?.resolve();
     this.#step = undefined;
   }
@@ -152,23 +171,59 @@ export class Backlog {
    * @throws {KvsError} `TXN_OVERLOADED` (retryable); `DISK_FULL`.
    */
   untilRoom(onlyDeletes: boolean): Promise<void> | undefined {
-    return this.#isFull() ? this.#wait(onlyDeletes) : undefined;
+    return this.#isFull() ? this.#wait(onlyDeletes, () => this.#isFull()) : undefined;
   }
 
+  /**
+   * As `untilRoom`, for a subject, which also waits while it has much pending itself. The wait ends
+   * with the writer's transaction.
+   *
+   * @param amount What the write adds.
+   */
+  async admitSubject(writer: SubjectWriter, amount: Amount, onlyDeletes: boolean): Promise<void> {
+    const subjects = (this.#subjects ??= new SubjectBacklogs());
+    const mustWait = (): boolean => {
+      if (this.#isReleased || !writer.isOpen) return false;
+      this.#advanceSubjects();
+      return this.#reaches(subjects.pendingBeside(writer), SUBJECT_SLICES_MAX) || this.#isFull();
+    };
+    // Another transaction of the subject may have been admitted in the same turn.
+    while (mustWait()) {
+      await this.#wait(onlyDeletes, mustWait, SUBJECT_POLL_MS);
+      if (onlyDeletes) break;
+    }
+    subjects.add(writer, amount);
+  }
+
+  #advanceSubjects(): void {
+    this.#subjects?.advance(this.#committedCount, this.amount.documents);
+  }
+
+  /** One write of a subject may fill the backlog alone. That subject waits, so the others need not. */
   #isFull(): boolean {
-    return !this.#isReleased && this.fills(SLICES_MAX);
+    if (this.#isReleased || !this.fills(SLICES_MAX)) return false;
+    if (this.#subjects === undefined) return true;
+    this.#advanceSubjects();
+    return this.#reaches(this.#subjects.withoutLargest(this.amount), SLICES_MAX);
   }
 
-  async #wait(onlyDeletes: boolean): Promise<void> {
+  /** @param pollMs Checks `mustWait` so often, and not only after each step of the packer. */
+  async #wait(onlyDeletes: boolean, mustWait: () => boolean, pollMs?: number): Promise<void> {
     const late = Promise.withResolvers<"late">();
     const timer = this.#clock.schedule(WAIT_MS_MAX, () => late.resolve("late"));
     try {
-      while (this.#isFull()) {
+      while (mustWait()) {
         const { error, sinceMs = Infinity } = this.#failure ?? {};
         if (onlyDeletes && error !== undefined) return;
         if (this.#clock.monotonicMs() - sinceMs >= FAILING_MS_MAX) throw this.#refusal(error);
         this.#step ??= Promise.withResolvers();
-        if ((await Promise.race([this.#step.promise, late.promise])) !== "late") continue;
+        const poll =
+          pollMs === undefined
+            ? undefined
+            : this.#clock.schedule(pollMs, () => this.#wakeWriters());
+        const outcome = await Promise.race([this.#step.promise, late.promise]);
+        poll?.cancel();
+        if (outcome !== "late") continue;
         if (onlyDeletes) return;
         throw this.#refusal(undefined);
       }

@@ -31,6 +31,8 @@ export interface PackedQuery {
   readonly turns: Turns;
   /** The tenant or account whose share of memory it uses for the writes of its transaction. */
   readonly shareOwner?: string | undefined;
+  /** As `RankedFilter.isHidden`. With it, hidden pending documents may count as deleted. */
+  readonly isHidden?: ((document: StoredDocument) => Promise<boolean>) | undefined;
   /** As `RankedContext.onEnd`. With it, the pending documents count as memory for as long as the query keeps them. */
   readonly onEnd?: (release: () => void) => void;
   /**
@@ -66,9 +68,9 @@ export async function openPacked<Derived>(
   const { space } = view;
   const rows = view.rows.readByPredicate?.(predicateOf(space, index, query)) ?? view.rows;
   const moment = (): Timestamp | string | undefined => view.rows.timestamp ?? view.rows.moment?.();
-  const { turns, shareOwner } = query;
+  const { turns, shareOwner, isHidden } = query;
   const shared = view.catalogs.sharedFor(space);
-  const source = { rows, space, index, turns, moment, shared, shareOwner };
+  const source = { rows, space, index, turns, moment, shared, shareOwner, isHidden };
   const pending = await view.catalogs.pending.documentsAt(source);
   query.onEnd?.(view.catalogs.pending.hold(pending, source));
   return {

@@ -8,6 +8,9 @@
  *    row. So two sets of one generation differ only in the ids of the rows that one of them lacks.
  * 3. A derived form holds for as long as its document has the same version. A transaction's own write has no version yet;
  *    the key of its pending row stands for one.
+ *
+ * If most of a large backlog is hidden from a query, the query gets a set of its own, in which the
+ * hidden documents count as deleted. One user's long texts would otherwise slow every user's search.
  */
 import type { MemberNames, Turns } from "@kvs/codec";
 import {
@@ -23,8 +26,8 @@ import {
 import type { Timestamp } from "@kvs/txn";
 import type { QueryMemory } from "../../language/query-memory.ts";
 import { showValue } from "../../language/show-value.ts";
-import { keyOfRow, rowKey } from "../../rows/rows.ts";
-import type { PackedIndex } from "./packed-view.ts";
+import { keyOfRow, rowKey, storedDocument } from "../../rows/rows.ts";
+import type { PackedIndex, PackedQuery } from "./packed-view.ts";
 import type { Shared } from "./packing.ts";
 import {
   type PendingRow,
@@ -64,6 +67,8 @@ const OVERHEAD_BYTES = 256;
 const EMPTY_SET_BYTES = 2048;
 /** Ids or rows between two looks at the clock, where nothing is derived. */
 const SLICE_IDS = 256;
+/** Up to so many bytes of pending documents, sharing one set saves more than leaving hidden documents out. */
+const SHARED_BYTES_MAX: number = 256 << 10;
 
 /**
  * What is pending at one moment. Queries get the same object for as long as neither this nor the kind's rows change, so a
@@ -98,6 +103,7 @@ interface PendingSource<Derived> {
   readonly shared: Shared;
   /** As `PackedQuery.shareOwner`. */
   readonly shareOwner: string | undefined;
+  readonly isHidden?: PackedQuery["isHidden"];
 }
 
 /**
@@ -136,11 +142,17 @@ export class PendingCache {
     // A view whose rows have changed under it may have a transaction's document without its pending row, against rule 2.
     const isSteady = (): boolean => moment !== undefined && source.moment() === moment;
     const cached = this.#setsOf(index.space);
-    const seen = cached.own?.seenAt === moment ? cached.own : cached.committed;
-    if (moment !== undefined && seen?.seenAt === moment) return this.#use(seen);
+    const seen = setSeenAt(cached, moment);
+    if (seen !== undefined && (source.isHidden === undefined || seen.bytes <= FREE_BYTES))
+      return this.#use(seen);
     const generation = generationOf(await rows.read(stateKey(index.space)));
     const pendingRows = await readPendingRows(rows, index.space, source.turns);
     const slot = pendingRows.some(({ version }) => version === 0) ? "own" : "committed";
+    const hidden = source.isHidden && (await hiddenMajority(source, pendingRows));
+    if (hidden !== undefined) {
+      const maker = new SetMaker(source, generation, [cached[slot]], hidden);
+      return this.#use(await maker.make(pendingRows, this.#memory));
+    }
     const make = async (): Promise<PendingSet> => {
       if (cached[slot]?.isOf(generation, pendingRows) === true) return cached[slot];
       const earlier = [cached[slot], cached[slot === "own" ? "committed" : "own"]];
@@ -258,6 +270,39 @@ export class PendingCache {
   }
 }
 
+/** Rule 1. */
+function setSeenAt(
+  { own, committed }: CachedSets,
+  moment: Timestamp | string | undefined,
+): PendingSet | undefined {
+  if (moment === undefined) return undefined;
+  if (own?.seenAt === moment) return own;
+  return committed?.seenAt === moment ? committed : undefined;
+}
+
+/** The pending ids that are hidden from a query, by name, if they have most of the bytes of a large backlog. */
+async function hiddenMajority<Derived>(
+  { rows, space, turns, isHidden }: PendingSource<Derived>,
+  pendingRows: readonly PendingRow[],
+): Promise<Map<string, Uint8Array> | undefined> {
+  const pendingBytes = pendingRows.reduce((sum, row) => sum + row.documentBytes, 0);
+  if (pendingBytes <= SHARED_BYTES_MAX) return undefined;
+  const hidden = new Map<string, Uint8Array>();
+  let hiddenLeadBytes = 0;
+  for (const { value } of pendingRows) {
+    for (const idKey of decodeIdKeys(value)) {
+      const key = rowKey(space, idKey);
+      const row = await rows.read(key);
+      if (row === undefined) continue;
+      const hides = await isHidden!(storedDocument(key, row.value));
+      if (hides) hidden.set(nameOfKey(idKey), keyOfRow(key));
+      hiddenLeadBytes += hides ? row.value.length : -row.value.length;
+    }
+    await turns.wait();
+  }
+  return hiddenLeadBytes > 0 ? hidden : undefined;
+}
+
 /** Takes a set that is in its slot out of the cache. */
 function drop(set: PendingSet | undefined): void {
   if (set === undefined) return;
@@ -362,12 +407,16 @@ class SetMaker<Derived> {
   readonly #changed = new Map<string, Uint8Array>();
   /** The last of the transaction's own rows that lists an id. Their keys rise. */
   readonly #ownRows = new Map<string, string>();
+  /** The ids that count as deleted, with their keys. A set that has any must not be cached. */
+  readonly #hidden: ReadonlyMap<string, Uint8Array>;
 
   constructor(
     source: PendingSource<Derived>,
     generation: number,
     earlier: readonly (PendingSet | undefined)[],
+    hidden: ReadonlyMap<string, Uint8Array> = new Map(),
   ) {
+    this.#hidden = hidden;
     this.#source = source;
     this.#set = new PendingSet(generation);
     this.#earlier = earlier.filter((set) => set !== undefined);
@@ -382,6 +431,16 @@ class SetMaker<Derived> {
     let [ownBytes, takenBytes] = [0, 0];
     try {
       for (const [at, name] of names.entries()) {
+        const hiddenKey = this.#hidden.get(name);
+        if (hiddenKey !== undefined) {
+          set.add(name, {
+            idKey: hiddenKey,
+            derived: undefined,
+            version: undefined,
+            bytes: OVERHEAD_BYTES,
+          });
+          continue;
+        }
         const idKey = this.#changed.get(name);
         const id = idKey === undefined ? this.#base!.ids.get(name)! : await this.#read(name, idKey);
         if (idKey !== undefined || at % SLICE_IDS === 0) await turns.wait();

@@ -40,6 +40,8 @@ export interface PendingRow {
   readonly value: Uint8Array;
   /** 0 for a transaction's own row. */
   readonly version: number;
+  /** The size of the documents that it lists, when it was written. */
+  readonly documentBytes: number;
 }
 
 /** All pending rows of an index, in the order of their keys. */
@@ -51,16 +53,18 @@ export async function readPendingRows(
   const range = pendingRange(space);
   const few = rows.readFirst(range, FEW_ROWS);
   if (few !== undefined && few.length < FEW_ROWS)
-    return few.map(({ key, value, version }) => ({ name: nameOfKey(key), value, version }));
+    return few.map(({ key, value, version }) => pendingRowOf(key, value, version));
   const found: PendingRow[] = [];
   for await (const batch of rows.scan(range)) {
-    for (let at = 0; at < batch.count; at++) {
-      const name = nameOfKey(batch.key(at));
-      found.push({ name, value: batch.value(at), version: batch.version(at) });
-    }
+    for (let at = 0; at < batch.count; at++)
+      found.push(pendingRowOf(batch.key(at), batch.value(at), batch.version(at)));
     await turns.wait();
   }
   return found;
+}
+
+function pendingRowOf(key: Uint8Array, value: Uint8Array, version: number): PendingRow {
+  return { name: nameOfKey(key), value, version, documentBytes: amountOf(key).bytes };
 }
 
 /** What is decoded of a document for a packed index. */

@@ -1,5 +1,6 @@
 import { type MemberNames, isShortDocument } from "@kvs/codec";
 import { type Soon } from "@kvs/env";
+import { groupOfOwner } from "@kvs/env/internal";
 import type { Mutation, SecondaryWrites } from "@kvs/txn";
 import type { RowAccess } from "../../rows/row-access.ts";
 import { SPACE_BYTES, storedDocument } from "../../rows/rows.ts";
@@ -7,7 +8,7 @@ import type { DocumentChange } from "../../rows/write-parts.ts";
 import { haveSameMembers, namesOf, withIndexedMembers } from "../indexed-members.ts";
 import type { Backlogs } from "./backlog.ts";
 import type { PackedIndex } from "./packed-view.ts";
-import { decodedNames, encodeIdKeys } from "./pending-rows.ts";
+import { type Amount, decodedNames, encodeIdKeys } from "./pending-rows.ts";
 
 /** Of one pending row. The packer takes whole rows where it can. */
 const ROW_IDS_MAX = 256;
@@ -41,7 +42,7 @@ export class PendingWrites implements SecondaryWrites {
     let rowKeys: Uint8Array[] = [];
     let bytes = 0;
     let hasPuts = false;
-    const keyCount = this.keys.length;
+    const listed = { documents: 0, bytes: 0 };
     for (const [at, change] of changes.entries()) {
       if (at % SLICE_DOCUMENTS === SLICE_DOCUMENTS - 1) await budget.wait();
       if (change.type === "put") {
@@ -49,14 +50,24 @@ export class PendingWrites implements SecondaryWrites {
         const validating = this.#validate(index, change, decoded);
         if (validating !== undefined) await validating;
         bytes += change.value.length;
+        listed.bytes += change.value.length;
         hasPuts = true;
       }
+      listed.documents++;
       if (rowKeys.push(change.key) < ROW_IDS_MAX && bytes < index.packed.slice.bytes) continue;
       this.#addRow(index, rowKeys, bytes);
       [rowKeys, bytes] = [[], 0];
     }
     this.#addRow(index, rowKeys, bytes);
-    if (this.keys.length > keyCount) await this.#backlogs.of(index.space)?.untilRoom(!hasPuts);
+    if (listed.documents > 0) await this.#untilRoom(index, listed, !hasPuts);
+  }
+
+  #untilRoom(index: PackedIndex, listed: Amount, onlyDeletes: boolean): Promise<void> | undefined {
+    const backlog = this.#backlogs.of(index.space);
+    const writer = this.#rows.type === "transaction" ? this.#rows.writer : undefined;
+    if (writer !== undefined && groupOfOwner(writer.shareOwner) !== undefined)
+      return backlog?.admitSubject(writer, listed, onlyDeletes);
+    return backlog?.untilRoom(onlyDeletes);
   }
 
   async mutations(): Promise<readonly Mutation[]> {

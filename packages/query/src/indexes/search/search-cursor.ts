@@ -53,6 +53,7 @@ export async function openSearch(
   const packed = await openPacked(view, index, {
     turns,
     shareOwner: context.sortSpace.quota?.shareOwner,
+    isHidden: filter?.isHidden,
     onEnd: context.onEnd,
     matches: (members) => wouldMatch(stage, translation, members),
     filter: filter?.rowFilter,

@@ -244,7 +244,7 @@ export function costOf(
 }
 
 /** The work of `$expr` and `$jsonSchema` hardly depends on the document's length. At this cost a pause follows every few documents. */
-const WHOLE_DOCUMENT_COST = 256;
+export const WHOLE_DOCUMENT_COST = 256;
 
 /** Reading and testing a position takes as long as many comparisons, and more so against a long border. */
 const GEO_COST = 64;

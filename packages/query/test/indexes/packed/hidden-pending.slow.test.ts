@@ -1,0 +1,32 @@
+import { InstantWorld } from "@kvs/sim";
+import { expect, test } from "vitest";
+import { openEngine } from "../../../src/engine/open/open-database.ts";
+import { newStorage } from "../../fixture.ts";
+
+// A document that a search has analyzed shows in the scores of the others.
+test.for([
+  [250_000, true],
+  [270_000, false],
+] as const)(
+  "a ruled search beside a hidden pending text of %i bytes analyzes it: %s",
+  ([bytes, isAnalyzed]) =>
+    new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (environment) => {
+      const { engine } = await openEngine(environment, { path: "data" });
+      const database = engine.database("default");
+      const notes = database.collection("notes");
+      await notes.createIndex({ text: "search" });
+      await notes.setRules({ read: { owner: "$$user.sub" } });
+      const hitsOf = async (sub: string) =>
+        (await database.as({ sub }).collection("notes").search("whale")).hits;
+      await notes.insert({ _id: "hers", owner: "ada", text: "a whale" });
+      const [alone] = await hitsOf("ada");
+
+      await notes.insert({ _id: "his", owner: "bob", text: "whale ".repeat(bytes / 6) });
+
+      const hers = await hitsOf("ada");
+      expect(hers).toMatchObject([{ document: { _id: "hers" } }]);
+      expect(hers[0]!.score !== alone!.score).toBe(isAnalyzed);
+      expect(await hitsOf("bob")).toMatchObject([{ document: { _id: "his" } }]);
+      expect((await notes.search("whale")).hits).toHaveLength(2);
+    }),
+);
