@@ -33,6 +33,26 @@ const OF_ENGINE = "client/test/access/engine-shares.slow.test.ts";
 
 const SHARED: readonly SharedPool[] = [
   {
+    what: "every `MemoryBudget` and all turns, among the subjects of one owner",
+    at: ["env/src/subjects.ts SUBJECT_SHARE"],
+    tests: [
+      "env/test/subjects.test.ts a subject may take half",
+      "env/test/turn-budget.test.ts subjects share the turns",
+      "server/test/operations/scan-queue.test.ts the scans of one subject",
+    ],
+  },
+  {
+    what: "the backlog of a search or vector index, and the delivery of commits to live queries",
+    at: [
+      "query/src/indexes/packed/subject-backlogs.ts SubjectBacklogs",
+      "query/src/engine/live/delivery-time.ts DeliveryTime",
+    ],
+    tests: [
+      "query/test/indexes/packed/subject-backlogs.test.ts only the subject that has filled",
+      "client/test/access/subject-shares.slow.test.ts slow filters on new documents",
+    ],
+  },
+  {
     what: "the memory of long requests and unread answers",
     at: ["server/src/connection/frame-reservation.ts isBeyondShare"],
     tests: [
@@ -277,6 +297,7 @@ const SHARED: readonly SharedPool[] = [
 /** Bounds that need no share, each with the reason. */
 const NO_POOL: Readonly<Record<Place, string>> = {
   "protocol/src/base/limits.ts CURSORS_MAX TRANSACTIONS_MAX": "of one connection",
+  "server/src/limits/ruled-callers.ts MemoryBudget": "of one subject",
   "http/src/transactions.ts TRANSACTIONS_MAX": "of one account",
   "http/src/event-streams.ts OWN_STREAMS_MAX": "of one account",
   "mongodb/src/sessions/transaction-parts.ts DATABASES_MAX": "of one transaction",

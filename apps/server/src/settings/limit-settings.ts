@@ -26,6 +26,7 @@ export interface LimitConfig {
   readonly limitRuledConnections?: number;
   readonly limitRuledQueryTime?: number;
   readonly limitRuledWriteSize?: number;
+  readonly limitRuledWritePerDay?: number;
   readonly limitRuledLiveQueries?: number;
   readonly limitRuledTransactions?: number;
   readonly limitRuledLifetime?: number;
@@ -113,6 +114,12 @@ export const LIMIT_SETTINGS: {
     "limit-ruled-write-size",
     { ...BYTES, fallback: DEFAULT_RULED_LIMITS.writeBytes },
     "size of a ruled caller's write or transaction; 0: no limit",
+  ),
+  limitRuledWritePerDay: row(
+    "limits.ruled.write_per_day",
+    "limit-ruled-write-per-day",
+    BYTES,
+    "bytes that each ruled caller may store in a day; 0: no limit",
   ),
   limitRuledLiveQueries: row(
     "limits.ruled.live_queries",
@@ -224,6 +231,7 @@ export function limitOptions(
       connections: valueOf("limitRuledConnections"),
       queryMs: valueOf("limitRuledQueryTime"),
       writeBytes: valueOf("limitRuledWriteSize"),
+      writeBytesPerDay: valueOf("limitRuledWritePerDay"),
       liveQueries: valueOf("limitRuledLiveQueries"),
       transactions: valueOf("limitRuledTransactions"),
       lifetimeMs: valueOf("limitRuledLifetime"),

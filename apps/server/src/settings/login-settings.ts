@@ -7,6 +7,7 @@ import {
   isLoopback,
   parseJwtKeys,
 } from "@kvs/server";
+import * as z from "zod/mini";
 import { choice, duration, place, text } from "./setting-schemas.ts";
 import type { SettingFiles } from "./setting-files.ts";
 import type { ServerConfig, Setting, SettingName } from "./settings.ts";
@@ -27,6 +28,11 @@ export interface LoginConfig {
   readonly jwtClockTolerance?: number;
   readonly jwtRolesClaim?: string;
   readonly jwtRuledDatabase?: string;
+  /** Pairs of `claim=value`, with commas between them. */
+  readonly jwtRequiredClaims?: string;
+  /** The same. */
+  readonly jwtRefusedClaims?: string;
+  readonly visitorDatabase?: string;
 }
 
 export const LOGIN_SETTINGS: {
@@ -105,7 +111,45 @@ export const LOGIN_SETTINGS: {
     schema: text(0, 255),
     fallback: "",
   },
+  jwtRequiredClaims: {
+    ...named("jwt.required_claims", "list"),
+    description: "claims that a JWT must have: azp=https://app.example.com,…",
+    schema: claimPairs(),
+    fallback: "",
+  },
+  jwtRefusedClaims: {
+    ...named("jwt.refused_claims", "list"),
+    description: "claims for which a JWT is refused: sts=pending,…",
+    schema: claimPairs(),
+    fallback: "",
+  },
+  visitorDatabase: {
+    ...named("visitor_database", "name"),
+    description: "let clients without credentials read what the rules of this database make public",
+    schema: text(0, 255),
+    fallback: "",
+  },
 };
+
+/** A name that ends in `!` is refused: `sts!=pending` would otherwise name the claim `sts!`. */
+function claimPairs(): Setting<string>["schema"] {
+  const error = "must be pairs of claim=value with commas between them";
+  const isPair = (entry: string): boolean => /^[^=]*[^=!\s]\s*=\s*\S/.test(entry.trim());
+  const isList = (list: string): boolean => list === "" || list.split(",").every(isPair);
+  return z.string({ error }).check(z.refine(isList, { error }));
+}
+
+/** The values of each claim in a list that `claimPairs` has accepted. */
+function claimValuesOf(list = ""): JwtOptions["requiredClaims"] {
+  if (list === "") return undefined;
+  const values = new Map<string, string[]>();
+  for (const pair of list.split(",")) {
+    const at = pair.indexOf("=");
+    const claim = pair.slice(0, at).trim();
+    values.set(claim, [...(values.get(claim) ?? []), pair.slice(at + 1).trim()]);
+  }
+  return Object.fromEntries(values);
+}
 
 function named(path: string, value: string): Pick<Setting, "path" | "variable" | "flag"> {
   return {
@@ -128,6 +172,9 @@ export function checkLogin(
       "other machines could do everything; use 127.0.0.1, or say --insecure",
     );
   }
+  if (config.login === "optional" && config.visitorDatabase) {
+    refuse(["login", "visitorDatabase"], "visitors would have full access; require a login");
+  }
   if (countOf("firstAdmin", "firstAdminPasswordFile") === 1) {
     refuse(["firstAdmin", "firstAdminPasswordFile"], "name both, or neither");
   }
@@ -139,7 +186,7 @@ export function checkLogin(
   }
   const keyCount = countOf("jwtKeysFile", "jwtKeysUrl");
   const claimCount = countOf("jwtIssuer") + Math.min(1, countOf("jwtAudience", "jwtRuledDatabase"));
-  if (keyCount + claimCount === 0) return;
+  if (keyCount + claimCount + countOf("jwtRequiredClaims", "jwtRefusedClaims") === 0) return;
   if (claimCount < 2) refuse(["jwtIssuer", "jwtAudience"], "JWTs need both");
   if (keyCount !== 1) refuse(["jwtKeysFile", "jwtKeysUrl"], "JWTs need one of them");
 }
@@ -156,7 +203,12 @@ export async function loginOptionsOf(
   jwt: JwtOptions | undefined,
 ): Promise<LoginOptions> {
   const { login: mode, firstAdmin: name = "", firstAdminPasswordFile = "" } = config;
-  const options = { mode, jwt, adminCertificate: config.adminCertificate || undefined };
+  const options = {
+    mode,
+    jwt,
+    adminCertificate: config.adminCertificate || undefined,
+    visitorDatabase: config.visitorDatabase || undefined,
+  };
   if (name === "" || hasAccounts) return options;
   const content = await readText("firstAdminPasswordFile", firstAdminPasswordFile);
   const password = content.replace(/^\uFEFF|\r?\n$/g, ""); // as editors and `echo` write it
@@ -179,6 +231,8 @@ export async function jwtOptionsOf(
     clockToleranceMs: config.jwtClockTolerance,
     rolesClaim: config.jwtRolesClaim,
     ruledDatabase: config.jwtRuledDatabase || undefined,
+    requiredClaims: claimValuesOf(config.jwtRequiredClaims),
+    refusedClaims: claimValuesOf(config.jwtRefusedClaims),
   };
 }
 

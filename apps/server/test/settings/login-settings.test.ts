@@ -15,6 +15,8 @@ test.each([
   [{ KVS_JWT_ISSUER: "issuer", KVS_JWT_KEYS_FILE: "keys" }, /audience: JWTs need both/],
   [JWT, /keys_url: JWTs need one of them/],
   [{ KVS_LOGIN: "optional", KVS_HOST: "0.0.0.0" }, /security.login and network.host/],
+  [{ KVS_LOGIN: "optional", KVS_VISITOR_DATABASE: "app" }, /visitors would have full access/],
+  [{ KVS_JWT_REQUIRED_CLAIMS: "azp=a" }, /JWTs need both/],
 ])("%j is refused", (variables, message) => {
   expect(() => load(variables)).toThrow(message);
 });
@@ -49,4 +51,22 @@ test("the file with the first password is needed only while there is no account"
     /no-such-file cannot be read/,
   );
   expect((await loginOptionsOf(config, true, undefined)).firstAdministrator).toBeUndefined();
+});
+
+test("the lists of claims and the visitors' database become the server's option", async () => {
+  const config = load({
+    ...JWT,
+    KVS_JWT_KEYS_URL: "https://issuer/keys",
+    KVS_JWT_REQUIRED_CLAIMS: "azp=https://a?b=c, client_id = x,azp=https://d",
+    KVS_JWT_REFUSED_CLAIMS: "sts=pending",
+    KVS_VISITOR_DATABASE: "app",
+  });
+
+  expect(await loginOptionsOf(config, false, await jwtOptionsOf(config, NO_FILES))).toMatchObject({
+    visitorDatabase: "app",
+    jwt: {
+      requiredClaims: { azp: ["https://a?b=c", "https://d"], client_id: ["x"] },
+      refusedClaims: { sts: ["pending"] },
+    },
+  });
 });

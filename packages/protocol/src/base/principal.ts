@@ -3,8 +3,9 @@ import type { Connection } from "@kvs/env";
 
 /** Who asks. The handshake makes one for each connection, before a database is opened. */
 export interface Principal {
-  readonly type: "anonymous" | "user" | "key" | "jwt" | "node";
-  /** Of the user, the API key, the subject of the JWT or the node. Empty if anonymous. */
+  /** A caller without credentials is `anonymous` where no login is needed, and may be a `visitor` where one is. */
+  readonly type: "anonymous" | "visitor" | "user" | "key" | "jwt" | "node";
+  /** The name of the user, the API key, the JWT's subject or the node; a visitor's address or IPv6 network. Empty if anonymous. */
   readonly name: string;
   /** How it was proven. */
   readonly method: "none" | "password" | "certificate" | "key" | "jwt" | "token" | "setup" | "join";
@@ -22,6 +23,8 @@ export interface Principal {
   readonly claims?: Readonly<DocumentObject>;
   /** The database in which the server gives every JWT the access `ruled`. It is no role, since a stored role may have that name. */
   readonly ruledDatabase?: string;
+  /** The database that a visitor may read. A node of an earlier release would let it write in a `ruledDatabase`. */
+  readonly visitedDatabase?: string;
   /** Of a JWT, an API key or a token for HTTP: when it ends, by the wall clock. */
   readonly expiresAtMs?: number;
 }

@@ -16,6 +16,7 @@ import { Bucket } from "../base/usage.ts";
 import { withOwnClaims } from "./own-claims.ts";
 import { forbidden, loggedOut, noRightIn } from "./refusals.ts";
 import { RightsGuard } from "./rights-guard.ts";
+import { forVisitor, replicaForVisitor, visitorGrant } from "./visitor-guard.ts";
 
 export interface AccessDependencies {
   readonly environment: Environment;
@@ -105,7 +106,20 @@ export class Access {
       return isLoginNeeded() ? undefined : this.#remember(database, type, () => EVERYTHING);
     }
     if (type === "node") return this.#remember(database, type, () => OF_NODES);
+    if (type === "visitor") return this.#rightsOfVisitor(principal, database);
     return this.#rightsOfLogin(principal, database);
+  }
+
+  #rightsOfVisitor(principal: Principal, database: string | undefined): Rights | undefined {
+    const { visitedDatabase } = principal;
+    if (visitedDatabase === undefined) return undefined;
+    const grants = (): Grant[] => [visitorGrant(visitedDatabase)];
+    return this.#remember(
+      database,
+      `visitor ${JSON.stringify(visitedDatabase)}`,
+      grants,
+      principal,
+    );
   }
 
   #rightsOfLogin(principal: Principal, database: string | undefined): Rights | undefined {
@@ -162,7 +176,7 @@ export class Access {
     });
     this.#guards.set(caller, guard);
     caller.onEnd(() => this.#guards.delete(caller));
-    return guard;
+    return caller.principal.type === "visitor" ? forVisitor(guard) : guard;
   };
 
   /**
@@ -171,6 +185,7 @@ export class Access {
    */
   replicaFor(principal: Principal, replica: HostedReplica | undefined): HostedReplica | undefined {
     if (replica === undefined || principal.type === "node") return undefined;
+    if (principal.type === "visitor") return replicaForVisitor(replica);
     const owner = this.ownerOf(principal);
     if (owner === undefined) return replica;
     const opened = new Bucket();

@@ -18,6 +18,7 @@ export function withOwnClaims(inner: DatabaseExecutor, principal: Principal): Da
 }
 
 function claimsOf({ type, name, claims }: Principal): Claims {
+  if (type === "visitor") return {};
   if (type !== "jwt") return { sub: name };
   if (claims !== undefined) return claims;
   const message =

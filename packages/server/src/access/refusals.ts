@@ -31,7 +31,8 @@ export function noRightIn({ principal, database }: Asker): KvsError {
   return protocolError("FORBIDDEN", message, { details: { database } });
 }
 
-function adviceFor({ ruledDatabase }: Principal, database: string | undefined): string {
+function adviceFor({ type, ruledDatabase }: Principal, database: string | undefined): string {
+  if (type === "visitor") return "sign in";
   return ruledDatabase === undefined || database === undefined || ruledDatabase === database
     ? "ask the administrator of the server"
     : `name the database ${quote(ruledDatabase)} in the URL, since a JWT reaches no other`;
@@ -47,6 +48,7 @@ export function loggedOut({ type }: Principal): KvsError {
 }
 
 function nameOf({ type, name }: Principal): string {
+  if (type === "visitor") return "an anonymous visitor";
   if (name === "") return "this caller";
   return `${type === "key" ? "the API key" : type === "node" ? "the node" : "the user"} ${quote(name)}`;
 }

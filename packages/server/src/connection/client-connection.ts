@@ -555,7 +555,7 @@ export class ClientConnection extends ManyFields {
     this.#state = "open";
     this.#login.note("ok");
     const { connectionId } = this;
-    const hasSessions = replica !== undefined;
+    const hasSessions = offersSessions(replica, principal);
     const held = suspects.filter((each) => this.#host.find(each)?.isHolding === true);
     const compression = this.#outbox.compression?.choose(hello.compression);
     const site = siteOf(cluster.status());
@@ -696,4 +696,9 @@ function tooSilent(what: string, ms: number): KvsError {
 function siteOf({ isStandby, timelineStart, members }: ClusterStatus): Partial<Welcome> {
   if (isStandby !== true) return { timelineStart };
   return { isStandby, timelineStart, standbyNodes: members.map(({ address }) => address) };
+}
+
+/** A visitor is refused a session, and a client would ask for one again until its write times out. */
+function offersSessions(replica: object | undefined, { type }: Principal): boolean {
+  return replica !== undefined && type !== "visitor";
 }

@@ -1,4 +1,5 @@
 import { KvsError, type MemoryBudget } from "@kvs/env";
+import { SUBJECT_SHARE, groupOfOwner } from "@kvs/env/internal";
 import { type FrameReader } from "@kvs/protocol";
 import { type Owner } from "../limits/owners.ts";
 
@@ -37,8 +38,19 @@ const ANSWERS_SHARE_MIN = 1 / 8;
  */
 export function isBeyondShare(memory: MemoryBudget, owner: Owner | undefined): boolean {
   const leastBytes = memory.limitBytes * ANSWERS_SHARE_MIN;
-  const name = memory.usedBytes > leastBytes ? owner?.answersName : undefined;
-  return name !== undefined && memory.heldBy(name) > Math.max(memory.shareOf(name), leastBytes);
+  if (memory.usedBytes <= leastBytes * SUBJECT_SHARE) return false;
+  const name = owner?.answersName;
+  if (name === undefined) return false;
+  const group = groupOfOwner(name);
+  if (group === undefined) return exceedsShare(memory, name, leastBytes);
+  return (
+    exceedsShare(memory, name, leastBytes * SUBJECT_SHARE) ||
+    exceedsShare(memory, group, leastBytes)
+  );
+}
+
+function exceedsShare(memory: MemoryBudget, owner: string, leastBytes: number): boolean {
+  return memory.heldBy(owner) > Math.max(memory.shareOf(owner), leastBytes);
 }
 
 /** A frame that has not arrived within this time is slow: see `FrameReservation`. */

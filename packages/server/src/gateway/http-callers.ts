@@ -18,6 +18,7 @@ import { nodesWithData } from "../calls/admit.ts";
 import { type Throttle } from "../limits/throttle.ts";
 import { basicOf, principalOfHeader } from "../login/http-login.ts";
 import { type Origin } from "../login/login-log.ts";
+import { type Logins } from "../login/logins.ts";
 import { type GatewayDependencies } from "./gateway-dependencies.ts";
 import { GatewayLogin } from "./gateway-login.ts";
 import { type GatewayMetrics } from "./gateway-metrics.ts";
@@ -51,7 +52,7 @@ export class HttpCallers {
     // A witness has no accounts and no data. Asking costs time, and a node that has callers is none.
     if (this.#callers.size === 0 && logins.isWitness) throw logins.redirect();
     const principal =
-      forwardedPrincipal(this.#host.cluster, request) ??
+      this.#principalWithoutLogin(origin, request) ??
       (await principalOfHeader(logins, origin, headers.get("authorization")));
     const shown = identity ?? request.proxy?.identity;
     const key = keyOf(principal, shown?.fingerprint);
@@ -62,6 +63,12 @@ export class HttpCallers {
     const connection = { remote, identity: shown, isEncrypted: true };
     if (shown !== undefined) this.#host.tlsListener?.watch(key, { connection, end });
     return caller.hold();
+  }
+
+  /** The caller for whom another node asks, or a visitor. */
+  #principalWithoutLogin(origin: Origin, request: HttpRequest): Principal | undefined {
+    const { cluster, logins } = this.#host;
+    return forwardedPrincipal(cluster, request) ?? visitorOf(logins, origin, request);
   }
 
   /** Ends the callers that are idle, or whose account has ended. */
@@ -93,6 +100,20 @@ export class HttpCallers {
       throw error;
     }
   }
+}
+
+/**
+ * The visitor who has sent a request, if it has no credentials and concerns the visitors' database or a
+ * cursor. All other routes still ask for a login, which is how the console knows to show its form.
+ */
+function visitorOf(logins: Logins, origin: Origin, request: HttpRequest): Principal | undefined {
+  const database = logins.visitorDatabase;
+  if (database === undefined || request.headers.has("authorization")) return undefined;
+  const { path } = request;
+  const isOpen =
+    path.startsWith(`/v1/databases/${encodeURIComponent(database)}/`) ||
+    path.startsWith("/v1/cursors/");
+  return isOpen ? logins.asVisitor(origin, database) : undefined;
 }
 
 /** All that the guards know of a principal, and the certificate whose revocation ends it. */

@@ -12,8 +12,10 @@
  *    such a server can read 30 MB more. For the same reason the owner's uploads over HTTP are cut at once.
  * 5. Clients reconnect and repeat their load, and all owners wait while the memory is nearly full. So each further eviction
  *    locks the owner out for longer, until it has gone without one for a while.
+ * 6. A subject that holds at least half of its group's memory is evicted alone.
  */
 import { type Environment } from "@kvs/env";
+import { belongsToOwner, groupOfOwner } from "@kvs/env/internal";
 import { type Principal, protocolError } from "@kvs/protocol";
 import { type Counter, type Metrics } from "../base/metrics.ts";
 import { type OperationRegistry } from "../operations/operation-registry.ts";
@@ -82,9 +84,14 @@ export class Eviction {
 
   /** Rules 2 and 5. @throws {KvsError} `RATE_LIMITED`, after which clients wait by themselves, if a new caller's owner is kept out. */
   requireAdmitted(principal: Principal, refusals: Refusals): void {
+    if (this.#lockouts.size === 0) return;
+    const label = this.#deps.owners.labelOf(principal);
+    for (let owner = label; owner !== undefined; owner = groupOfOwner(owner))
+      this.#requireNoLockout(owner, principal, refusals);
+  }
+
+  #requireNoLockout(owner: string, principal: Principal, refusals: Refusals): void {
     const { environment, owners } = this.#deps;
-    const owner = this.#lockouts.size === 0 ? undefined : owners.labelOf(principal);
-    if (owner === undefined) return;
     const lockout = this.#lockouts.get(owner);
     if (lockout === undefined) return;
     const retryAfterMs = Math.ceil(lockout.untilMs - environment.clock.monotonicMs());
@@ -111,8 +118,10 @@ export class Eviction {
     const { environment, owners } = this.#deps;
     this.#isDue = false;
     this.sweep();
-    const largest = owners.largest();
-    if (largest === undefined || largest.bytes < heldBytesMin) return;
+    const group = owners.largest();
+    if (group === undefined || group.bytes < heldBytesMin) return;
+    const subject = owners.largest(group.owner);
+    const largest = subject !== undefined && subject.bytes >= group.bytes / 2 ? subject : group;
     const nowMs = environment.clock.monotonicMs();
     const last = this.#last;
     if (last !== undefined && last.owner !== largest.owner && nowMs - last.atMs < SETTLING_MS)
@@ -149,14 +158,15 @@ export class Eviction {
     const cause = describeEviction(owner, count, lockoutMs);
     // A build holds little, and killing it would drop its index.
     const own = [...operations.snapshot().keys()].filter(
-      ({ asker, type }) => owners.labelOf(asker.principal) === owner && type !== "indexBuild",
+      ({ asker, type }) =>
+        belongsToOwner(owners.labelOf(asker.principal), owner) && type !== "indexBuild",
     );
     operations.killFor(own, ({ id }) =>
       protocolError("OPERATION_KILLED", cause, { details: { operation: id } }),
     );
     const goodbye = protocolError("OVERLOADED", cause);
     for (const { caller } of operations.connections()) {
-      if (owners.labelOf(caller.principal) !== owner) continue;
+      if (!belongsToOwner(owners.labelOf(caller.principal), owner)) continue;
       caller.end(goodbye);
       this.#cuts.push(() => caller.discard?.());
     }

@@ -9,6 +9,7 @@
  *    requests is charged with them only up to half of it, and only while that leaves some of it free.
  */
 import { KvsError, MemoryBudget } from "@kvs/env";
+import { groupOfOwner } from "@kvs/env/internal";
 import { type CursorCharge } from "@kvs/protocol";
 
 /** What an open cursor takes beside its documents: a short query, its scan, and the guards of its database. */
@@ -74,7 +75,11 @@ export class IdleCursors {
     const leftBytes = queries.limitOf(owner) - queries.heldBy(owner);
     const leastBytes = Math.floor(cursors.limitBytes * SHARE_MIN);
     const limitBytes = Math.max(Math.min(cursors.shareOf(owner), leftBytes), leastBytes);
-    if (cursors.heldBy(owner) <= Math.max(limitBytes, cursorBytes)) return undefined;
+    if (cursors.heldBy(owner) <= Math.max(limitBytes, cursorBytes)) {
+      // The exceptions above hold for each subject, so only the group's limit bounds them all.
+      const group = groupOfOwner(owner);
+      return group === undefined ? undefined : this.#refusal(group, cursorBytes);
+    }
     const message =
       `the open cursors of ${owner} need more than its share of ${limitBytes} bytes of memory; ` +
       "read some to their end, close them, or give the server more memory";

@@ -7,15 +7,18 @@
  * 3. The pools count by name, so what outlasts an owner's last connection, such as a live query, still counts when it is back.
  * 4. The long work of accounts takes turns, as that of tenants does behind their `TenantGuard`. Only tenants also make the turns
  *    shorter: that costs throughput, and a second account is often just a monitor.
+ * 5. A ruled JWT or a visitor is a *subject*, which has only a part of the shares of its group. The
+ *    group of a JWT is its tenant, or else the issuer. All visitors are a group of their own, so that
+ *    they cannot crowd out the users who have signed in.
  */
-import { type Environment, KvsError, MemoryBudget, TurnBudget } from "@kvs/env";
+import { type Environment, MemoryBudget, TurnBudget } from "@kvs/env";
+import { SUBJECT_SHARE, SubjectTurns, groupOfOwner, subjectOwner } from "@kvs/env/internal";
 import {
   type Batches,
   type BeginOptions,
   type DataRequest,
   type DatabaseExecutor,
   type Executor,
-  type OwnedQuota,
   PassedTransaction,
   type Principal,
   REQUEST_FORMATS,
@@ -27,15 +30,12 @@ import { type Caller, type Guard } from "../base/guard.ts";
 import { withTurnOwner } from "../tenants/turn-sharing.ts";
 import { type Admission } from "./admission.ts";
 import { IdleCursors } from "./idle-cursors.ts";
+import { QueryQuota } from "./query-quota.ts";
 
 /** The parts of the requests, and of their bytes, that a server accepts at once. Tenants are many, and accounts often two. */
 const ADMITTED_SHARE = { ofTenant: 1 / 8, ofAccount: 1 / 2 } as const;
 /** Of the memory of queries. One query may take half of that memory, and must leave its owner room for others. */
 const QUERIES_SHARE = 3 / 4;
-/** Of that memory, for each owner whatever the others hold. Scans of long documents can exceed it for a moment. */
-const QUERIES_SHARE_MIN = 1 / 16;
-/** Sorts and groups can go on in a file, so they leave the rest of a quota or a share to the queries that cannot. */
-const SPARE_SHARE = 0.75;
 
 /** A sort's file has each document and its key, so a tenant can run two sorts of all that it may store. */
 const FILES_PER_STORAGE = 4;
@@ -79,9 +79,16 @@ export class Owners {
   /** The owner of a caller, which stays for as long as the caller does. Nodes and anonymous callers have none. */
   hold(caller: Caller): Owner | undefined {
     const { principal } = caller;
-    const label = this.labelOf(principal);
+    const label = this.#groupLabelOf(principal);
     if (label === undefined) return undefined;
-    const owner = this.#owners.get(label) ?? this.#make(label, principal);
+    const group = this.#hold(label, caller, () => this.#make(label, principal));
+    if (principal.claims === undefined) return group;
+    const name = subjectOwner(principal.name, label);
+    return this.#hold(name, caller, () => this.#makeSubject(principal.name, group));
+  }
+
+  #hold(label: string, caller: Caller, make: () => Owner): Owner {
+    const owner = this.#owners.get(label) ?? make();
     this.#owners.set(label, owner);
     owner.holders++;
     caller.onEnd(() => {
@@ -92,8 +99,16 @@ export class Owners {
 
   /** What `Owner.name` is for a principal while the server has shares. */
   labelOf(principal: Principal): string | undefined {
+    const label = this.#groupLabelOf(principal);
+    if (label === undefined || principal.claims === undefined) return label;
+    return subjectOwner(principal.name, label);
+  }
+
+  /** The tenant, account or other group that a principal belongs to. */
+  #groupLabelOf(principal: Principal): string | undefined {
     const { type, name } = principal;
     if (type === "anonymous" || type === "node") return undefined;
+    if (type === "visitor") return "the anonymous visitors";
     const tenant = this.#accounts?.tenantOf(principal)?.name;
     // Anybody may sign up many times, and would get a share each time. A server believes one issuer.
     if (tenant === undefined && principal.claims !== undefined) return "the issuer of ruled JWTs";
@@ -104,11 +119,15 @@ export class Owners {
     return this.#accounts?.tenantOf(principal) !== undefined;
   }
 
-  /** The owner that holds most memory in its callers, requests, answers, queries and cursors. */
-  largest(): Holding | undefined {
+  /**
+   * The owner that holds most memory in its callers, requests, answers, queries and cursors.
+   *
+   * @param group Compares the subjects of this group. By default, subjects count only for their groups.
+   */
+  largest(group?: string): Holding | undefined {
     let largest: Holding | undefined;
     for (const { name, answersName, holders } of this.#owners.values()) {
-      if (name === undefined) continue;
+      if (name === undefined || groupOfOwner(name) !== group) continue;
       const ofRequests =
         (this.#memory?.heldBy(name) ?? 0) + (this.#memory?.heldBy(answersName!) ?? 0);
       const ofQueries = this.#queries.heldBy(name) + this.idleCursors.heldBy(name);
@@ -118,16 +137,17 @@ export class Owners {
     return largest;
   }
 
-  /** Names the owner in the requests and transactions of a caller. A get or a put runs no query, and keeps its context. */
+  /** Names the owner in the requests and transactions of a caller. A get or a put without rules runs no query, and keeps its context. */
   readonly guard: Guard = (inner, caller) => {
     const owner = this.hold(caller);
     if (owner === undefined) return inner;
     const hasTenant = this.isOfTenant(caller.principal);
-    const takeTurn = (): void => void (this.#turns.owner = owner);
+    const isSubject = caller.principal.claims !== undefined;
+    const takeTurn = owner.quota.takeTurn ?? ((): void => void (this.#turns.owner = owner));
     const pass = (executor: Executor, request: DataRequest, context: RequestContext): unknown => {
       if (owner.name === undefined) return executor.execute(request, context);
       if (!hasTenant) takeTurn();
-      if (request.type === "get" || request.type === "put")
+      if (!isSubject && (request.type === "get" || request.type === "put"))
         return executor.execute(request, context);
       const memoryQuota = owner.quota;
       if (hasTenant) return executor.execute(request, { ...context, memoryQuota });
@@ -153,6 +173,7 @@ export class Owners {
     const hasShares = (): boolean =>
       tenant !== undefined ||
       principal.type === "jwt" ||
+      principal.type === "visitor" ||
       (accounts !== undefined && accounts.users.size + accounts.keys.size > 1);
     const quotaBytes = (): number | undefined =>
       tenant === undefined ? undefined : accounts!.tenants.get(tenant)?.quotas.queryMemoryBytes;
@@ -181,6 +202,19 @@ export class Owners {
       holders: 0,
     };
   }
+
+  /** @param group It always has shares, by rule 2. */
+  #makeSubject(subject: string, group: Owner): Owner {
+    const turnOwner = new SubjectTurns(subject, group.name!);
+    const { name } = turnOwner;
+    return {
+      name,
+      answersName: subjectOwner(subject, group.answersName!),
+      admission: group.admission.part(SUBJECT_SHARE, () => name),
+      quota: group.quota.forSubject(name, () => void (this.#turns.owner = turnOwner)),
+      holders: 0,
+    };
+  }
 }
 
 export interface Owner {
@@ -192,63 +226,6 @@ export interface Owner {
    */
   readonly answersName: string | undefined;
   readonly admission: Admission;
-  readonly quota: OwnedQuota;
+  readonly quota: QueryQuota;
   holders: number;
-}
-
-/** Holds the queries of one owner to what its idle cursors leave of its share, and those of a tenant to its quota too. */
-class QueryQuota implements OwnedQuota {
-  readonly shareOwner: string;
-  readonly files: NonNullable<OwnedQuota["files"]>;
-  readonly #queries: MemoryBudget;
-  readonly #idleCursors: IdleCursors;
-  readonly #quotaBytes: () => number | undefined;
-
-  constructor(
-    queries: MemoryBudget,
-    idleCursors: IdleCursors,
-    owner: string,
-    { quotaBytes, files }: { quotaBytes: () => number | undefined; files: QueryQuota["files"] },
-  ) {
-    this.shareOwner = owner;
-    this.files = files;
-    this.#queries = queries;
-    this.#idleCursors = idleCursors;
-    this.#quotaBytes = quotaBytes;
-  }
-
-  get isShareOnly(): boolean {
-    return this.#quotaBytes() === undefined;
-  }
-
-  hasSpare(bytes: number): boolean {
-    return this.#queries.heldBy(this.shareOwner) + bytes <= this.#limitBytes * SPARE_SHARE;
-  }
-
-  require(bytes: number): void {
-    const limitBytes = this.#limitBytes;
-    if (this.#queries.heldBy(this.shareOwner) + bytes <= limitBytes) return;
-    const [limit, remedy] =
-      limitBytes === this.#quotaBytes()
-        ? ["its", "ask for a larger quota"]
-        : ["its share of", "give the server more memory"];
-    const message =
-      `the queries of ${this.shareOwner} need more than ${limit} ${limitBytes} bytes of memory; ` +
-      `run fewer at once, close cursors and live queries, or ${remedy}`;
-    const details = { limitBytes, mongoCode: 146 };
-    throw new KvsError("MEMORY_LIMIT", message, { outcome: "none", details });
-  }
-
-  add(bytes: number): void {
-    if (bytes > 0) this.#queries.charge(bytes, this.shareOwner);
-    else if (bytes < 0) this.#queries.give(-bytes, this.shareOwner);
-  }
-
-  get #limitBytes(): number {
-    const queries = this.#queries;
-    const leastBytes = Math.floor(queries.limitBytes * QUERIES_SHARE_MIN);
-    const leftBytes = queries.shareOf(this.shareOwner) - this.#idleCursors.heldBy(this.shareOwner);
-    const shareBytes = Math.max(leftBytes, leastBytes);
-    return Math.min(shareBytes, this.#quotaBytes() ?? Infinity);
-  }
 }

@@ -4,13 +4,18 @@
  * 1. Only the requests that run under their caller's own claims pass here. Those of `db.as` come from a trusted program.
  * 2. What is counted, is counted over all connections and protocols of a caller.
  * 3. Times are checked at the server's sweep, which spares each request a timer.
+ * 4. The run of a live query outlasts the poll that began it, so the engine keeps its time limit.
+ * 5. A subject runs only a few queries at once, and its others wait. Taking turns is not enough: work
+ *    that has waited for a page or a lock may get another's owner, and then queues behind all its tasks.
  */
 import { encodeBase64 } from "@kvs/codec";
 import {
+  type CancelSignal,
   CancelSource,
   type Clock,
   FreshSet,
   KvsError,
+  MemoryBudget,
   eitherSignal,
   isKvsError,
   throwIfCanceled,
@@ -26,6 +31,7 @@ import {
   OpenBatches,
   PassedTransaction,
   type PolledQuery,
+  type Principal,
   REQUEST_FORMATS,
   type RequestContext,
   type RequestOf,
@@ -34,12 +40,19 @@ import {
   polledQueries,
   protocolError,
 } from "@kvs/protocol";
+import { useOf } from "../accounts/tenancy.ts";
 import { type Guard } from "../base/guard.ts";
 import { Operation } from "../operations/operation.ts";
 import { type RuledLimits } from "./ruled-limits.ts";
+import { WriteBudgets, type Writer } from "./write-budgets.ts";
+
+/** Rule 5. Several let queries overlap their waits for the disk and for the cluster. */
+const SUBJECT_QUERIES_AT_ONCE = 4;
 
 /** What one caller has open. */
 interface Held {
+  /** Each running query outside a transaction takes 1. Absent unless the caller is a subject. */
+  readonly running: MemoryBudget | undefined;
   guardCount: number;
   pollCount: number;
   /** The number of polls of each live query. A client that changes a group leaves its earlier poll waiting. */
@@ -59,21 +72,29 @@ interface Alarm {
 
 export class RuledCallers {
   readonly limits: RuledLimits;
+  readonly #writeBudgets: WriteBudgets;
   readonly #clock: Clock;
   readonly #held = new Map<string, Held>();
   readonly #alarms = new FreshSet<Alarm>();
   /** When each command of a gateway made its first request. The command's own `beganMs` lies before its wait for the rates. */
   readonly #commandStartsMs = new WeakMap<Operation, number>();
 
-  constructor(clock: Clock, limits: RuledLimits) {
+  /** @param accountRateOf The byte rate that is set on a caller's account, if one is. */
+  constructor(
+    clock: Clock,
+    limits: RuledLimits,
+    accountRateOf: (principal: Principal) => number | undefined = () => undefined,
+  ) {
     this.#clock = clock;
+    this.#writeBudgets = new WriteBudgets(clock, limits, accountRateOf);
     this.limits = limits;
   }
 
   readonly guard: Guard = (inner, caller) => {
-    const { type, name, keyId = name } = caller.principal;
+    const { type, name, keyId = name, claims } = caller.principal;
     const key = `${type} ${keyId}`;
     const held: Held = this.#held.get(key) ?? {
+      running: claims === undefined ? undefined : new MemoryBudget(SUBJECT_QUERIES_AT_ONCE),
       guardCount: 0,
       pollCount: 0,
       queries: new Map(),
@@ -84,13 +105,15 @@ export class RuledCallers {
     caller.onEnd(() => {
       if (--held.guardCount === 0) this.#held.delete(key);
     });
+    const writer: Writer = { key, principal: caller.principal };
+    const charged = this.#chargingWrites(inner, writer);
     const execute = (request: DataRequest, context: RequestContext): unknown =>
       isLive(request) || request.type === "watch"
         ? this.#poll(held, inner, request, context)
-        : this.#pass(inner, request, context);
+        : this.#pass(charged, request, context, held.running);
     return {
       execute: execute as Executor["execute"],
-      begin: (options) => this.#begin(held, inner, options),
+      begin: (options) => this.#begin(held, charged, options),
     };
   };
 
@@ -100,6 +123,34 @@ export class RuledCallers {
       this.#alarms.delete(alarm);
       alarm.ring();
     }
+    this.#writeBudgets.sweep(nowMs);
+  }
+
+  /** The same executor, whose commits are charged to the writer's budget. */
+  #chargingWrites(inner: DatabaseExecutor, writer: Writer): DatabaseExecutor {
+    const withCharge = (context: RequestContext, isGrowing: boolean): RequestContext => ({
+      ...context,
+      chargeCommit: (bytes, commit) =>
+        this.#writeBudgets.charge(writer, { bytes, isGrowing, kill: context.kill }, commit),
+    });
+    const begin = async (options: BeginOptions): Promise<TransactionExecutor> => {
+      const transaction = await inner.begin(options);
+      let isGrowing = false;
+      const execute = (request: DataRequest, context: RequestContext): unknown => {
+        if (request.type === "commit")
+          return transaction.execute(request, withCharge(context, isGrowing));
+        isGrowing ||= mayGrow(request);
+        return transaction.execute(request, context);
+      };
+      return new PassedTransaction(transaction, execute as Executor["execute"]);
+    };
+    return {
+      execute: (request, context) => {
+        const { isWrite } = REQUEST_FORMATS[request.type].kind;
+        return inner.execute(request, isWrite ? withCharge(context, mayGrow(request)) : context);
+      },
+      begin,
+    };
   }
 
   /** @returns What cancels the alarm. */
@@ -109,11 +160,24 @@ export class RuledCallers {
     return () => void this.#alarms.delete(alarm);
   }
 
-  #pass(executor: Executor, request: DataRequest, context: RequestContext): unknown {
-    const { scope, answer } = REQUEST_FORMATS[request.type];
+  /** @param running As `Held.running`. Writes and the requests of a transaction run one at a time anyway. */
+  #pass(
+    executor: Executor,
+    request: DataRequest,
+    context: RequestContext,
+    running?: MemoryBudget,
+  ): unknown {
+    const { scope, answer, kind, isOneValue } = REQUEST_FORMATS[request.type];
     if (scope !== "data") return executor.execute(request, context);
-    if (answer.type !== "batches") return this.#timed(executor, request, context, 0);
-    return this.#cursor(new OpenBatches(executor.execute(request, context) as Batches<unknown>));
+    if (answer.type === "batches") {
+      const batches = new OpenBatches(executor.execute(request, context) as Batches<unknown>);
+      return this.#cursor(batches, running);
+    }
+    if (running === undefined || kind.isWrite || isOneValue === true)
+      return this.#timed(executor, request, context, 0);
+    const execute = (query: DataRequest, timed: RequestContext): unknown =>
+      whenFewRun(running, timed.kill, async () => executor.execute(query, timed));
+    return this.#timed({ execute: execute as Executor["execute"] }, request, context, 0);
   }
 
   /** Kills a request that takes too long, as an administrator would. A write whose commit has begun goes on. */
@@ -136,6 +200,7 @@ export class RuledCallers {
         ...context,
         kill,
         writeBytesMax: writeBytes || undefined,
+        liveRunMsMax: queryMs || undefined,
       });
     } finally {
       cancel();
@@ -149,7 +214,7 @@ export class RuledCallers {
     return nowMs - this.#commandStartsMs.get(command)!;
   }
 
-  #cursor(batches: Batches<unknown>): Batches<unknown> {
+  #cursor(batches: Batches<unknown>, running: MemoryBudget | undefined): Batches<unknown> {
     const { queryMs, lifetimeMs } = this.limits;
     const ended = new CancelSource();
     const end = (reason: KvsError): void => {
@@ -167,7 +232,8 @@ export class RuledCallers {
       throwIfCanceled(ended.signal);
       const cancel = this.#after(queryMs, () => end(tooSlow(queryMs)));
       try {
-        const batch = await batches.next(itemsMax, bytesMax);
+        const step = (): ReturnType<typeof next> => batches.next(itemsMax, bytesMax);
+        const batch = await (running ? whenFewRun(running, ended.signal, step) : step());
         throwIfCanceled(ended.signal); // a closed cursor says that it is at its end
         if (batch.isEnd) forget();
         return batch;
@@ -250,6 +316,25 @@ export class RuledCallers {
     };
     return new PassedTransaction(transaction, execute as Executor["execute"]);
   }
+}
+
+/** Rule 5. @throws {KvsError} the signal's reason, if it ends the wait. */
+async function whenFewRun<T>(
+  running: MemoryBudget,
+  signal: CancelSignal | undefined,
+  query: () => Promise<T>,
+): Promise<T> {
+  if (!running.tryTake(1)) await running.take(1, signal);
+  try {
+    return await query();
+  } finally {
+    running.give(1);
+  }
+}
+
+/** Whether a request may store more. Deletes are allowed beyond a quota. */
+function mayGrow(request: DataRequest): boolean {
+  return useOf(request) === "belowQuota";
 }
 
 /** A query that is not encoded is that of one stream of HTTP. */

@@ -10,6 +10,8 @@ export interface RuledLimits {
   readonly queryMs: number;
   /** What one write or transaction may store, with its entries of indexes. */
   readonly writeBytes: number;
+  /** What the caller's writes may store in one UTC day, counted as for `writeBytes`. Each node counts from its start. */
+  readonly writeBytesPerDay?: number;
   /** The distinct live queries that wait at once, and the polls that do. */
   readonly liveQueries: number;
   /** Those that are open at once. */
@@ -19,12 +21,13 @@ export interface RuledLimits {
 }
 
 /** Enough for one person with some pages open. */
-export const DEFAULT_RULED_LIMITS: RuledLimits = {
+export const DEFAULT_RULED_LIMITS: Required<RuledLimits> = {
   requestsPerSecond: 200,
   bytesPerSecond: 4 << 20,
   connections: 64,
   queryMs: 5000,
   writeBytes: 2 << 20,
+  writeBytesPerDay: 0,
   liveQueries: 256,
   transactions: 16,
   lifetimeMs: 60_000,
@@ -36,13 +39,16 @@ const OPTIONS: KnownOptions<Partial<RuledLimits>> = new KnownOptions("ruledLimit
   connections: true,
   queryMs: true,
   writeBytes: true,
+  writeBytesPerDay: true,
   liveQueries: true,
   transactions: true,
   lifetimeMs: true,
 });
 
 /** @throws {KvsError} `BAD_OPTION`. */
-export function resolveRuledLimits(options: Partial<RuledLimits> | undefined): RuledLimits {
+export function resolveRuledLimits(
+  options: Partial<RuledLimits> | undefined,
+): Required<RuledLimits> {
   const [given, limits] = [OPTIONS.read(options), { ...DEFAULT_RULED_LIMITS }];
   for (const name of Object.keys(limits) as (keyof RuledLimits)[]) {
     checkInteger(name, given[name], 0);

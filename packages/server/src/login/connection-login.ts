@@ -108,6 +108,8 @@ export class ConnectionLogin {
     if (isJoining && isPlainAndDirect(this.#connection)) {
       return this.#proven(principalOf(origin, { type: "node", name: "", method: "join" }));
     }
+    const visitor = logins.asVisitor(origin, database);
+    if (visitor !== undefined) return this.#proven(visitor);
     return logins.withoutCredentials(origin).then((principal) => this.#proven(principal));
   }
 

@@ -107,6 +107,7 @@ export class JwtVerifier {
     // RFC 7519, 4.1.3. An issuer may sign for many applications, and the users of the others must not get in.
     if (!audience && payload.aud !== undefined)
       throw refusal("claims", 'has the claim "aud"; name that audience in security.jwt.audience');
+    requireClaimValues(payload, this.#options);
     const roles = ruledDatabase === undefined ? rolesOf(payload, rolesClaim) : [];
     return { subject: subjectOf(payload), roles, payload: payload as Claims };
   }
@@ -205,13 +206,42 @@ function subjectOf({ sub }: JWTPayload): string {
   throw refusal("claims", `has no subject of 1 to ${SUBJECT_MAX} characters`);
 }
 
-/** A list of texts, or one text with spaces as OAuth's `scope`. The name of a claim may be a URL, with dots of its own. */
-function rolesOf(payload: JWTPayload, claim: string): string[] {
+/** @throws {KvsError} `UNAUTHENTICATED` unless the JWT has all required claims, and no refused one. */
+function requireClaimValues(payload: JWTPayload, options: JwtOptions): void {
+  const { requiredClaims = {}, refusedClaims = {} } = options;
+  for (const [claim, values] of Object.entries(requiredClaims)) {
+    if (hasClaimValue(payload, claim, values)) continue;
+    const what = `must have the claim "${claim}" with a value that security.jwt.required_claims lists`;
+    throw refusal("claims", what);
+  }
+  for (const [claim, values] of Object.entries(refusedClaims)) {
+    if (!hasClaimValue(payload, claim, values)) continue;
+    const what = `must not have the claim "${claim}" with a value that security.jwt.refused_claims lists`;
+    throw refusal("claims", what);
+  }
+}
+
+function hasClaimValue(payload: JWTPayload, claim: string, values: readonly string[]): boolean {
+  return [claimOf(payload, claim)].flat().some((value: unknown) => {
+    const isScalar =
+      typeof value === "string" || typeof value === "number" || typeof value === "boolean";
+    return isScalar && values.includes(String(value));
+  });
+}
+
+/** Dots in the name lead into objects, unless a claim has exactly that name, as one that is named by a URL does. */
+function claimOf(payload: JWTPayload, claim: string): unknown {
   let value: unknown = payload;
   for (const name of Object.hasOwn(payload, claim) ? [claim] : claim.split(".")) {
     const isThere = typeof value === "object" && value !== null && Object.hasOwn(value, name);
     value = isThere ? (value as Record<string, unknown>)[name] : undefined;
   }
+  return value;
+}
+
+/** A list of texts, or one text with spaces as OAuth's `scope`. */
+function rolesOf(payload: JWTPayload, claim: string): string[] {
+  const value = claimOf(payload, claim);
   const all: unknown = typeof value === "string" ? value.split(" ") : value;
   const roles = (Array.isArray(all) ? all : []).filter(
     (role): role is string => typeof role === "string" && role !== "" && role.isWellFormed(),

@@ -53,10 +53,11 @@ export class LoginLog {
 
   /** @param outcome `ok`, or the code with which the caller was turned away although it is known. */
   accepted({ action, details }: Origin, principal: Principal, outcome: string = "ok"): void {
-    if (principal.type !== "anonymous") this.#acceptedCount++;
+    const isVisitor = principal.type === "visitor";
+    if (principal.type !== "anonymous" && !isVisitor) this.#acceptedCount++;
     if (!["none", "join"].includes(principal.method)) this.floods.succeeded(principal.address);
-    // Anybody can say that it is a node that joins.
-    const omitted = principal.method === "join" ? this.#takeLine() : {};
+    // Anybody can visit, or say that it is a node that joins.
+    const omitted = isVisitor || principal.method === "join" ? this.#takeLine() : {};
     if (omitted === undefined) return;
     const all = { ...details, ...omitted };
     this.#audit?.note({ category: "login", action, principal, outcome, details: all });

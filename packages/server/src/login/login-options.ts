@@ -3,7 +3,7 @@ import { KnownOptions, badArgument, checkDatabaseName, checkInteger } from "@kvs
 /** When clients must prove who they are, and what the server accepts beside the accounts of its cluster. */
 export interface LoginOptions {
   /**
-   * - `auto`: once the cluster has an account, `jwt` or `firstAdministrator` is set, or the server listens beyond
+   * - `auto`: once the cluster has an account, `jwt`, `visitorDatabase` or `firstAdministrator` is set, or the server listens beyond
    *   loopback without `insecure`.
    * - `required`: always.
    * - `optional`: a client without credentials may do everything. Beyond loopback it needs `insecure`.
@@ -17,6 +17,8 @@ export interface LoginOptions {
   readonly adminCertificate?: string | undefined;
   /** Default: no JWT is accepted. */
   readonly jwt?: JwtOptions | undefined;
+  /** Clients without credentials may read what the rules of this database allow for empty claims. Default: none. */
+  readonly visitorDatabase?: string | undefined;
 }
 
 export type LoginMode = "auto" | "required" | "optional";
@@ -42,7 +44,16 @@ export interface JwtOptions {
   readonly rolesClaim?: string | undefined;
   /** Gives every valid JWT the access `ruled` in this database, and no other right, whatever roles it claims. Default: none. */
   readonly ruledDatabase?: string | undefined;
+  /**
+   * A JWT must have each of these claims, with one of its values. Dots in a name lead into objects. Numbers and booleans
+   * are compared as strings, and an array matches if one of its elements does. Default: none.
+   */
+  readonly requiredClaims?: ClaimValues | undefined;
+  /** A JWT that has one of these claims with one of its values is refused. Default: none. */
+  readonly refusedClaims?: ClaimValues | undefined;
 }
+
+type ClaimValues = Readonly<Record<string, readonly string[]>>;
 
 /** The algorithms that a server can be told to accept. */
 export const JWT_ALGORITHMS: readonly string[] = [
@@ -61,6 +72,7 @@ const LOGIN_OPTIONS: KnownOptions<LoginOptions> = new KnownOptions("login", {
   firstAdministrator: true,
   adminCertificate: true,
   jwt: true,
+  visitorDatabase: true,
 });
 const JWT_OPTIONS: KnownOptions<JwtOptions> = new KnownOptions("jwt", {
   issuer: true,
@@ -71,6 +83,8 @@ const JWT_OPTIONS: KnownOptions<JwtOptions> = new KnownOptions("jwt", {
   clockToleranceMs: true,
   rolesClaim: true,
   ruledDatabase: true,
+  requiredClaims: true,
+  refusedClaims: true,
 });
 
 /** @throws {KvsError} `BAD_OPTION`. */
@@ -87,6 +101,12 @@ export function checkLoginOptions(given: LoginOptions | undefined): LoginOptions
     throw badArgument("adminCertificate", "adminCertificate is the common name of a certificate");
   }
   if (options.jwt !== undefined) checkJwtOptions(options.jwt);
+  if (options.visitorDatabase !== undefined) checkDatabaseName(options.visitorDatabase);
+  if (options.visitorDatabase !== undefined && options.mode === "optional") {
+    const message =
+      '`visitorDatabase` must not be set with the mode "optional", which gives clients without credentials full access';
+    throw badArgument("visitorDatabase", message);
+  }
   return options;
 }
 
@@ -108,6 +128,22 @@ function checkJwtOptions(given: JwtOptions): void {
     throw badArgument("keys", message);
   }
   checkInteger("clockToleranceMs", clockToleranceMs, 0);
+  checkClaimValues("requiredClaims", given.requiredClaims);
+  checkClaimValues("refusedClaims", given.refusedClaims);
+}
+
+function checkClaimValues(option: string, claims: unknown): void {
+  if (claims === undefined) return;
+
+  // A Map has no members, so it would check nothing.
+  const isPlain = Object.prototype.toString.call(claims) === "[object Object]";
+  if (isPlain && Object.values(claims as object).every(isTextList)) return;
+  const message = `\`${option}\` must give each claim an array of strings, as in { azp: ["https://app.example.com"] }`;
+  throw badArgument(option, message);
+}
+
+function isTextList(values: unknown): boolean {
+  return Array.isArray(values) && values.length > 0 && values.every(isText);
 }
 
 function isText(value: unknown): boolean {

@@ -34,7 +34,7 @@ import {
 import { type Accounts, type UserAccount } from "../accounts/account-view.ts";
 import { grantsOf, isRuled } from "../accounts/rights.ts";
 import { type AuditSink } from "../base/audit-sink.ts";
-import { plainAddress } from "../base/networks.ts";
+import { countedAddress, plainAddress } from "../base/networks.ts";
 import { type JoinGuard } from "../base/peer-listener.ts";
 import { nodeNameOf } from "../tls/node-identity.ts";
 import { FirstAdministrator, verifierOf } from "./first-administrator.ts";
@@ -131,9 +131,9 @@ export class Logins {
   /** Whether a caller without credentials is refused. */
   get isNeeded(): boolean {
     const { options, isExposed = false } = this.#deps;
-    const { mode = "auto", jwt, firstAdministrator } = options;
+    const { mode = "auto", jwt, firstAdministrator, visitorDatabase } = options;
     if (mode !== "auto") return mode === "required";
-    const isConfigured = jwt !== undefined || firstAdministrator !== undefined;
+    const isConfigured = (jwt ?? firstAdministrator ?? visitorDatabase) !== undefined;
     return isExposed || isConfigured || this.hasAccounts;
   }
 
@@ -178,6 +178,25 @@ export class Logins {
   /** `NOT_LEADER`, which sends a client to the leader. */
   redirect(): KvsError {
     return notLeader(this.#deps.status().members.find(({ isLeader }) => isLeader));
+  }
+
+  /** The database that clients without credentials may read, if there is one. */
+  get visitorDatabase(): string | undefined {
+    return this.#deps.options.visitorDatabase;
+  }
+
+  /**
+   * The principal of a client that has sent no credentials. Its name is its address, so the limits of
+   * a ruled caller hold for each address.
+   *
+   * @returns `undefined` if visitors may not read this database, or if the client has shown a certificate.
+   */
+  asVisitor(origin: Origin, database: string | undefined): Principal | undefined {
+    if (database === undefined || database !== this.visitorDatabase) return undefined;
+    if (origin.identity !== undefined) return undefined;
+    const name = countedAddress(origin.address);
+    const claim: Claim = { type: "visitor", name, method: "none", claims: {} };
+    return principalOf(origin, { ...claim, visitedDatabase: database });
   }
 
   /** The node or the user that the certificate names; else anonymous. @throws {KvsError} `UNAUTHENTICATED`. */

@@ -11,14 +11,18 @@
  * 3. The oldest waiter goes first, so a burst that fits its deadlines succeeds completely.
  * 4. While more scans time out than finish, the newest waiter goes first, because the oldest has no
  *    time left. The backlog then runs one at a time, so that it hardly delays new requests.
+ * 5. The scan of a subject first needs one of the subject's slots, and then one of its group's. A
+ *    subject has fewer slots than its group, so it never fills the group's queue alone.
  *
  * Rules 3 and 4 are known as adaptive LIFO.
  */
 import { type Clock, TurnBudget, assert, isKvsError } from "@kvs/env";
+import { groupOfOwner } from "@kvs/env/internal";
 import { type RequestContext } from "@kvs/protocol";
 
 /** Several slots let scans overlap their disk reads. */
 const SLOTS = 3;
+const SUBJECT_SLOTS = 2;
 /** A query examines this many rows without a slot, or this share of the last scan's rows if more. */
 const FREE_ROWS = 1024;
 const FREE_SHARE = 1 / 32;
@@ -45,7 +49,9 @@ export class ScanQueues {
 
   queueOf(owner: string | undefined): ScanQueue {
     let queue = this.#queues.get(owner);
-    if (queue === undefined) this.#queues.set(owner, (queue = new ScanQueue(this.#clock)));
+    if (queue !== undefined) return queue;
+    queue = new ScanQueue(this.#clock, groupOfOwner(owner) === undefined ? SLOTS : SUBJECT_SLOTS);
+    this.#queues.set(owner, queue);
     return queue;
   }
 
@@ -60,6 +66,7 @@ export class ScanQueues {
 
 type ScanAdmission = NonNullable<RequestContext["scans"]>;
 type Query = Parameters<ScanAdmission["admit"]>[0];
+type Owned = Pick<NonNullable<RequestContext["memoryQuota"]>, "shareOwner">;
 
 interface Scan {
   readonly query: Query;
@@ -75,13 +82,27 @@ export class ScanTicket implements ScanAdmission {
   readonly #owner: string | undefined;
   #entry: { readonly queue: ScanQueue; readonly scan: Scan } | undefined;
   #isUsed = false;
+  /** Rule 5. It is made once the scan of a subject has proved expensive. */
+  #groupTicket: ScanTicket | undefined;
 
-  constructor(queues: ScanQueues, { memoryQuota }: RequestContext) {
+  constructor(queues: ScanQueues, { memoryQuota }: { readonly memoryQuota?: Owned | undefined }) {
     this.#queues = queues;
     this.#owner = memoryQuota?.shareOwner;
   }
 
   admit(query: Query): Promise<void> | undefined {
+    const waiting = this.#admitToOwnQueue(query);
+    const group = this.#entry === undefined ? undefined : groupOfOwner(this.#owner);
+    if (group === undefined) return waiting;
+    const admitToGroup = (): Promise<void> | undefined => {
+      if (this.#entry?.scan.query !== query || query.isStopped()) return undefined;
+      this.#groupTicket ??= new ScanTicket(this.#queues, { memoryQuota: { shareOwner: group } });
+      return this.#groupTicket.admit(query);
+    };
+    return waiting === undefined ? admitToGroup() : waiting.then(admitToGroup);
+  }
+
+  #admitToOwnQueue(query: Query): Promise<void> | undefined {
     if (this.#entry?.scan.query === query) return this.#entry.queue.throttle(this.#entry.scan);
     if (this.#isUsed || rowsOf(query) < FREE_ROWS) return undefined;
     const queue = this.#queues.queueOf(this.#owner);
@@ -93,6 +114,7 @@ export class ScanTicket implements ScanAdmission {
   }
 
   release(query: Query): void {
+    this.#groupTicket?.release(query);
     if (this.#entry?.scan.query === query) this.#entry.queue.leave(this.#entry.scan);
   }
 
@@ -108,6 +130,9 @@ export class ScanTicket implements ScanAdmission {
   }
 
   #end(hasTimedOut: boolean): void {
+    const groupTicket = this.#groupTicket;
+    if (groupTicket !== undefined && groupTicket.#entry !== undefined)
+      groupTicket.#end(hasTimedOut);
     const { queue, scan } = this.#entry!;
     this.#entry = undefined;
     queue.noteResult(scan, hasTimedOut);
@@ -127,9 +152,11 @@ class ScanQueue {
   #excessTimeouts = 0;
   #lastTimeoutMs = -Infinity;
   #admittedCount = 0;
+  readonly #slots: number;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, slots: number) {
     this.#clock = clock;
+    this.#slots = slots;
   }
 
   get isIdle(): boolean {
@@ -192,7 +219,7 @@ class ScanQueue {
     }
     for (const scan of this.#overdue) wake(scan);
     // If all scans are long, a fixed lease would let none finish.
-    this.#setLease(this.#leaseMs * 2 ** (expired.length / SLOTS));
+    this.#setLease(this.#leaseMs * 2 ** (expired.length / this.#slots));
     this.#fillSlots();
   }
 
@@ -202,7 +229,7 @@ class ScanQueue {
 
   #fillSlots(): void {
     const nowMs = this.#clock.monotonicMs();
-    while (this.#running.size < SLOTS && this.#waiting.length > 0) {
+    while (this.#running.size < this.#slots && this.#waiting.length > 0) {
       const scan = this.#takeNext(nowMs);
       if (scan === undefined) return;
       scan.sinceMs = nowMs;

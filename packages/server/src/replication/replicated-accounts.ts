@@ -130,10 +130,10 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     return tenants.get((type === "user" ? this.user(name) : this.key(keyId))?.tenant ?? "");
   }
 
-  /** The database in which a JWT has all its rights; empty if there is no such database. */
-  #onlyDatabaseOf({ ruledDatabase, roles = [] }: Principal): string {
+  /** The database in which a JWT or a visitor has all its rights; empty if there is no such database. */
+  #onlyDatabaseOf({ ruledDatabase, visitedDatabase, roles = [] }: Principal): string {
     const names = new Set(grantsOf(roles, this.#rows.roles).map(({ database = "" }) => database));
-    return ruledDatabase ?? (names.size === 1 ? [...names][0]! : "");
+    return ruledDatabase ?? visitedDatabase ?? (names.size === 1 ? [...names][0]! : "");
   }
 
   whenCurrent(): undefined {

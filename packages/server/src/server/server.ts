@@ -152,7 +152,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#admission = new Admission(limits.requestsMax, limits.bytesMax);
     const accounts = accountsOf(options.databases, options.clusterControl, options.peers);
     this.#logins = this.#makeLogins(accounts);
-    this.#ruled = new RuledCallers(environment.clock, resolveRuledLimits(options.ruledLimits));
+    this.#ruled = this.#makeRuledCallers(options, accounts);
     const access = new Access({
       environment,
       accounts,
@@ -236,6 +236,14 @@ export class Server extends ManyFields implements AsyncDisposable {
       audit: this.#audit,
       status: () => this.#role.status(),
     });
+  }
+
+  #makeRuledCallers({ ruledLimits }: ServerOptions, accounts: Accounts | undefined): RuledCallers {
+    return new RuledCallers(
+      this.#environment.clock,
+      resolveRuledLimits(ruledLimits),
+      (principal) => accounts?.limitsOf(principal)?.bytesPerSecond,
+    );
   }
 
   #makeLimiter(options: ServerOptions, accounts: Accounts | undefined, owners: Owners): Limiter {

@@ -83,13 +83,24 @@ export class TenantGuard implements DatabaseExecutor {
   }
 
   /** Rule 5. */
-  readonly #takeTurn = (): void => this.#deps.turns.workFor(this.#deps.meter);
+  readonly #takeTurn = (): void => {
+    this.#deps.turns.workFor(this.#deps.meter);
+    this.#takeSubjectTurn?.();
+  };
+
+  /** Present if the caller is one of the tenant's subjects. All its requests bring the same one. */
+  #takeSubjectTurn: (() => void) | undefined;
+
+  #beginTurn({ memoryQuota }: RequestContext): void {
+    this.#takeSubjectTurn = memoryQuota?.takeTurn;
+    this.#takeTurn();
+  }
 
   readonly #noteWrite = (): void => this.#deps.survey.noteWrite(this.#deps.tenant.name);
 
   #pass(executor: Executor, request: DataRequest, context: RequestContext): unknown {
     const { tenant } = this.#deps;
-    this.#takeTurn();
+    this.#beginTurn(context);
     const { kind, isOneValue, answer: format } = REQUEST_FORMATS[request.type];
     if (context.at !== undefined && context.at <= tenant.afterVersion) throw beforeTenant(tenant);
     if (CONCERNS_STORE.has(request.type)) return this.#narrowed(executor, request, context);

@@ -10,7 +10,11 @@ import { Refusals } from "../../src/limits/refusals.ts";
 import { OperationRegistry } from "../../src/operations/operation-registry.ts";
 
 function callerOf(name: string): Caller {
-  const principal = { type: "jwt", name } as Principal;
+  const principal = {
+    type: "jwt",
+    name,
+    ...(name.startsWith("ruled") && { claims: {} }),
+  } as Principal;
   return { principal, database: "app", client: "", end() {}, onEnd() {} };
 }
 
@@ -50,7 +54,7 @@ function createNode() {
     memory.give(4 << 20, owner);
     return retryAfterMsOf(refusalOf(name));
   };
-  return { exhaust, refusalOf, log, metrics, operations, lockWaits };
+  return { exhaust, owners, memory, refusalOf, log, metrics, operations, lockWaits };
 }
 
 test("each eviction locks an account out for longer, up to five minutes", () => {
@@ -113,3 +117,19 @@ test("an eviction kills all requests of an account without listing the lock wait
   expect(killed.every(({ aborted }) => aborted)).toBe(true);
   expect(lockWaits).toHaveBeenCalledTimes(2);
 });
+
+test.for([
+  [1, undefined],
+  [3, "RATE_LIMITED"],
+] as const)(
+  "beside %i other subjects that hold as much, an eviction gives an idle subject %s",
+  ([count, code]) => {
+    const { exhaust, owners, memory, refusalOf } = createNode();
+    for (let at = 0; at < count; at++)
+      memory.charge(3 << 20, owners.hold(callerOf(`ruled ${at}`))!.name);
+
+    expect(exhaust("ruled bob", 0)).toBe(5000);
+
+    expect(refusalOf("ruled ada")?.code).toBe(code);
+  },
+);

@@ -46,3 +46,28 @@ test("the log marks the session of a ruled JWT, but only once the format of rule
     await app.collection("tasks").setRules({});
     expect([await isMarked({ claims: {} }), await isMarked({})]).toEqual([true, false]);
   }));
+
+test("a subject runs four queries at once, and query_time ends those that wait", () =>
+  withHost(async ({ environment: { clock } }, wait) => {
+    const callers = new RuledCallers(clock, resolveRuledLimits({ queryMs: 1000 }));
+    const begun: string[] = [];
+    const end = Promise.withResolvers<void>();
+    const count = (name: string): Promise<unknown> => {
+      const execute = (): Promise<void> => {
+        begun.push(name);
+        return end.promise;
+      };
+      const caller = { principal: { ...ANN, name, claims: {} }, onEnd() {} } as unknown as Caller;
+      const executor = callers.guard({ execute } as unknown as DatabaseExecutor, caller);
+      const counting = executor.execute({ type: "count", collection: "notes", query: {} }, {});
+      return Promise.resolve(counting).catch(({ code }: { code: string }) => code);
+    };
+
+    const counts = ["bob", "bob", "bob", "bob", "bob", "ada"].map(count);
+    await wait(1000);
+    callers.sweep(clock.monotonicMs());
+
+    expect(await counts[4]).toBe("OPERATION_KILLED");
+    expect(begun).toEqual(["bob", "bob", "bob", "bob", "ada"]);
+    end.resolve();
+  }));

@@ -287,3 +287,33 @@ test.for(["signature", "key"])(
     expect(differing).toEqual(DIFFERENCES[name]);
   },
 );
+
+test.each<[object, string]>([
+  [{}, "ok"],
+  [{ azp: "https://b", sts: "active" }, "ok"],
+  [{ azp: ["https://c", "https://a"] }, "ok"],
+  [{ azp: "https://c" }, "claims"],
+  [{ azp: undefined }, "claims"],
+  [{ azp: { toString: 1 } }, "claims"],
+  [{ org: { verified: false } }, "claims"],
+  [{ sts: "pending" }, "claims"],
+  [{ sts: ["active", "pending"] }, "claims"],
+])("with required and refused claims, a JWT with %j gets %s", async (claims, outcome) => {
+  const verifier = await newWorld().open({
+    requiredClaims: { azp: ["https://a", "https://b"], "org.verified": ["true"] },
+    refusedClaims: { sts: ["pending"] },
+  });
+
+  const jwt = await sign({ azp: "https://a", org: { verified: true }, ...claims });
+
+  expect(await outcomeOf(verifier, jwt)).toBe(outcome);
+});
+
+test.each([{ azp: "https://a" }, { azp: [] }, { azp: [1] }, ["azp"], "azp"])(
+  "the option requiredClaims %j is refused",
+  (requiredClaims) => {
+    const jwt = { ...BASE, keys: KEYS_URL, requiredClaims } as unknown as JwtOptions;
+
+    expect(() => checkLoginOptions({ jwt })).toThrow("`requiredClaims` must");
+  },
+);

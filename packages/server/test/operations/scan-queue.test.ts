@@ -1,5 +1,6 @@
 import { type Clock } from "@kvs/env";
-import { type MemoryQuota, protocolError } from "@kvs/protocol";
+import { subjectOwner } from "@kvs/env/internal";
+import { protocolError } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { ScanQueues, ScanTicket } from "../../src/operations/scan-queue.ts";
 
@@ -26,7 +27,7 @@ class Cpu {
 
   start(count: number, costMs: number, { shareOwner = "ann", rows = 5000 } = {}): void {
     for (let index = 0; index < count; index++) {
-      const ticket = new ScanTicket(this.#queues, { memoryQuota: { shareOwner } as MemoryQuota });
+      const ticket = new ScanTicket(this.#queues, { memoryQuota: { shareOwner } });
       const examined = { keysExamined: 0, documentsExamined: rows };
       const query = { examined, isStopped: () => this.#isLate(scan) };
       const scan: Scan = { ticket, query, beganMs: this.#nowMs, leftMs: costMs };
@@ -134,4 +135,17 @@ test("full slots delay neither small queries nor the scans of another owner", ()
   cpu.start(1, 1, { rows: 1000 });
 
   expect(cpu.running.size).toBe(5);
+});
+
+test("the scans of one subject leave a slot to another, and all subjects share three", async () => {
+  const cpu = new Cpu();
+  cpu.start(20, 100, { shareOwner: subjectOwner("bob", "the issuer") });
+  expect(cpu.running.size).toBe(2);
+
+  for (const subject of ["ada", "eve"])
+    cpu.start(1, 100, { shareOwner: subjectOwner(subject, "the issuer") });
+
+  expect(cpu.running.size).toBe(3);
+  await cpu.run(5000);
+  expect([cpu.latenciesMs.length, cpu.timeouts]).toEqual([22, 0]);
 });
