@@ -225,6 +225,14 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "put-beside-users": "durable inserts that none of 1,000 ruled live queries can see",
     "lag-p99-ms":
       "time from the answer of a write until the ten of 1,000 users who can see it have it",
+    "wait-beside-queries-ms": "longest wait of the others beside one user's 200 slow queries",
+    "wait-beside-live-queries-ms": "the same beside 256 slow live queries",
+    "wait-beside-live-results-ms": "the same beside 256 live queries of 1 MB each",
+    "wait-beside-live-filters-ms": "the same beside 100 live queries that are slow for each insert",
+    "wait-beside-texts-ms": "the same beside inserts of 1.4 MB of text under a search index",
+    "wait-beside-growth-ms": "the same beside short upserts that each store over 1 MB",
+    "wait-beside-sorts-ms": "the same beside 200 pipelines that sort more than the memory holds",
+    "wait-beside-transactions-ms": "the same beside 16 transactions of 2,000 inserts each",
   }),
   ...prefixed("queue.", {
     jobs: "jobs that 64 callers add one by one, and that 8 workers finish, each 8 at a time",

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { assert } from "@kvs/env";
 import type { Database } from "@kvs/protocol";
 import { runCallers } from "../load.ts";
+import { heavyUserMeasures } from "../servers/heavy-user.ts";
 import { CALLERS, CLOSE_PAIRS, Site, playerOf } from "../servers/live-site.ts";
 import type { Sample } from "../sample.ts";
 import type { Contender, RunContext, Suite } from "../suite.ts";
@@ -19,7 +20,7 @@ const RULES = {
 
 export const rulesSuite: Suite = {
   name: "rules",
-  description: "the cost of rules for each document, in queries and live queries",
+  description: "the cost of rules for each document, and the waits beside one heavy user",
   measures: [
     {
       id: "rules.find.64",
@@ -41,6 +42,7 @@ export const rulesSuite: Suite = {
       peers: [{ name: "plain", ...onSite(false, (site, context) => site.inserts(context)) }],
     },
     { id: "rules.lag-p99-ms", unit: "ms", better: "less", ...lag() },
+    ...heavyUserMeasures(),
   ],
 };
 
