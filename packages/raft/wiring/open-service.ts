@@ -1,8 +1,20 @@
 import { createNodeEnvironment } from "@kvs/node";
-import { type ServiceOptions } from "../src/service/options.ts";
+import {
+  checkServiceOptions,
+  type ServiceLogger,
+  type ServiceOptions,
+} from "../src/service/options.ts";
 import { recoverFolder, type ServiceRecovery } from "../src/service/recover-folder.ts";
 import { type Service } from "../src/service/service.ts";
 import { startService } from "../src/service/start-service.ts";
+import { checkCertificate } from "./check-certificate.ts";
+
+/** A node must not stop in silence. */
+const ERROR_LOGGER: ServiceLogger = {
+  info: () => undefined,
+  warn: () => undefined,
+  error: (message) => void process.stderr.write(`${message}\n`),
+};
 
 /**
  * Starts one node of a replicated service. It resolves once the node listens, and a new node has been admitted. It does not
@@ -20,11 +32,13 @@ import { startService } from "../src/service/start-service.ts";
  * console.log(await service.submit({ add: 5 }));
  * ```
  */
-export function openService<Command, Result>(
+export async function openService<Command, Result>(
   path: string,
   options: ServiceOptions<Command, Result>,
 ): Promise<Service<Command, Result>> {
-  return startService(createNodeEnvironment(), path, options);
+  checkCertificate(checkServiceOptions(options));
+  const { logger = ERROR_LOGGER } = options;
+  return await startService(createNodeEnvironment(), path, { ...options, logger });
 }
 
 /**

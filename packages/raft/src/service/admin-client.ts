@@ -24,6 +24,7 @@ export type AdminRequest =
   | ({ readonly type: "join" } & NodeIdentity)
   | {
       readonly type: "check";
+      readonly origin: number;
       readonly cluster: number;
       readonly node: NodeId;
       readonly folder: number;

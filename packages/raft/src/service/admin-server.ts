@@ -19,7 +19,7 @@ import { encodeEntry, type NodeIdentity } from "./entries.ts";
 import { type MemberTable } from "./member-table.ts";
 import { parseAddress } from "./options.ts";
 import { type Peers } from "./peers.ts";
-import { idInUse, otherGroup } from "./service-error.ts";
+import { idInUse, otherGroup, otherHistory } from "./service-error.ts";
 import { decodeValue, encodeValue } from "./values.ts";
 
 /** Far more than the longest request, which has an address. It also bounds the depth of what is decoded. */
@@ -58,19 +58,30 @@ export class AdminServer {
       if (request.type === "check" && this.#node.core.term === 0) return undefined;
       throw otherGroup(this.#peers.ownAddress);
     }
-    if (request.type === "check") this.#check(request.node, request.folder);
+    if (request.type === "check") this.#check(request.node, request.folder, request.origin);
     else if (request.type === "remove") await this.#remove(request.node);
     else await this.#transfer(request.node, request.to);
     return undefined;
   }
 
-  #check(node: NodeId, folder: number): void {
+  #check(node: NodeId, folder: number, origin = 0): void {
+    const own = this.#peers.origin;
+    if (origin !== 0 && own !== 0 && origin !== own) throw otherHistory(this.#peers.ownAddress);
     const refusal = this.#table.refusalOf(node, folder);
     if (refusal !== undefined) throw refusal;
   }
 
   /** The node becomes a learner. The leader makes it a voter once it has caught up. */
   async #join({ node, folder, address }: NodeIdentity): Promise<JoinResult> {
+    await this.#confirmLeadership();
+    // The other member cannot be running, so the group would gain a voter and tolerate one failure less.
+    const other = membersOf(this.#node.configuration).find(
+      (id) => id !== node && this.#peers.addressOf(id) === address,
+    );
+    if (other !== undefined)
+      throw invalidChange(
+        `node ${other} has the address ${address}, so call removeMember(${other}) first`,
+      );
     await this.#node.propose(encodeEntry({ type: "admit", node, folder, address }));
     this.#check(node, folder);
     if (this.#table.recordOf(node) === undefined) throw idInUse(node);

@@ -17,7 +17,7 @@ import { type ServiceSettings } from "./options.ts";
 
 /** A founder's first start waits this long for a peer that drops packets. */
 const CHECK_MS = 1000;
-const REFUSALS = ["RAFT_ID_IN_USE", "RAFT_REMOVED", "RAFT_OTHER_GROUP"];
+const REFUSALS = ["RAFT_ID_IN_USE", "RAFT_REMOVED", "RAFT_OTHER_GROUP", "RAFT_OTHER_HISTORY"];
 
 interface Starting {
   readonly environment: Environment;
@@ -52,7 +52,14 @@ export async function identify(
   }
   const id = (hadLog ? stored?.folder : undefined) ?? randomId(environment.random);
   const cluster = founders.size === 0 ? 0 : clusterOf(incoming, founders);
-  const content = { self, folder: id, cluster, addresses: founders, configured: founders };
+  const content = {
+    self,
+    folder: id,
+    cluster,
+    origin: 0,
+    addresses: founders,
+    configured: founders,
+  };
   const file = folder.own(new NodeFile(environment, folder.path, content));
   await file.update({});
   if (founders.size === 0) await join(starting, file);
@@ -98,11 +105,11 @@ async function checkWithFounders({ admin }: Starting, content: NodeFileContent):
 export async function askForRefusal(
   admin: AdminClient,
   address: string,
-  { self, cluster, folder }: NodeFileContent,
+  { self, cluster, origin, folder }: NodeFileContent,
 ): Promise<KvsError | undefined> {
   const response = await admin.call(
     address,
-    { type: "check", cluster, node: self, folder },
+    { type: "check", cluster, origin, node: self, folder },
     CHECK_MS,
   );
   if (response.type === "result" || !REFUSALS.includes(response.code)) return undefined;

@@ -12,11 +12,10 @@ import { requireBytes } from "@kvs/env/internal";
 import { type EntryBatch, lastIndexOf, payloadAt } from "../core/entry.ts";
 import { type LogPoint } from "../core/log.ts";
 import { invalidOptions } from "../core/raft-error.ts";
-import { stopped } from "../driver/driver-error.ts";
 import { type StateMachine } from "../driver/state-machine.ts";
 import { type CommandsEntry, type CommandsHeader, decodeEntry } from "./entries.ts";
 import { MemberTable, type TableContent } from "./member-table.ts";
-import { machineFailed } from "./service-error.ts";
+import { machineFailed, nodeStopped } from "./service-error.ts";
 import { type ServiceMachine } from "./service-machine.ts";
 import { encodeSnapshot, SnapshotReader } from "./snapshot-stream.ts";
 import { decodeRecord, decodeValue, encodeRecord, encodeValue } from "./values.ts";
@@ -83,7 +82,7 @@ export class MachineAdapter {
   /** Calls `read` between two commands. If it returns a promise, commands do not wait for that. */
   async read<T>(read: () => T): Promise<Awaited<T>> {
     const [result] = await this.#mutex.run(() => {
-      if (this.#failure !== undefined) throw stopped(this.#failure.error);
+      if (this.#failure !== undefined) throw nodeStopped(this.#failure.error);
       return [read()] as const;
     });
     return await result;
@@ -166,6 +165,8 @@ export class MachineAdapter {
         release();
         state = await (state as () => unknown)();
       }
+      if (state === undefined)
+        throw new TypeError("it must return the state, but returned undefined");
       yield* encodeSnapshot(table, state, release);
     } catch (error) {
       throw machineFailed("snapshot", error);

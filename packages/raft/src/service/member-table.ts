@@ -6,6 +6,8 @@
  * 2. A session's batches are applied in order, each at most once. One number per node therefore detects all duplicates.
  * 3. A batch may skip earlier ones that its process has given up. Those are never applied afterwards.
  * 4. An id belongs to one folder for ever, because a node with an empty folder has forgotten its votes.
+ * 5. The first session gives the group its origin. A group that is founded again with empty folders gets another one, although
+ *    its ids, terms and indexes may be the same.
  *
  * Source: Ongaro's dissertation, §6.3.
  */
@@ -31,10 +33,12 @@ export interface TableContent {
   /** The members of the last configuration that was applied. */
   members: readonly NodeId[];
   readonly removed: Set<NodeId>;
+  /** Rule 5. It is 0 before the first session. */
+  origin: number;
 }
 
 export class MemberTable {
-  content: TableContent = { records: new Map(), members: [], removed: new Set() };
+  content: TableContent = { records: new Map(), members: [], removed: new Set(), origin: 0 };
 
   recordOf(node: NodeId): MemberRecord | undefined {
     return this.content.records.get(node);
@@ -59,6 +63,7 @@ export class MemberTable {
     if (this.refusalOf(node, folder) !== undefined) return;
     if ((this.recordOf(node)?.session ?? 0) !== previous) return;
     this.content.records.set(node, { folder, address, session, sequence: 0 });
+    this.content.origin ||= session;
   }
 
   admit({ node, folder, address }: AdmitEntry): void {

@@ -15,6 +15,8 @@ export interface NodeFileContent {
   readonly folder: number;
   /** Keeps the group apart from others. It is 0 until a joining node has been admitted. */
   readonly cluster: number;
+  /** That of the member table, from the time when this node first saw one. Until then it is 0. */
+  readonly origin: number;
   readonly addresses: ReadonlyMap<NodeId, string>;
   /** The option `members` at the last start, which shows the addresses that the user has changed since. */
   readonly configured: ReadonlyMap<NodeId, string>;

@@ -32,7 +32,7 @@ export interface ServiceOptions<Command = unknown, Result = unknown> {
   readonly listen?: string | undefined;
   /** Encrypts all traffic, and admits only nodes with a certificate from `authority`. */
   readonly tls?: ServiceTls | undefined;
-  /** Gets a line for each change of leader, members or reachability, and for a failure. `console` fits. */
+  /** Gets a line for each change of leader, members or reachability, and for a failure. `console` fits. Default: a failure goes to stderr. */
   readonly logger?: ServiceLogger | undefined;
   /** How long a call may take, unless it says otherwise. It also limits joining. Default: 10,000. */
   readonly timeoutMs?: number | undefined;
@@ -205,7 +205,7 @@ function checkTls(tls: ServiceTls): ServiceSettings["tls"] {
     const text: unknown = isBytes(value) ? decodeUtf8(value) : value;
     if (typeof text === "string" && text.includes("-----BEGIN")) return text;
     // The message must not show the value, which may be a key.
-    const got = typeof text === "string" ? { length: text.length } : value;
+    const got = typeof text === "string" ? "a path or other text" : typeof text;
     throw badArgument(`tls.${name}`, "the content of a PEM file", got);
   };
   return { certificate: pemOf("certificate"), key: pemOf("key"), authority: pemOf("authority") };

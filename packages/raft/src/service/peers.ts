@@ -31,6 +31,7 @@ export class Peers {
       self,
       cluster: this.cluster,
       ...(tls !== undefined && { clientTls: tls }),
+      origin: () => this.origin,
       ownAddress: () => this.ownAddress,
       addressOf: (node) => {
         const address = this.addressOf(node);
@@ -42,6 +43,10 @@ export class Peers {
 
   get cluster(): number {
     return this.#file.content.cluster;
+  }
+
+  get origin(): number {
+    return this.#file.content.origin;
   }
 
   get ownAddress(): string {
@@ -67,16 +72,18 @@ export class Peers {
     if (problem === undefined) return undefined;
     const isForeign = (this.#greetings.get(node)?.cluster ?? this.cluster) !== this.cluster;
     if (isForeign) return "it belongs to another group; all founders must get the same `members`";
+    if (problem.startsWith("NET_REJECTED"))
+      return "its port refuses Raft connections; check the address, and that all nodes or none use tls";
     if (!problem.startsWith(NO_RESPONSE)) return problem;
     return `${NO_RESPONSE}; check that it runs with self ${node}, and can reach ${this.ownAddress}`;
   }
 
   /**
-   * Stores the addresses of the member table.
+   * Stores the addresses and the origin of the member table.
    *
    * @param isCurrent Whether the node has caught up. Until then the table may be older than the file, and only adds to it.
    */
-  learn({ records, removed }: TableContent, isCurrent: boolean): void {
+  learn({ records, removed, origin }: TableContent, isCurrent: boolean): void {
     const known = this.#file.content.addresses;
     const addresses = new Map(known);
     for (const [node, { address }] of records)
@@ -86,7 +93,8 @@ export class Peers {
       addresses.size === known.size &&
       [...addresses].every(([node, address]) => known.get(node) === address);
     // After a failed write the node still learns these addresses from its log, or from greetings.
-    if (!isSame) this.#file.update({ addresses }).catch(ignoreFailure);
+    if (!isSame || (this.origin === 0 && origin !== 0))
+      this.#file.update({ addresses, origin: this.origin || origin }).catch(ignoreFailure);
   }
 
   /**

@@ -21,7 +21,7 @@ import { requireFunction, requireInteger, requireOneOf } from "@kvs/env/internal
 import { isVoter, membersOf } from "../core/configuration.ts";
 import { NOBODY, type NodeId } from "../core/ids.ts";
 import { notLeader } from "../core/raft-error.ts";
-import { broken, stopped } from "../driver/driver-error.ts";
+import { broken } from "../driver/driver-error.ts";
 import { type RaftNode } from "../driver/raft-node.ts";
 import { type ReplicaFolder } from "../driver/replica-folder.ts";
 import { type AdminClient, type AdminRequest } from "./admin-client.ts";
@@ -38,7 +38,7 @@ import {
 } from "./options.ts";
 import { type Peers } from "./peers.ts";
 import { retry } from "./retry.ts";
-import { idInUse, timedOut } from "./service-error.ts";
+import { idInUse, nodeStopped, timedOut } from "./service-error.ts";
 import { type Service, type ServiceEvents, type ServiceStatus } from "./service.ts";
 import { Submissions } from "./submissions.ts";
 
@@ -129,7 +129,8 @@ export class RunningService implements Service {
   status(): ServiceStatus {
     const { node, peers, settings } = this.#parts;
     const { configuration } = node;
-    const { role, leader, term, commitIndex, appliedIndex } = node.stats();
+    const { role, leader, term, commitIndex, appliedIndex, lastIndex } = node.stats();
+    const { lastTerm } = node.core.state.log;
     // A node that has just joined has no configuration in its log yet.
     const ids =
       configuration.incoming.length > 0 ? membersOf(configuration) : [...peers.addresses.keys()];
@@ -137,7 +138,7 @@ export class RunningService implements Service {
       id,
       address: peers.addressOf(id),
       isVoter: isVoter(configuration, id),
-      problem: peers.problemWith(id),
+      problem: node.isStopped ? undefined : peers.problemWith(id),
     }));
     return {
       self: settings.self,
@@ -146,6 +147,8 @@ export class RunningService implements Service {
       term,
       commitIndex,
       appliedIndex,
+      lastTerm,
+      lastIndex,
       members,
       failure: this.#failure,
     };
@@ -195,7 +198,7 @@ export class RunningService implements Service {
   }
 
   close(): Promise<void> {
-    this.#stop(stopped());
+    this.#stop(nodeStopped());
     return this.#parts.folder.close();
   }
 
@@ -222,9 +225,12 @@ export class RunningService implements Service {
     if (this.#stopping.signal.aborted) return;
     const failure = isKvsError(error) ? error : broken(error);
     this.#failure = failure;
-    this.#stop(stopped(failure));
+    this.#stop(nodeStopped(failure));
     this.leaderChanged();
-    this.#log("error", `node ${this.#parts.settings.self} has stopped: ${failure.message}`);
+    this.#log(
+      "error",
+      `node ${this.#parts.settings.self} has stopped: ${failure.message}${stackOf(failure.cause)}`,
+    );
     this.#emit("error", failure);
   }
 
@@ -316,23 +322,33 @@ export class RunningService implements Service {
     this.#log("info", `the members are ${members}`);
   }
 
-  /** The leader stops talking to a node as soon as it removes it, so a node without a leader asks the others why. */
+  /**
+   * A node without a leader asks the others why, because a leader stops talking to a node as soon as it removes it. Each new
+   * leader is asked too, because it may have connected before it had an origin.
+   */
   async #keepUp(): Promise<void> {
-    const { environment, file, node, peers, admin } = this.#parts;
+    const { environment, node, peers } = this.#parts;
+    let checkedTerm = 0;
     for (let round = 0; ; round++) {
       for (const [level, message] of peers.greetAll()) this.#log(level, message);
       await sleep(environment.clock, UPKEEP_MS, this.#stopping.signal);
-      if (node.leader !== undefined || this.#isLeaving) continue;
+      if (this.#isLeaving || (node.leader !== undefined && node.core.term === checkedTerm))
+        continue;
+      checkedTerm = node.leader === undefined ? 0 : node.core.term;
       const addresses = [...peers.addresses.values()];
-      const refusal = await askForRefusal(
-        admin,
-        addresses[round % addresses.length]!,
-        file.content,
+      await this.#requireAccepted(
+        peers.addressOf(node.leader ?? NOBODY) ?? addresses[round % addresses.length]!,
       );
-      throwIfCanceled(this.#stopping.signal);
-      if (refusal !== undefined && refusal.code !== "RAFT_OTHER_GROUP" && !this.#isLeaving)
-        throw refusal;
     }
+  }
+
+  /** @throws {KvsError} if the peer knows a reason why this node may not take part. */
+  async #requireAccepted(address: string): Promise<void> {
+    const refusal = await askForRefusal(this.#parts.admin, address, this.#parts.file.content);
+    throwIfCanceled(this.#stopping.signal);
+    // After a recovery, the old members are of another group, and must not stop this node.
+    if (refusal !== undefined && refusal.code !== "RAFT_OTHER_GROUP" && !this.#isLeaving)
+      throw refusal;
   }
 
   #inBackground(task: Promise<void>): void {
@@ -357,4 +373,9 @@ export class RunningService implements Service {
     if (settings.logger !== undefined)
       environment.clock.defer(() => settings.logger![level](message));
   }
+}
+
+/** The stack of a user's exception, which shows the line of the state machine that has failed. */
+function stackOf(cause: unknown): string {
+  return cause instanceof Error && !isKvsError(cause) ? `\n${cause.stack ?? ""}` : "";
 }

@@ -11,6 +11,8 @@ import { type NodeId } from "../core/ids.ts";
  *   stopped. Fix the cause and open the node again.
  * - `RAFT_ID_IN_USE`: the node's id belongs to another folder; join with an empty folder and a new id.
  * - `RAFT_REMOVED`: the node was removed from its group; join with an empty folder and a new id.
+ * - `RAFT_OTHER_HISTORY`: a majority of the founders have lost their folders and founded the group again; keep the nodes of
+ *   one history, and see the guide on recovery.
  * - `RAFT_OTHER_GROUP`: the node at an address belongs to another group; check the options `members` and `join`.
  */
 export type RaftServiceErrorCode =
@@ -19,6 +21,7 @@ export type RaftServiceErrorCode =
   | "RAFT_MACHINE_FAILED"
   | "RAFT_ID_IN_USE"
   | "RAFT_REMOVED"
+  | "RAFT_OTHER_HISTORY"
   | "RAFT_OTHER_GROUP";
 
 type ServiceError = KvsError<RaftServiceErrorCode>;
@@ -50,7 +53,7 @@ export function machineFailed(method: string, cause: unknown): ServiceError {
 }
 
 export function idInUse(node: NodeId): ServiceError {
-  const message = `the group knows node ${node} with another folder, or another copy of it; ${REJOIN}`;
+  const message = `the group knows node ${node} with another folder, or another copy of it; to replace it, call removeMember(${node}) on another node, and then ${REJOIN}`;
   return new KvsError("RAFT_ID_IN_USE", message, { outcome: "none", details: { node } });
 }
 
@@ -64,6 +67,21 @@ export function otherGroup(address: string): ServiceError {
     `the node at ${address} belongs to another group; ` +
     "give all founders the same `members`, and later nodes the option `join`";
   return new KvsError("RAFT_OTHER_GROUP", message, { outcome: "none" });
+}
+
+export function otherHistory(address: string): ServiceError {
+  const message =
+    `the node at ${address} has another history than this one, because the group was founded again with empty folders; ` +
+    "to continue with the old data, stop all nodes, and call recoverService on a folder that has them";
+  return new KvsError("RAFT_OTHER_HISTORY", message, { outcome: "none" });
+}
+
+/** @param failure Why the node has stopped by itself. Absent if it was closed. */
+export function nodeStopped(failure?: unknown): KvsError {
+  if (failure === undefined)
+    return new KvsError("RAFT_STOPPED", "close() was called on this node", { outcome: "none" });
+  const message = `this node has stopped: ${messageOf(failure)}`;
+  return new KvsError("RAFT_STOPPED", message, { outcome: "none", cause: failure });
 }
 
 export function messageOf(error: unknown): string {

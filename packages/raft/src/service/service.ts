@@ -71,6 +71,9 @@ export interface ServiceStatus {
   /** The last log entry that this node knows to be committed, and the last that it has applied. An entry holds many commands. */
   readonly commitIndex: number;
   readonly appliedIndex: number;
+  /** The term and the index of the last entry in this node's log. They show which node to recover. */
+  readonly lastTerm: number;
+  readonly lastIndex: number;
   readonly members: readonly MemberStatus[];
   /** Why the node has stopped by itself, if it has. */
   readonly failure: KvsError | undefined;

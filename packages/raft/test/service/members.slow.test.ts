@@ -197,3 +197,42 @@ test("the logger hears when a peer becomes unreachable, and when it is back", as
   ]);
   expect(lines).toContain("the members are 1, 2, 3");
 });
+
+test("a founder stops instead of following a majority that has founded the group again", async () => {
+  const nodes = await world.found();
+  await world.settle(nodes[0].submit("old"));
+  await world.run(100);
+  for (const node of nodes) world.crash(node);
+  const [again] = [await world.open(2, { path: "empty" }), await world.open(3, { path: "empty" })];
+  await world.settle(again.submit("new"));
+
+  const old = await world.open(1);
+
+  await expect(world.listOf(old)).rejects.toThrow("RAFT_OTHER_HISTORY");
+  expect(await world.listOf(again)).toEqual(["new"]);
+});
+
+test("a node cannot join at the address of a dead member until that one is removed", async () => {
+  const [leader, follower] = await world.found();
+  world.crash(follower);
+  const options = { host: `n${follower.id}`, path: "empty", join: `n${leader.id}:7000` };
+
+  await expect(world.open(4, options)).rejects.toThrow(`call removeMember(${follower.id}) first`);
+
+  await world.settle(leader.removeMember(follower.id));
+  expect(await world.settle((await world.open(4, options)).submit(1))).toBe(1);
+});
+
+test("after a restart without a majority, the status shows whose log is longer", async () => {
+  const [leader, follower, other] = await world.found();
+  world.crash(other);
+  await world.settle(leader.submit("missed"));
+  for (const node of [leader, follower]) world.crash(node);
+
+  const behind = await world.open(other.id);
+  world.crash(behind);
+  const current = await world.open(follower.id);
+
+  expect(current.status().lastTerm).toBe(behind.status().lastTerm);
+  expect(current.status().lastIndex).toBe(behind.status().lastIndex + 1);
+});

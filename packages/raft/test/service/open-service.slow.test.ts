@@ -33,7 +33,14 @@ async function makeCertificates() {
   const host = " -addext subjectAltName=IP:127.0.0.1";
   const { certificate: authority } = await make("authority");
   const server = await make("server", `${host} -CA authority.crt -CAkey authority.key`);
-  return { authority, server, stranger: await make("stranger", host) };
+  const serverOnly = await make("one-way", `${host} -addext extendedKeyUsage=serverAuth`);
+  return {
+    authority,
+    server,
+    serverOnly,
+    unnamed: await make("unnamed"),
+    stranger: await make("stranger", host),
+  };
 }
 
 async function open(options: Omit<ServiceOptions, "machine">): ReturnType<typeof openService> {
@@ -116,4 +123,16 @@ test("a port in use, and a folder of openReplica, are refused and leave the fold
   await replica.close();
 
   await expect(openService(path, options)).rejects.toThrow("a folder of openReplica");
+});
+
+test.runIf(hasOpenssl)("a node refuses its own certificate if its peers would", async () => {
+  const { authority, serverOnly, unnamed } = await makeCertificates();
+  const options = { self: 1, members: { 1: "127.0.0.1:7101" } };
+
+  await expect(open({ ...options, tls: { ...unnamed, authority } })).rejects.toThrow(
+    "must name 127.0.0.1 in its subjectAltName",
+  );
+  await expect(open({ ...options, tls: { ...serverOnly, authority } })).rejects.toThrow(
+    "both serverAuth and clientAuth",
+  );
 });

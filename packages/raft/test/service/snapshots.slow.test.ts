@@ -173,3 +173,14 @@ test("a state on disk is refused with another folder, or with a damaged checkpoi
   machine.store.checkpoint![20]! ^= 1;
   await expect(world.open(1, { ...ALONE, machine })).rejects.toThrow("the checkpoint is damaged");
 });
+
+test("a snapshot() without a result stops the node before its log is cut", async () => {
+  const machine = Object.assign(new ListMachine(), { snapshot: () => undefined });
+  const node = await world.open(1, { ...ALONE, machine });
+  await submitAll(node, [1]);
+
+  await expect(world.settle(node.snapshot())).rejects.toThrow("must return the state");
+
+  await world.settle(node.close());
+  expect(await world.listOf(await world.open(1, ALONE))).toEqual([1]);
+});
