@@ -8,6 +8,7 @@ import { EngineDatabases } from "@kvs/server/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { type ClientOptions } from "../src/client-options.ts";
 import { connect } from "../wiring/connect.ts";
+import { jwtOf, startSite } from "./access/site-world.ts";
 
 const SECRET = Buffer.alloc(32, 7);
 const PATIENT = { timeout: 120_000 };
@@ -104,6 +105,28 @@ test("after a sign-out calls fail with UNAUTHENTICATED, until somebody signs in"
   await expect(live.next()).rejects.toThrow("is the user signed in?");
   await signIn("bob");
   expect(await notes.distinct("owner")).toEqual(["bob"]);
+});
+
+test("a live query follows a visitor who signs in and out again", async () => {
+  const site = await startSite({
+    ruledLimits: { queryMs: 0, lifetimeMs: 0 },
+    login: { visitorDatabase: "app" },
+  });
+  await site.root.collection("notes").insertMany([
+    { _id: "private", owner: "ada" },
+    { _id: "public", owner: "ada", isPublic: true },
+  ]);
+  let token: string | undefined;
+  const db = await site.connect({ jwt: () => token });
+  const live = db.collection<Note>("notes").find({ sort: "_id" }).live();
+  const shown = [idsOf((await live.next()).value)];
+
+  for (token of [jwtOf({ sub: "ada" }), undefined]) {
+    await db.reauthenticate();
+    shown.push(idsOf((await live.next()).value));
+  }
+
+  expect(shown).toEqual(["public", "private,public", "public"]);
 });
 
 test("a refused JWT fails reauthenticate, and does not bring the earlier user back", async () => {
