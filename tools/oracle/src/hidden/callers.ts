@@ -51,13 +51,13 @@ export function driverCaller(db: Db): Caller {
 }
 
 /** @param url That of a database. */
-export function httpCaller(url: string, authorization: string): Caller {
+export function httpCaller(url: string, authorization?: string): Caller {
   return async (name, call) => {
     const [method, path, body] = routeOf(name, call);
     const sent = body && { body: toJson(body, "canonical") };
     const response = await fetch(`${url}/collections/${name}/${path}`, {
       method,
-      headers: { authorization },
+      headers: authorization === undefined ? {} : { authorization },
       ...sent,
     });
     const text = await response.text();

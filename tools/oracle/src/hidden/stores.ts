@@ -1,4 +1,4 @@
-import { mkdirSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
 import type { Database } from "@kvs/protocol";
@@ -42,11 +42,17 @@ export async function startServer(
   { folder, isRuled, hasShortcuts }: StoreOptions,
 ): Promise<Store> {
   mkdirSync(folder, { recursive: true });
+  const passwordFile = join(folder, "root.password");
+  writeFileSync(passwordFile, PASSWORD);
   const flags = [
+    "--first-admin=root",
+    `--first-admin-password-file=${passwordFile}`,
     "--mongodb-port",
     "0",
     "--mongodb-replica-set",
     "kvs",
+    "--visitor-database",
+    "app",
     // This load is far above that of one person, and the machine may be busy.
     ...["requests", "bytes", "query-time", "lifetime"].map((name) => `--limit-ruled-${name}=0`),
     ...(hasShortcuts ? [] : ["--shortcuts-off", "all"]),
@@ -60,7 +66,6 @@ export async function startServer(
         ...(user && { user, password: PASSWORD }),
       }),
     );
-  await (await logIn()).users().create("root", { password: PASSWORD, roles: ["admin"] });
   const administrator = await logIn("root");
   await administrator
     .users()
@@ -73,15 +78,17 @@ export async function startServer(
       bsonRegExp: true,
     }),
   );
+  const url = `http://127.0.0.1:${server.port}/v1/databases/app`;
   const callers = {
     native: nativeCaller(await logIn(ADA)),
     as: nativeCaller(isRuled ? administrator.as({ sub: ADA }) : administrator),
-    http: httpCaller(
-      `http://127.0.0.1:${server.port}/v1/databases/app`,
-      `Basic ${btoa(`${ADA}:${PASSWORD}`)}`,
-    ),
+    http: httpCaller(url, `Basic ${btoa(`${ADA}:${PASSWORD}`)}`),
     mongodb: driverCaller(driver.db("app")),
   };
-  const visitors = { as: nativeCaller(isRuled ? administrator.as({}) : administrator) };
+  const visitors = {
+    native: isRuled ? nativeCaller(await logIn()) : callers.native,
+    as: nativeCaller(isRuled ? administrator.as({}) : administrator),
+    http: isRuled ? httpCaller(url) : callers.http,
+  };
   return { administrator, callers, visitors };
 }
