@@ -226,6 +226,9 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "lag-p99-ms":
       "time from the answer of a write until the ten of 1,000 users who can see it have it",
     "wait-beside-queries-ms": "longest wait of the others beside one user's 200 slow queries",
+    "wait-beside-expressions-ms": "the same beside slow expressions in four kinds of request",
+    "wait-beside-conflicts-ms":
+      "the same beside commits that test new documents with a slow filter",
     "wait-beside-live-queries-ms": "the same beside 256 slow live queries",
     "wait-beside-live-results-ms": "the same beside 256 live queries of 1 MB each",
     "wait-beside-live-filters-ms": "the same beside 100 live queries that are slow for each insert",

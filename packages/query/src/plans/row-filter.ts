@@ -3,6 +3,7 @@ import { isKvsError } from "@kvs/env";
 import { type RowFilter, type RowTest } from "@kvs/txn";
 import { type DocumentQuestion } from "../language/document-path.ts";
 import { compileUnindexed } from "../language/filter/compile-filter.ts";
+import { type FilterNode } from "../language/filter/filter-node.ts";
 import {
   AT_ONCE_WORK_MAX,
   CONFLICT_TEST_BYTES_MAX,
@@ -51,7 +52,9 @@ function testOfFields(fields: ReadFields): RowTest {
 
 /** `undefined` if every document matches. */
 function testOfFilter(plan: QueryPlan, fields: ReadFields | undefined): RowTest | undefined {
-  const { filter, collation, names, decoding } = plan;
+  const { collation, names, decoding } = plan;
+  const isRuled = plan.rule !== undefined;
+  const filter = isRuled ? withoutExpressions(plan.filter) : plan.filter;
   if (filter.type === "and" && filter.filters.length === 0) return undefined;
   // A pipeline gives its variables other values for each document that it joins.
   const variables = decoding === "plain" ? undefined : new Map(plan.scope.variables);
@@ -65,7 +68,6 @@ function testOfFilter(plan: QueryPlan, fields: ReadFields | undefined): RowTest 
   };
   const isTooLong = ({ length }: Uint8Array): boolean =>
     length > CONFLICT_TEST_BYTES_MAX || length * (compiled ??= compile()).cost > AT_ONCE_WORK_MAX;
-  const isRuled = plan.rule !== undefined;
   return {
     sizeBytes: sizeOf(filter) + sizeOf(variables) + (fields?.sizeBytes ?? 0),
     // A hidden document that is too long to test counts as matching, so its members must not decide.
@@ -88,6 +90,22 @@ function testOfFilter(plan: QueryPlan, fields: ReadFields | undefined): RowTest 
       }
     },
   };
+}
+
+/**
+ * A filter that matches at least the same documents, without `$expr` and `$jsonSchema`. Other commits
+ * wait while a commit is checked, and no time limit ends that, so a ruled caller must not make it slow.
+ * Rules have neither operator, so they stay whole.
+ */
+function withoutExpressions(filter: FilterNode): FilterNode {
+  if (filter.type === "and") return { ...filter, filters: filter.filters.map(withoutExpressions) };
+  return hasExpression(filter) ? { type: "and", filters: [] } : filter;
+}
+
+function hasExpression(filter: FilterNode): boolean {
+  if (filter.type === "expr" || filter.type === "jsonSchema") return true;
+  if (filter.type === "not") return hasExpression(filter.filter);
+  return "filters" in filter && filter.filters.some(hasExpression);
 }
 
 /** About the memory of a filter or a value. */

@@ -37,6 +37,25 @@ interface HeavyUser {
 
 const LOADS: Readonly<Record<string, (user: HeavyUser) => Promise<unknown>>> = {
   queries: ({ notes, repeat }) => repeat(200, (at) => notes.find(slowQuery(at)).toArray()),
+  expressions: ({ notes, repeat }) => {
+    const filter = { $or: Array.from({ length: 100 }, (_, at) => slowFilter(at)) };
+    const calls = [
+      () => notes.count(filter),
+      () => notes.find({ projection: { sum: SLOW_SUM } }).toArray(),
+      () => notes.aggregate([{ $group: { _id: null, sum: { $sum: SLOW_SUM } } }]).toArray(),
+      () => notes.updateMany({}, [{ $set: { sum: SLOW_SUM } }]),
+    ];
+    return repeat(calls.length, (at) => calls[at]!());
+  },
+  conflicts: ({ database, notes, repeat }) =>
+    repeat(4, () =>
+      database.transaction(async (tx) => {
+        const kind = randomUUID();
+        await tx.collection("notes").count({ kind, ...slowFilter(0) });
+        await notes.insertMany(notesOf("bob", 1000, { kind }));
+        await tx.collection("notes").insert({ owner: "bob" });
+      }),
+    ),
   "live-queries": ({ notes, repeat }) => repeat(256, (at) => follow(notes, slowQuery(at))),
   "live-results": async ({ notes, repeat }) => {
     await notes.insertMany(notesOf("bob", 100, { kind: "long", data: "x".repeat(10_000) }));
@@ -188,7 +207,12 @@ function notesOf(owner: string, count: number, fields: object = {}): Record<stri
 }
 
 function slowQuery(variant: number, filter: object = {}): object {
-  return { filter: { ...filter, $expr: { $lt: [SLOW_SUM, -variant] } } };
+  return { filter: { ...filter, ...slowFilter(variant) } };
+}
+
+/** It matches no document. */
+function slowFilter(variant: number): object {
+  return { $expr: { $lt: [SLOW_SUM, -variant] } };
 }
 
 /** Follows a live query until it fails or its connection closes. */
