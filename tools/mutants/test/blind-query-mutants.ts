@@ -35,8 +35,8 @@ export const mutants: readonly Mutant[] = [
     id: "blind.live-key-without-database",
     breaks: "a live query gives the documents of another database in which the same query is open",
     file: "packages/query/src/engine/live/live-queries.ts",
-    find: "const key = `${name}${memoryBytes",
-    replace: "const key = `${JSON.stringify(request.collection)}${memoryBytes",
+    find: "const key = `${name}${limitsKey",
+    replace: "const key = `${JSON.stringify(request.collection)}${limitsKey",
     tests: { [MODEL]: "live queries" },
   },
   {

@@ -133,7 +133,7 @@ export const LOGIN_SETTINGS: {
 
 /** A name that ends in `!` is refused: `sts!=pending` would otherwise name the claim `sts!`. */
 function claimPairs(): Setting<string>["schema"] {
-  const error = "must be pairs of claim=value with commas between them";
+  const error = "has a mistake: it must be pairs of claim=value with commas between them";
   const isPair = (entry: string): boolean => /^[^=]*[^=!\s]\s*=\s*\S/.test(entry.trim());
   const isList = (list: string): boolean => list === "" || list.split(",").every(isPair);
   return z.string({ error }).check(z.refine(isList, { error }));

@@ -70,7 +70,8 @@ import { type KvsErrorOptions, KvsError, isKvsError } from "@kvs/env";
  * - `TENANT_READ_ONLY`: the tenant is currently read-only, or is being dropped. Try again later, or ask the server's
  *   administrator.
  * - `TENANT_MOVED`: the tenant has moved to another cluster; connect to `details.address`.
- * - `QUOTA_EXCEEDED`: the tenant has reached its storage quota; delete data, or ask for a larger quota.
+ * - `QUOTA_EXCEEDED`: the tenant has reached its storage quota; delete data, or ask for a larger quota. Or a ruled caller has stored
+ *   all that `limits.ruled.write_per_day` allows; try again the next UTC day.
  *
  * Of every `Database`:
  *
