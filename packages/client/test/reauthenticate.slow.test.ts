@@ -2,7 +2,7 @@
 import { createHmac } from "node:crypto";
 import { type Environment, KvsError, MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
-import { type LiveResult } from "@kvs/protocol";
+import { type Collection, type LiveResult } from "@kvs/protocol";
 import { Server } from "@kvs/server";
 import { EngineDatabases } from "@kvs/server/testing";
 import { expect, onTestFinished, test } from "vitest";
@@ -138,6 +138,24 @@ test("a refused JWT fails reauthenticate, and does not bring the earlier user ba
   await expect(notes.count()).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
   await Promise.all([signIn("ada"), signIn("bob")]);
   expect(await notes.distinct("owner")).toEqual(["bob"]);
+});
+
+test.each<(notes: Collection<object>) => Promise<unknown>>([
+  (notes) => notes.updateMany({}, { $set: { text: "by Ada" } }, { atomic: false }),
+  (notes) => notes.deleteMany({}, { atomic: false }),
+  (notes) => notes.deleteMany({ filter: { tag: "x" } }),
+  (notes) => notes.bulkWrite([{ deleteMany: { filter: { filter: { tag: "x" } } } }]),
+])("a write of several requests does not go on as the next user: %s", async (write) => {
+  const { db, admin, signIn } = await newPage();
+  const stored = admin.collection<object>("notes");
+  await stored.updateMany({}, { $set: { filter: { tag: "x" } } });
+  const before = await stored.find().toArray();
+
+  const outcome = write(db.collection<object>("notes")).catch((error: unknown) => error);
+  await signIn("bob");
+
+  expect(await outcome).toMatchObject(CHANGED);
+  expect(await stored.find().toArray()).toEqual(before);
 });
 
 test("live queries and groups that wait go on with the new user's documents", async () => {

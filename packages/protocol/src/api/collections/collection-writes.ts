@@ -5,7 +5,7 @@ import {
   memberOf,
   toPlain,
 } from "@kvs/codec";
-import { isKvsError } from "@kvs/env";
+import { type CancelSignal, isKvsError, throwIfCanceled } from "@kvs/env";
 import { exact } from "../../executors/exact-reads.ts";
 import { type Executor, PLAIN } from "../../executors/executor.ts";
 import { Encoded, objectOf } from "../../data/encoded.ts";
@@ -52,12 +52,16 @@ export class CollectionWrites<T extends object, Id> {
   readonly #collection: Pick<Collection<T, Id>, "name" | "find">;
   readonly #executor: Executor;
   readonly #isInTransaction: boolean;
+  readonly #loginEnd: (() => CancelSignal) | undefined;
 
+  /** @param loginEnd Gives the end of the current login. A write of several requests must not outlast it. */
   constructor(
     collection: Pick<Collection<T, Id>, "name" | "find">,
     executor: Executor,
     isInTransaction: boolean,
+    loginEnd?: () => CancelSignal,
   ) {
+    this.#loginEnd = loginEnd;
     this.#collection = collection;
     this.#executor = executor;
     this.#isInTransaction = isInTransaction;
@@ -77,7 +81,7 @@ export class CollectionWrites<T extends object, Id> {
     if (!isQueryForFilter(filter)) return this.#send(operation, options, returns);
     // The caller may change its filter while the check runs. A write in parts needs the filter itself.
     const kept = options?.atomic === false ? operation : withEncodedQuery(operation);
-    return this.#refuseWrapped(method.name, filter).then(() => this.#send(kept, options, returns));
+    return this.#unlessWrapped(method.name, filter, () => this.#send(kept, options, returns));
   }
 
   async writeAndReturn(
@@ -120,15 +124,24 @@ export class CollectionWrites<T extends object, Id> {
     } catch (error) {
       throw withCallerStack(error);
     }
-    if (wrapped !== undefined) await this.#refuseWrapped("an operation of bulkWrite", wrapped);
-    return bulkResult(await this.writeList(operations, options));
+    const write = (): Promise<ModifyAnswer> => this.writeList(operations, options);
+    return bulkResult(
+      await (wrapped ? this.#unlessWrapped("an operation of bulkWrite", wrapped, write) : write()),
+    );
   }
 
-  #refuseWrapped(call: string, given: object): Promise<void> {
+  async #unlessWrapped(
+    call: string,
+    given: object,
+    write: () => Promise<ModifyAnswer>,
+  ): Promise<ModifyAnswer> {
+    const loginEnd = this.#loginEnd?.();
     const exists = async (filter: object): Promise<boolean> =>
       (await this.#collection.find({ filter, limit: 1 }, { consistency: "linearizable" }).count()) >
       0;
-    return refuseWrappedFilter(call, given, exists);
+    await refuseWrappedFilter(call, given, exists);
+    throwIfCanceled(loginEnd);
+    return write();
   }
 
   #send(
@@ -139,8 +152,12 @@ export class CollectionWrites<T extends object, Id> {
     // Within a transaction all parts would be one commit all the same.
     if (options?.atomic !== false || this.#isInTransaction)
       return this.#modify([operation], "undo", options, returns);
-    const modify = (part: Modification, atomicity?: Atomicity): Promise<ModifyAnswer> =>
-      this.#modify([part], "undo", { bypassValidation: options.bypassValidation, atomicity });
+    const loginEnd = this.#loginEnd?.();
+    const { bypassValidation } = options;
+    const modify = (part: Modification, atomicity?: Atomicity): Promise<ModifyAnswer> => {
+      throwIfCanceled(loginEnd);
+      return this.#modify([part], "undo", { bypassValidation, atomicity });
+    };
     const mayBeSeries = (): Promise<boolean> => this.#mayBeSeries();
     return modifyInParts({ ids: (query) => this.#ids(query), mayBeSeries, modify }, operation);
   }

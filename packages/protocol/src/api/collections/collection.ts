@@ -387,7 +387,7 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     this.#executor = new CallerStackExecutor(executor);
     this.name = name;
     this.#isInTransaction = isInTransaction;
-    this.#writes = new CollectionWrites(this, this.#executor, isInTransaction);
+    this.#writes = new CollectionWrites(this, this.#executor, isInTransaction, readers?.loginEnd);
   }
 
   async insert(document: T, callback?: unknown): Promise<Id> {
