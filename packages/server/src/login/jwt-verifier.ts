@@ -222,10 +222,20 @@ function requireClaimValues(payload: JWTPayload, options: JwtOptions): void {
 }
 
 function hasClaimValue(payload: JWTPayload, claim: string, values: readonly string[]): boolean {
-  return [claimOf(payload, claim)].flat().some((value: unknown) => {
+  return valuesAt(payload, claim).some((value) => {
     const isScalar =
       typeof value === "string" || typeof value === "number" || typeof value === "boolean";
     return isScalar && values.includes(String(value));
+  });
+}
+
+/** The values under every reading of a path: a dot may be a part of a name, and arrays may stand anywhere. */
+function valuesAt(parent: unknown, path: string): unknown[] {
+  if (Array.isArray(parent)) return parent.flatMap((element) => valuesAt(element, path));
+  if (typeof parent !== "object" || parent === null) return [];
+  return Object.entries(parent).flatMap(([name, value]: [string, unknown]) => {
+    if (path === name) return value;
+    return path.startsWith(`${name}.`) ? valuesAt(value, path.slice(name.length + 1)) : [];
   });
 }
 

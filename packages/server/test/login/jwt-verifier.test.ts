@@ -298,10 +298,13 @@ test.each<[object, string]>([
   [{ org: { verified: false } }, "claims"],
   [{ sts: "pending" }, "claims"],
   [{ sts: ["active", "pending"] }, "claims"],
+  [{ "https://a.example/org": { status: "suspended" } }, "claims"],
+  [{ "https://a.example/org": [{ status: "active" }, { status: "suspended" }] }, "claims"],
+  [{ "https://a.example/org": { status: "active" } }, "ok"],
 ])("with required and refused claims, a JWT with %j gets %s", async (claims, outcome) => {
   const verifier = await newWorld().open({
     requiredClaims: { azp: ["https://a", "https://b"], "org.verified": ["true"] },
-    refusedClaims: { sts: ["pending"] },
+    refusedClaims: { sts: ["pending"], "https://a.example/org.status": ["suspended"] },
   });
 
   const jwt = await sign({ azp: "https://a", org: { verified: true }, ...claims });
