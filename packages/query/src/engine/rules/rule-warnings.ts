@@ -1,9 +1,10 @@
 /** What a collection's rules may allow by mistake. */
-import { compareValues } from "@kvs/codec";
+import { type DocumentValue, compareValues } from "@kvs/codec";
 import { quote } from "@kvs/env";
 import { conditionsOf } from "../../plans/field-bounds.ts";
-import type { ComparisonTest, FilterNode } from "../../language/filter/filter-node.ts";
+import type { FilterNode, ValueTest } from "../../language/filter/filter-node.ts";
 import type { Clause, CompiledRules } from "../../language/rules/compiled-rules.ts";
+import { isVariable } from "../../language/rules/rule-filter.ts";
 
 /** One warning for each `fixed` path that a caller can still set, by an insert. */
 export function fixedWarnings(rules: CompiledRules): string[] {
@@ -37,22 +38,27 @@ function requireSameValue(
   second: readonly Clause[],
   path: string,
 ): boolean {
-  const equalitiesIn = (clauses: readonly Clause[]): ComparisonTest[] =>
+  const valuesIn = (clauses: readonly Clause[]): DocumentValue[] =>
     clauses
       .flatMap(({ filter }) => conditionsOf(filter.template))
-      .flatMap((node) => (node.type === "field" && node.path === path ? node.test : []))
-      .filter((test) => test.type === "compare")
-      .filter(({ operator }) => operator === "$eq");
-  const others = equalitiesIn(second);
-  return equalitiesIn(first).some(({ value }) =>
-    others.some((other) => compareValues(value, other.value) === 0),
-  );
+      .flatMap((node) => (node.type === "field" && node.path === path ? onlyValue(node.test) : []));
+  const others = valuesIn(second);
+  return valuesIn(first).some((value) => others.some((other) => compareValues(value, other) === 0));
 }
 
-/** Whether every way to satisfy a filter tests a path, or a parent of that path. */
-function testsPath(node: FilterNode, path: string): boolean {
-  if (node.type === "or") return node.filters.every((each) => testsPath(each, path));
-  if ("filters" in node) return node.filters.some((each) => testsPath(each, path));
-  if (node.type === "not") return testsPath(node.filter, path);
-  return node.type === "field" && `${path}.`.startsWith(`${node.path}.`);
+/** The one value that passes a test, or none if several do. Any variable but the subject may be a list. */
+function onlyValue(test: ValueTest): DocumentValue[] {
+  if (test.type === "compare") return test.operator === "$eq" ? [test.value] : [];
+  if (test.type !== "in" || test.values.length !== 1 || test.expressions.length > 0) return [];
+  return test.values.filter((value) => !isVariable(value) || value === "$$user.sub");
+}
+
+/** Whether every way to satisfy a filter restricts the value at a path, or at a parent of that path. */
+function testsPath(node: FilterNode, path: string, isNegated = false): boolean {
+  if (node.type === "or") return node.filters.every((each) => testsPath(each, path, isNegated));
+  if ("filters" in node)
+    return node.filters.some((each) => testsPath(each, path, isNegated !== (node.type === "nor")));
+  if (node.type === "not") return testsPath(node.filter, path, !isNegated);
+  if (node.type !== "field" || !`${path}.`.startsWith(`${node.path}.`)) return false;
+  return node.test.type !== "type" && (node.test.type !== "exists" || isNegated);
 }
