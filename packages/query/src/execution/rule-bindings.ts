@@ -7,13 +7,16 @@
  * 1. For a single document, the candidates are the document's own values. The verdict is exact.
  * 2. For a query, they are the values that its filter names, or those of the documents whose `_id`
  *    it names. The bound rule then shows no document that the whole list would hide, whatever the
- *    candidates are. It can miss a document that has further values in an array.
+ *    candidates are.
  * 3. A query fails if it names no candidates, unless its filter satisfies the rule without them.
+ * 4. A document can have further values in an array. If the caller may read it and the bound rule
+ *    would miss it, its values become candidates too. If that is not enough, the query fails.
+ *    Hidden documents change neither the candidates nor the outcome.
  */
 import type { DocumentValue } from "@kvs/codec";
 import { quote } from "@kvs/env";
 import { parsePath } from "../language/document-path.ts";
-import type { FilterNode } from "../language/filter/filter-node.ts";
+import type { FilterNode, InTest } from "../language/filter/filter-node.ts";
 import { type Caller, type CompiledRules, bindingOf } from "../language/rules/compiled-rules.ts";
 import {
   type LookupUse,
@@ -21,17 +24,28 @@ import {
   satisfiesRule,
   valuesAlong,
 } from "../language/rules/lookup-uses.ts";
-import { type Binding, usable } from "../language/rules/rule-filter.ts";
+import { type Binding, arraysAlong, joined, usable } from "../language/rules/rule-filter.ts";
 import type { StoredDocument } from "../language/sort/sorted-runs.ts";
 import { type Decoding, withMembers } from "../language/stored-members.ts";
 import { type LookupQuery, type LookupReader, lookupTooLongError } from "./lookup-reader.ts";
 
+/** The documents of one request whose values may become candidates under rule 4. */
+const MISSED_DOCUMENTS_MAX = 1000;
+
+export interface RuledQuery {
+  readonly filter: FilterNode;
+  /** Whether an earlier operation of the request may change the documents whose `_id` it names. */
+  readonly hasUnstableIds?: boolean;
+}
+
 /** The queries that one request runs on a ruled collection. */
 export interface RuledQueries {
   readonly collection: string;
-  readonly filters: readonly FilterNode[];
+  readonly queries: readonly RuledQuery[];
   /** Reads a document of the collection, whether or not the caller may see it. */
   readonly readById: (id: DocumentValue) => Promise<StoredDocument | undefined>;
+  /** Finds the documents that match a filter and that the caller may read. */
+  readonly findVisible: (filter: FilterNode) => AsyncIterable<StoredDocument>;
 }
 
 /** A binding of the rule `read`. */
@@ -47,6 +61,23 @@ interface LongLookup {
   /** Its uses by the rule `read`, and by all rules that the request needs. */
   readonly readUses: readonly LookupUse[];
   readonly uses: readonly LookupUse[];
+}
+
+interface FieldIn {
+  readonly type: "field";
+  readonly path: string;
+  readonly test: InTest;
+}
+
+/** What a query names for one path at which a rule uses a long lookup. */
+interface Naming {
+  readonly lookup: LongLookup;
+  readonly path: string;
+  readonly query: RuledQuery;
+  /** Matches at least what the query does. It is `undefined` if the query names nothing. */
+  readonly scope: FieldIn | undefined;
+  readonly candidates: readonly DocumentValue[];
+  readonly dependency?: LookupQuery;
 }
 
 export class RuleBindings {
@@ -96,7 +127,10 @@ export class RuleBindings {
     }
     const uses = this.#rules.usesOf(name, use);
     if (uses.some(({ type }) => type === "whole"))
-      throw lookupTooLongError(name, "a rule must only ask whether it includes a value");
+      throw lookupTooLongError(
+        name,
+        `a rule must only ask whether it includes a value, as in { "$$user.org": { $in: "${name}" } }`,
+      );
     this.#long.push({ name, reader, uses, readUses: this.#rules.usesOf(name, "read") });
   }
 
@@ -113,55 +147,84 @@ export class RuleBindings {
     return bindingOf(this.#caller, values);
   }
 
-  /** Rules 2 and 3. @throws {KvsError} `QUERY_TOO_LARGE`. */
-  async forQueries(queries: RuledQueries): Promise<QueryBinding> {
-    const values = new Map(this.#values);
-    const candidates = new Map<string, readonly DocumentValue[]>();
-    const dependencies = [...this.#dependencies];
-    const open: { filter: FilterNode; name: string; path: string }[] = [];
-    for (const lookup of this.#long.filter(({ readUses }) => readUses.length > 0)) {
-      const { name, reader, readUses } = lookup;
-      const lists = [this.#fixedCandidates(readUses)];
-      for (const path of pathsOf(readUses)) {
-        for (const filter of queries.filters) {
-          const named = await this.#candidatesOf(filter, path, queries, dependencies);
-          if (named === undefined) open.push({ filter, name, path });
-          else lists.push(named);
-        }
-      }
-      const asked = distinct(lists.flat());
-      candidates.set(name, asked);
-      values.set(name, await membersAmong(lookup, asked));
-      if (asked.length > 0) dependencies.push(reader.queryAmong(asked));
+  /** Rules 2 to 4. @throws {KvsError} `QUERY_TOO_LARGE`. */
+  async forQueries(request: RuledQueries): Promise<QueryBinding> {
+    const namings: Naming[] = [];
+    for (const lookup of this.#long)
+      for (const path of pathsOf(lookup.readUses))
+        for (const query of request.queries)
+          namings.push(await this.#namingOf({ lookup, path, query }, request));
+    const bound = await this.#bind(namings);
+    const doubtful = this.#unsatisfied(namings, bound.binding);
+    const open = doubtful.find(({ scope }) => scope === undefined);
+    if (open !== undefined) throw unnamedError(open, request.collection);
+    if (doubtful.length === 0) return bound;
+
+    const further: Naming[] = [];
+    const paths = new Map(doubtful.map((each) => [each.lookup.name + each.path, each]));
+    let count = 0;
+    for await (const document of request.findVisible(this.#missedBy(bound.binding, doubtful))) {
+      if (++count > MISSED_DOCUMENTS_MAX) throw arrayError(doubtful[0]!, request.collection);
+      for (const each of paths.values())
+        further.push({ ...each, candidates: await this.#candidatesIn(document, [each.path]) });
     }
-    const binding = { ...bindingOf(this.#caller, values), candidates };
-    const rule = this.#rules.readFilter(binding);
-    const failing = open.find(({ filter }) => !satisfiesRule(filter, rule));
-    if (failing === undefined) return { binding, dependencies };
-    const advice = `the filter on ${quote(queries.collection)} must name its ${quote(failing.path)} or "_id", by equality or with $in`;
-    throw lookupTooLongError(failing.name, advice);
+    if (count === 0) return bound;
+    const widened = await this.#bind([...namings, ...further]);
+    for await (const _ of request.findVisible(this.#missedBy(widened.binding, doubtful)))
+      throw arrayError(doubtful[0]!, request.collection);
+    return widened;
   }
 
-  /** Rule 2. Adds to `dependencies` if it reads documents. */
-  async #candidatesOf(
-    filter: FilterNode,
-    path: string,
+  /** Rule 2. */
+  async #namingOf(
+    place: Pick<Naming, "lookup" | "path" | "query">,
     { collection, readById }: RuledQueries,
-    dependencies: LookupQuery[],
-  ): Promise<DocumentValue[] | undefined> {
+  ): Promise<Naming> {
+    const { path, query } = place;
     await this.#means.turns.wait();
-    const named = namedValues(filter, path);
-    if (named !== undefined) return valuesAlong(named, []);
-    const ids = namedValues(filter, "_id");
-    if (ids === undefined) return undefined;
+    const named = namedValues(query.filter, path);
+    if (named !== undefined)
+      return { ...place, scope: anyOf(path, named), candidates: valuesAlong(named, []) };
+    const ids = query.hasUnstableIds === true ? undefined : namedValues(query.filter, "_id");
+    if (ids === undefined) return { ...place, scope: undefined, candidates: [] };
     const lists = [];
     for (const id of ids) lists.push(await this.#candidatesIn(await readById(id), [path]));
-    dependencies.push({
-      from: collection,
-      filter: { type: "field", path: "_id", test: { type: "in", values: ids, expressions: [] } },
-      field: parsePath(path, "read"),
-    });
-    return lists.flat();
+    const scope = anyOf("_id", ids);
+    const dependency = { from: collection, filter: scope, field: parsePath(path, "read") };
+    return { ...place, scope, candidates: lists.flat(), dependency };
+  }
+
+  async #bind(namings: readonly Naming[]): Promise<QueryBinding> {
+    const values = new Map(this.#values);
+    const candidates = new Map<string, readonly DocumentValue[]>();
+    const dependencies = [
+      ...this.#dependencies,
+      ...new Set(namings.flatMap(({ dependency }) => dependency ?? [])),
+    ];
+    for (const lookup of this.#long.filter(({ readUses }) => readUses.length > 0)) {
+      const named = namings.flatMap((each) => (each.lookup === lookup ? each.candidates : []));
+      const asked = distinct([...this.#fixedCandidates(lookup.readUses), ...named]);
+      candidates.set(lookup.name, asked);
+      values.set(lookup.name, await membersAmong(lookup, asked));
+      if (asked.length > 0) dependencies.push(lookup.reader.queryAmong(asked));
+    }
+    return { binding: { ...bindingOf(this.#caller, values), candidates }, dependencies };
+  }
+
+  /** Leaves out the queries whose matches all satisfy the clauses that use their lookup. */
+  #unsatisfied(namings: readonly Naming[], binding: Binding): Naming[] {
+    const rules = new Map(
+      this.#long.map((lookup) => [lookup, this.#rules.readFilter(binding, lookup.name)]),
+    );
+    return namings.filter(({ lookup, query }) => !satisfiesRule(query.filter, rules.get(lookup)!));
+  }
+
+  /** Rule 4. Matches the documents with arrays that the queries may ask for, and that a binding hides. */
+  #missedBy(binding: Binding, namings: readonly Naming[]): FilterNode {
+    const arrays = [...new Set(namings.map(({ path }) => path))].flatMap(arraysAlong);
+    const scopes = namings.map(({ scope }) => scope!);
+    const hidden: FilterNode = { type: "not", filter: this.#rules.readFilter(binding) };
+    return joined("and", [joined("or", mergedByPath(scopes)), joined("or", arrays), hidden]);
   }
 
   async #candidatesIn(
@@ -196,4 +259,34 @@ function distinct(values: readonly DocumentValue[]): DocumentValue[] {
 
 function pathsOf(uses: readonly LookupUse[]): string[] {
   return [...new Set(uses.flatMap((use) => (use.type === "field" ? use.path : [])))];
+}
+
+function anyOf(path: string, values: readonly DocumentValue[]): FieldIn {
+  return { type: "field", path, test: { type: "in", values, expressions: [] } };
+}
+
+/** One `$in` for each path, because a request can have 100,000 queries. */
+function mergedByPath(scopes: readonly FieldIn[]): FieldIn[] {
+  return [...new Set(scopes.map(({ path }) => path))].map((path) =>
+    anyOf(
+      path,
+      scopes.flatMap((scope) => (scope.path === path ? scope.test.values : [])),
+    ),
+  );
+}
+
+function unnamedError({ lookup, path, query }: Naming, collection: string): Error {
+  const names =
+    query.hasUnstableIds === true
+      ? `${quote(path)} or a single "_id", because it follows another write`
+      : `${quote(path)} or "_id", by equality or with $in`;
+  return lookupTooLongError(
+    lookup.name,
+    `the filter on ${quote(collection)} must name its ${names}`,
+  );
+}
+
+function arrayError({ lookup, path }: Naming, collection: string): Error {
+  const advice = `the query on ${quote(collection)} would miss documents that have an array in ${quote(path)}; read them by id`;
+  return lookupTooLongError(lookup.name, advice);
 }

@@ -8,13 +8,15 @@ import type { FilterNode } from "../language/filter/filter-node.ts";
 import { lookupFilter } from "../language/rules/compiled-rules.ts";
 import type { StoredDocument } from "../language/sort/sorted-runs.ts";
 import type { Decoding } from "../language/stored-members.ts";
+import { planOfFilter } from "../plans/query-plan.ts";
 import { rowKeyOfId } from "../rows/document-id.ts";
 import type { RowView } from "../rows/row-access.ts";
 import { storedDocument } from "../rows/rows.ts";
 import type { CollectionResolver } from "./collection-resolver.ts";
 import { type SourceContext, pinned, sourceOf } from "./collection-source.ts";
 import { type LookupQuery, LookupReader } from "./lookup-reader.ts";
-import { RuleBindings } from "./rule-bindings.ts";
+import { QueryExecution } from "./query-execution.ts";
+import { RuleBindings, type RuledQuery } from "./rule-bindings.ts";
 import { RuledCollection, type RuledPlace } from "./ruled-collection.ts";
 
 /** What one request of a ruled caller may reach. */
@@ -92,13 +94,13 @@ export class RuleReader {
   /**
    * The same collection, with a plan for the queries of one request.
    *
-   * @param filtersOf Is called only if a lookup is long.
+   * @param queriesOf Is called only if a lookup is long.
    * @param view Where the queries read, if that is not the view of the rules.
    * @throws {KvsError} `QUERY_TOO_LARGE`.
    */
   async forQueries(
     ruled: RuledCollection,
-    filtersOf: () => Promise<readonly FilterNode[]>,
+    queriesOf: () => Promise<readonly RuledQuery[]>,
     view: RowView = this.#view,
   ): Promise<RuledCollection> {
     const { name: collection, space, bindings } = ruled;
@@ -108,8 +110,24 @@ export class RuleReader {
       const row = key && (await view.read(key));
       return key && row && storedDocument(key, row.value);
     };
-    const bound = await bindings.forQueries({ collection, filters: await filtersOf(), readById });
+    const bound = await bindings.forQueries({
+      collection,
+      queries: await queriesOf(),
+      readById,
+      findVisible: (filter) => this.#findVisible(ruled, filter, view),
+    });
     return new RuledCollection(ruled, bindings, this.#means, bound);
+  }
+
+  async *#findVisible(
+    ruled: RuledCollection,
+    filter: FilterNode,
+    view: RowView,
+  ): AsyncGenerator<StoredDocument, void, undefined> {
+    const all = sourceOf(this.#resolver, ruled.name, this.#context);
+    const source = pinned(all, this.#resolver, ruled.space, view);
+    for await (const documents of new QueryExecution(planOfFilter(filter), source, false).found())
+      for (const document of documents) if (await ruled.shows(document)) yield document;
   }
 
   /** `undefined` unless the name is that of an ordinary collection. */

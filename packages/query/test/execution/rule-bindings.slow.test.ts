@@ -118,6 +118,71 @@ test("a rule that needs the whole of a long lookup fails", () =>
     await expect(tasks.get("red")).rejects.toThrow("only ask whether it includes a value");
   }));
 
+test("a query for another team finds the documents that are also shared with her own", () =>
+  withSite({ read: IN_TEAMS }, async ({ db, tasks }) => {
+    await db.collection("tasks").insertMany([
+      { _id: "shared", team: ["blue", "green"] },
+      { _id: "hidden", team: ["blue", "black"] },
+    ]);
+
+    expect(await tasks.distinct("_id", { team: "blue" })).toEqual(["shared"]);
+  }));
+
+test("a query finds a document through another element of $elemMatch", () =>
+  withSite({ read: { a: { $elemMatch: { ...IN_TEAMS, role: "owner" } } } }, async (site) => {
+    const a = [{ team: "red" }, { team: "green", role: "owner" }];
+    await site.db.collection("tasks").insert({ _id: "shared", a });
+
+    expect(await site.tasks.distinct("_id", { "a.team": "red" })).toEqual(["shared"]);
+  }));
+
+test("under $nin, a query finds the arrays that have none of her teams", () =>
+  withSite({ read: { team: { $nin: "$$teams" } } }, async ({ db, tasks }) => {
+    await db.collection("tasks").insertMany([
+      { _id: "hidden", team: ["blue", "green"] },
+      { _id: "visible", team: ["blue", "black", null] },
+    ]);
+
+    expect(await tasks.distinct("_id", { team: "blue" })).toEqual(["blue", "visible"]);
+    expect(await tasks.findOne({ _id: "visible" })).toBeDefined();
+  }));
+
+test("under $nin, a query fails if it would miss a document with an array of objects", () =>
+  withSite({ read: { "a.team": { $nin: "$$teams" } } }, async ({ db, tasks }) => {
+    await db.collection("tasks").insert({ _id: "visible", a: [{ team: "blue" }] });
+
+    await expect(tasks.count({ "a.team": "blue" })).rejects.toThrow(/QUERY_TOO_LARGE.*an array/u);
+    expect(await tasks.get("visible")).toBeDefined();
+  }));
+
+test("a write that follows another in one request must name its team or a single id", () =>
+  withSite({ read: IN_TEAMS, write: IN_TEAMS }, async ({ db, tasks }) => {
+    const insertThenDelete = (filter: object): Promise<{ deletedCount: number }> =>
+      tasks.bulkWrite([
+        { insertOne: { document: { _id: "new", team: "green" } } },
+        { deleteMany: { filter } },
+      ]);
+    const _id = { $in: ["new", "absent"] };
+
+    await expect(insertThenDelete({ _id })).rejects.toThrow(/QUERY_TOO_LARGE.*a single "_id"/u);
+
+    expect(await db.collection("tasks").count({ _id })).toBe(0);
+    expect((await insertThenDelete({ _id, team: "green" })).deletedCount).toBe(1);
+    expect((await insertThenDelete({ _id: "new" })).deletedCount).toBe(1);
+  }));
+
+test("a query for her own documents need not repeat the clauses without a lookup", () => {
+  const read = { $or: [IN_TEAMS, { owner: "$$user.sub" }], deleted: { $ne: true } };
+  return withSite({ read }, async ({ db, tasks }) => {
+    await db.collection("tasks").insertMany([
+      { _id: "own", team: "blue", owner: "ada" },
+      { _id: "deleted", team: "blue", owner: "ada", deleted: true },
+    ]);
+
+    expect(await tasks.distinct("_id", { owner: "ada" })).toEqual(["own"]);
+  });
+});
+
 test.each<[object, object, object]>([
   [{ team: { $nin: "$$teams" } }, { team: ["blue", "red"] }, { team: "blue" }],
   [

@@ -11,7 +11,7 @@ import { catalogKey } from "../../indexes/catalog.ts";
 import { listKey } from "../../indexes/space-list.ts";
 import { type FilterNode } from "../../language/filter/filter-node.ts";
 import { type RowView, sharedView } from "../../rows/row-access.ts";
-import { queryFilter } from "../rules/request-filters.ts";
+import { queryPlan } from "../rules/request-filters.ts";
 import { textOfBytes } from "./query-dispatch.ts";
 
 /**
@@ -69,7 +69,7 @@ export class Admissions {
       (await this.#reader.resolve(collection, this.#claims, "read"));
     this.#collections.set(collection, resolved);
     const ruled = await this.#reader.forQueries(resolved, async () => [
-      await queryFilter(query, this.#turns),
+      { filter: (await queryPlan(query, this.#turns)).filter },
     ]);
     const admission = this.#known.get(ruled) ?? (await this.#admissionTo(ruled));
     this.#known.set(ruled, admission);

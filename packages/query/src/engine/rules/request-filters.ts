@@ -16,10 +16,11 @@ import {
   aggregateRequest,
   decodeQuerySoon,
 } from "@kvs/protocol";
+import type { RuledQuery } from "../../execution/rule-bindings.ts";
 import type { FilterNode } from "../../language/filter/filter-node.ts";
 import { isArray } from "../../language/filter/value-kind.ts";
 import { EVERYTHING } from "../../language/rules/rule-filter.ts";
-import { planOf } from "../../plans/query-plan.ts";
+import { type QueryPlan, planOf } from "../../plans/query-plan.ts";
 
 /**
  * One filter for each query that a request runs on a collection. Inserts and requests by `_id`
@@ -31,23 +32,30 @@ export async function requestFilters(
   request: DataRequest,
   collection: string,
   turns: Turns,
-): Promise<FilterNode[]> {
-  if ("query" in request) return [await queryFilter(request.query, turns)];
-  if (request.type === "aggregate") return [await pipelineFilter(request, collection, turns)];
+): Promise<RuledQuery[]> {
+  if ("query" in request) return [{ filter: (await queryPlan(request.query, turns)).filter }];
+  if (request.type === "aggregate")
+    return [{ filter: await pipelineFilter(request, collection, turns) }];
   if (request.type === "search")
-    return [parsed(memberAt(await decoded(request.search, turns), "filter"))];
+    return [{ filter: parsed(memberAt(await decoded(request.search, turns), "filter")) }];
   if (request.type !== "modify") return [];
-  const filters = [];
+  const queries = [];
+  let followsWrite = false;
   for (const { type, query = {} } of request.operations) {
-    if (type !== "insert") filters.push(await queryFilter(query, turns));
+    if (type !== "insert") {
+      // A write to a single `_id` tests the document when it runs.
+      const { filter, id } = await queryPlan(query, turns);
+      queries.push({ filter, hasUnstableIds: followsWrite && id === undefined });
+    }
+    followsWrite ||= type !== "delete";
     await turns.wait();
   }
-  return filters;
+  return queries;
 }
 
-export async function queryFilter(given: FindQuery | Encoded, turns: Turns): Promise<FilterNode> {
+export async function queryPlan(given: FindQuery | Encoded, turns: Turns): Promise<QueryPlan> {
   const query = given instanceof Encoded ? await decodeQuerySoon(given.bytes, turns) : given;
-  return parsed(query.filter, query.let);
+  return planOf({ filter: query.filter, let: query.let } as FindQuery);
 }
 
 /** The filter of a pipeline's first stage. It does not restrict a collection that is joined. */

@@ -23,9 +23,9 @@ import {
 import { CollectionResolver } from "../../execution/collection-resolver.ts";
 import { DocumentRows } from "../../execution/document-rows.ts";
 import { ModifyCall } from "../../execution/modify-call.ts";
+import type { RuledQuery } from "../../execution/rule-bindings.ts";
 import { RuleReader, type Ruling } from "../../execution/ruling.ts";
 import { collectionMoved, whileMoved } from "../../indexes/named-writes.ts";
-import type { FilterNode } from "../../language/filter/filter-node.ts";
 import { type RowAccess, type RowView, sharedView } from "../../rows/row-access.ts";
 import { partError } from "../../rows/write-parts.ts";
 import { type Held, whileHeld } from "../held-answer.ts";
@@ -169,8 +169,8 @@ export class RuledExecutor {
       const isPast = typeof use === "object";
       for (const name of collectionsOf(request)) {
         const ruled = await reader.resolve(name, context.claims, isPast ? "past" : use);
-        const filtersOf = (): Promise<FilterNode[]> => requestFilters(request, name, rows.budget);
-        collections.push(await reader.forQueries(ruled, filtersOf, isPast ? use.pastView : view));
+        const queriesOf = (): Promise<RuledQuery[]> => requestFilters(request, name, rows.budget);
+        collections.push(await reader.forQueries(ruled, queriesOf, isPast ? use.pastView : view));
       }
       const held = { view, collections, leave: closerOf(own) };
       if (request.type === "aggregate" || request.type === "search")

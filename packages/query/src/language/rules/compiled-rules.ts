@@ -152,9 +152,11 @@ export class CompiledRules {
     return this.#rules[action];
   }
 
-  /** Matches the documents that a caller may read. */
-  readFilter(binding: Binding): FilterNode {
-    const { clauses } = this.#rules.read;
+  /** Matches the documents that a caller may read. @param lookup Leaves out the clauses that do not use it. */
+  readFilter(binding: Binding, lookup?: string): FilterNode {
+    const clauses = this.#rules.read.clauses?.filter(
+      ({ filter }) => lookup === undefined || filter.variables.includes(lookup),
+    );
     return joined("and", clauses?.map(({ filter }) => filter.bind(binding)) ?? [NOTHING]);
   }
 

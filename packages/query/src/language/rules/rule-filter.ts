@@ -304,18 +304,25 @@ function beyondCandidates(node: Condition, { candidates }: Binding): FilterNode[
     .filter(isVariable)
     .map((name) => candidates?.get(name))
     .filter((list) => list !== undefined);
-  if (lists.length === 0) return [];
-  const outside = lists.map((list) =>
-    negation({ ...node, test: { type: "in", values: [null, ...list], expressions: [] } }),
-  );
-  // An array can hold a candidate beside other values.
-  const names = node.type === "field" ? node.path.split(".") : [];
-  const arrays = names.map((_, at): FilterNode => ({
+  return lists.flatMap((list) => {
+    const test: ValueTest = { type: "in", values: [null, ...list], expressions: [] };
+    const outside = negation({ ...node, test });
+    if (node.type !== "field") return outside;
+    // An array can hold a candidate beside other values. Only the elements of the last one are tested.
+    const filter = negation({ type: "element", test });
+    const someOutside: FilterNode = { ...node, test: { type: "elemMatch", of: "values", filter } };
+    return [outside, someOutside, ...arraysAlong(node.path).slice(0, -1)];
+  });
+}
+
+/** These filters match the documents with an array at a path or at one of its parents. */
+export function arraysAlong(path: string): FilterNode[] {
+  const names = path.split(".");
+  return names.map((_, at) => ({
     type: "field",
     path: names.slice(0, at + 1).join("."),
     test: { type: "type", names: ["array"] },
   }));
-  return [...outside, ...arrays];
 }
 
 function operandsOf(test: ValueTest): readonly DocumentValue[] {
