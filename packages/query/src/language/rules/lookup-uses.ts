@@ -94,9 +94,13 @@ export function namedValues(
   if (!("test" in filter)) return undefined;
   const own = filter.type === "field" ? childPath(parent, filter.path) : parent;
   if (filter.test.type === "elemMatch") return namedValues(filter.test.filter, path, own);
-  const values = own === path ? equalValuesOf(filter.test) : undefined;
-  // Within `$elemMatch`, null also matches nested arrays, which the dotted path does not reach.
-  return parent !== "" && values?.includes(null) === true ? undefined : values;
+  return own === path ? valuesNamedBy(filter.test, parent !== "") : undefined;
+}
+
+/** Within `$elemMatch`, null also matches nested arrays, which the dotted path does not reach. */
+function valuesNamedBy(test: ValueTest, isNested: boolean): readonly DocumentValue[] | undefined {
+  const values = equalValuesOf(test);
+  return isNested && values?.includes(null) === true ? undefined : values;
 }
 
 /** Whether the values that a query's filter names already satisfy a bound rule. */
