@@ -15,7 +15,11 @@ const PAST = new Date("2001-01-01");
 const FUTURE = new Date("2999-01-01");
 
 /** The fields by which some rules recognize a hidden document. */
-export const HIDDEN_FIELDS = { expiresAt: PAST, author: new ObjectId(BOB), readers: [] } as const;
+export const HIDDEN_FIELDS: Readonly<Record<"expiresAt" | "author" | "readers", unknown>> = {
+  expiresAt: PAST,
+  author: new ObjectId(BOB),
+  readers: [],
+};
 
 export const MEMBERS: readonly object[] = [
   { user: ADA, team: OWN, foreign: FOREIGN },
