@@ -1,6 +1,7 @@
-import { type DocumentValue, entriesIn, isDocument, memberOf } from "@kvs/codec";
+import { type DocumentValue, entriesIn } from "@kvs/codec";
 import { decodeRules } from "@kvs/protocol";
 import type { CatalogEntry } from "../indexes/catalog.ts";
+import { memberAt } from "../language/document-path.ts";
 import { isArray } from "../language/filter/value-kind.ts";
 
 /**
@@ -27,8 +28,4 @@ function withAlternatives(schema: DocumentValue): DocumentValue[] {
     schema,
     ...lists.flatMap((list) => (isArray(list) ? list.flatMap(withAlternatives) : [])),
   ];
-}
-
-function memberAt(value: DocumentValue | undefined, name: string): DocumentValue | undefined {
-  return isDocument(value) ? memberOf(value, name) : undefined;
 }

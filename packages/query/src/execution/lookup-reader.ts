@@ -109,7 +109,7 @@ class LookupValues {
   }
 }
 
-function anyOf(values: readonly DocumentValue[]): InTest {
+export function anyOf(values: readonly DocumentValue[]): InTest {
   return { type: "in", values, expressions: [] };
 }
 

@@ -27,7 +27,7 @@ import {
 import { type Binding, arraysAlong, joined, usable } from "../language/rules/rule-filter.ts";
 import type { StoredDocument } from "../language/sort/sorted-runs.ts";
 import { type Decoding, withMembers } from "../language/stored-members.ts";
-import { type LookupQuery, type LookupReader, lookupTooLongError } from "./lookup-reader.ts";
+import { type LookupQuery, type LookupReader, anyOf, lookupTooLongError } from "./lookup-reader.ts";
 
 /** The documents of one request whose values may become candidates under rule 4. */
 const MISSED_DOCUMENTS_MAX = 1000;
@@ -142,7 +142,7 @@ export class RuleBindings {
       const lists = [this.#fixedCandidates(lookup.uses)];
       for (const document of documents)
         lists.push(await this.#candidatesIn(document, pathsOf(lookup.uses)));
-      values.set(lookup.name, await membersAmong(lookup, lists.flat()));
+      values.set(lookup.name, await membersAmong(lookup, distinct(lists.flat())));
     }
     return bindingOf(this.#caller, values);
   }
@@ -184,12 +184,12 @@ export class RuleBindings {
     await this.#means.turns.wait();
     const named = namedValues(query.filter, path);
     if (named !== undefined)
-      return { ...place, scope: anyOf(path, named), candidates: valuesAlong(named, []) };
+      return { ...place, scope: fieldIn(path, named), candidates: valuesAlong(named, []) };
     const ids = query.hasUnstableIds === true ? undefined : namedValues(query.filter, "_id");
     if (ids === undefined) return { ...place, scope: undefined, candidates: [] };
     const lists = [];
     for (const id of ids) lists.push(await this.#candidatesIn(await readById(id), [path]));
-    const scope = anyOf("_id", ids);
+    const scope = fieldIn("_id", ids);
     const dependency = { from: collection, filter: scope, field: parsePath(path, "read") };
     return { ...place, scope, candidates: lists.flat(), dependency };
   }
@@ -199,7 +199,7 @@ export class RuleBindings {
     const candidates = new Map<string, readonly DocumentValue[]>();
     const dependencies = [
       ...this.#dependencies,
-      ...new Set(namings.flatMap(({ dependency }) => dependency ?? [])),
+      ...namings.flatMap(({ dependency }) => dependency ?? []),
     ];
     for (const lookup of this.#long.filter(({ readUses }) => readUses.length > 0)) {
       const named = namings.flatMap((each) => (each.lookup === lookup ? each.candidates : []));
@@ -247,7 +247,7 @@ async function membersAmong(
   { name, reader }: LongLookup,
   candidates: readonly DocumentValue[],
 ): Promise<DocumentValue[]> {
-  const members = await reader.readAmong(distinct(candidates));
+  const members = await reader.readAmong(candidates);
   if (members !== undefined) return members;
   throw lookupTooLongError(name, "a request must name fewer of them");
 }
@@ -261,14 +261,14 @@ function pathsOf(uses: readonly LookupUse[]): string[] {
   return [...new Set(uses.flatMap((use) => (use.type === "field" ? use.path : [])))];
 }
 
-function anyOf(path: string, values: readonly DocumentValue[]): FieldIn {
-  return { type: "field", path, test: { type: "in", values, expressions: [] } };
+function fieldIn(path: string, values: readonly DocumentValue[]): FieldIn {
+  return { type: "field", path, test: anyOf(values) };
 }
 
 /** One `$in` for each path, because a request can have 100,000 queries. */
 function mergedByPath(scopes: readonly FieldIn[]): FieldIn[] {
   return [...new Set(scopes.map(({ path }) => path))].map((path) =>
-    anyOf(
+    fieldIn(
       path,
       scopes.flatMap((scope) => (scope.path === path ? scope.test.values : [])),
     ),

@@ -1,4 +1,11 @@
-import { type AnyDocument, type DocumentObject, type DocumentValue, chunksOf } from "@kvs/codec";
+import {
+  type AnyDocument,
+  type DocumentObject,
+  type DocumentValue,
+  chunksOf,
+  isDocument,
+  memberOf,
+} from "@kvs/codec";
 import { ElementStack, PAUSE_WORK } from "./element-stack.ts";
 import { isArray, isObject } from "./filter/value-kind.ts";
 import { queryError } from "./query-error.ts";
@@ -174,6 +181,14 @@ export function* reachedLists(
     yield* lists.splice(0, lists.length, last);
   }
   yield* lists;
+}
+
+/** A member of a value, or `undefined` if the value is no document. */
+export function memberAt(
+  value: DocumentValue | undefined,
+  name: string,
+): DocumentValue | undefined {
+  return isDocument(value) ? memberOf(value, name) : undefined;
 }
 
 /** An object's own member, or `undefined`: what it inherits does not count. */

@@ -10,8 +10,15 @@ import {
 } from "@kvs/txn";
 import { AppendedRows } from "../../execution/append-points.ts";
 import type { Catalog } from "../../indexes/catalog.ts";
-import { Backlog, NOTHING, sum } from "../../indexes/packed/backlog.ts";
-import { type Amount, amountOf, pendingRange, stampOf } from "../../indexes/packed/pending-rows.ts";
+import { Backlog } from "../../indexes/packed/backlog.ts";
+import {
+  type Amount,
+  amountOf,
+  pendingRange,
+  stampOf,
+  NOTHING,
+  sum,
+} from "../../indexes/packed/pending-rows.ts";
 import { BUCKET_POINTS, BucketWriter } from "../../indexes/series/bucket-writer.ts";
 import { DirectoryWriter } from "../../indexes/series/directory-writer.ts";
 import type { RecentlyPacked } from "../../indexes/series/recently-packed.ts";

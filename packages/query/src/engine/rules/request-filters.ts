@@ -1,11 +1,5 @@
 /** The filters of a request, which tell a long lookup what to look for: execution/rule-bindings.ts. */
-import {
-  type DocumentValue,
-  type Turns,
-  decodeExactInTurns,
-  isDocument,
-  memberOf,
-} from "@kvs/codec";
+import { type DocumentValue, type Turns, decodeExactInTurns } from "@kvs/codec";
 import {
   type AggregateRequest,
   type DataRequest,
@@ -17,6 +11,7 @@ import {
   decodeQuerySoon,
 } from "@kvs/protocol";
 import type { RuledQuery } from "../../execution/rule-bindings.ts";
+import { memberAt } from "../../language/document-path.ts";
 import type { FilterNode } from "../../language/filter/filter-node.ts";
 import { isArray } from "../../language/filter/value-kind.ts";
 import { EVERYTHING } from "../../language/rules/rule-filter.ts";
@@ -37,7 +32,7 @@ export async function requestFilters(
   if (request.type === "aggregate")
     return [{ filter: await pipelineFilter(request, collection, turns) }];
   if (request.type === "search")
-    return [{ filter: parsed(memberAt(await decoded(request.search, turns), "filter")) }];
+    return [{ filter: parsed(memberAt(await decoded(request.search, turns), "filter")).filter }];
   if (request.type !== "modify") return [];
   const queries = [];
   let followsWrite = false;
@@ -55,7 +50,7 @@ export async function requestFilters(
 
 export async function queryPlan(given: FindQuery | Encoded, turns: Turns): Promise<QueryPlan> {
   const query = given instanceof Encoded ? await decodeQuerySoon(given.bytes, turns) : given;
-  return planOf({ filter: query.filter, let: query.let } as FindQuery);
+  return parsed(query.filter, query.let);
 }
 
 /** The filter of a pipeline's first stage. It does not restrict a collection that is joined. */
@@ -75,17 +70,13 @@ async function pipelineFilter(
     memberAt(first, "$match") ??
     memberAt(memberAt(first, "$geoNear"), "query") ??
     memberAt(memberAt(first, "$vectorSearch"), "filter");
-  return parsed(filter, memberAt(aggregation, "let"));
+  return parsed(filter, memberAt(aggregation, "let")).filter;
 }
 
-function parsed(filter: unknown, variables?: unknown): FilterNode {
-  return planOf({ filter, let: variables } as FindQuery).filter;
+function parsed(filter: unknown, variables?: unknown): QueryPlan {
+  return planOf({ filter, let: variables } as FindQuery);
 }
 
 function decoded({ bytes }: Encoded, turns: Turns): Promise<DocumentValue | undefined> {
   return decodeExactInTurns(bytes, { ...QUERY_LIMITS, valuesMax: QUERY_VALUES_MAX }, turns);
-}
-
-function memberAt(value: DocumentValue | undefined, name: string): DocumentValue | undefined {
-  return isDocument(value) ? memberOf(value, name) : undefined;
 }

@@ -5,10 +5,12 @@ import type { RowStore } from "../../rows/row-store.ts";
 import { spaceOfRow } from "../../rows/rows.ts";
 import {
   type Amount,
+  NOTHING,
   PENDING_KEY_BYTES,
   amountOf,
   isPendingKey,
   pendingKey,
+  sum,
 } from "./pending-rows.ts";
 import { SubjectBacklogs, type SubjectWriter } from "./subject-backlogs.ts";
 
@@ -255,10 +257,4 @@ export class Backlog {
       cause,
     });
   }
-}
-
-export const NOTHING: Amount = { documents: 0, bytes: 0 };
-
-export function sum(left: Amount, right: Amount): Amount {
-  return { documents: left.documents + right.documents, bytes: left.bytes + right.bytes };
 }

@@ -119,6 +119,12 @@ export interface Amount {
   readonly bytes: number;
 }
 
+export const NOTHING: Amount = { documents: 0, bytes: 0 };
+
+export function sum(left: Amount, right: Amount): Amount {
+  return { documents: left.documents + right.documents, bytes: left.bytes + right.bytes };
+}
+
 /** The key of a new pending row. It tells the leader what the row adds to the backlog, without a read. */
 export function pendingKey(
   space: number,

@@ -8,7 +8,7 @@
  * 2. The packer takes the oldest documents first. So those of a transaction are packed once as many
  *    documents are packed as had been committed when it ended. The same frees those of a rollback.
  */
-import { type Amount } from "./pending-rows.ts";
+import { type Amount, NOTHING, sum } from "./pending-rows.ts";
 
 /** A transaction of a subject. */
 export interface SubjectWriter {
@@ -24,8 +24,6 @@ interface Queued {
   readonly position: number;
 }
 
-const NONE: Amount = { documents: 0, bytes: 0 };
-
 export class SubjectBacklogs {
   readonly #listed = new Map<SubjectWriter, Amount>();
   /** The oldest first. */
@@ -34,8 +32,8 @@ export class SubjectBacklogs {
   readonly #totals = new Map<string | undefined, Amount>();
 
   add(writer: SubjectWriter, amount: Amount): void {
-    this.#listed.set(writer, combine(this.#listed.get(writer), amount, 1));
-    this.#addToTotal(writer.shareOwner, amount, 1);
+    this.#listed.set(writer, sum(this.#listed.get(writer) ?? NOTHING, amount));
+    this.#setTotal(writer.shareOwner, sum(this.#totalOf(writer.shareOwner), amount));
   }
 
   /**
@@ -53,13 +51,13 @@ export class SubjectBacklogs {
     const queued = this.#queued;
     while (queued.length > 0 && queued[0]!.position <= committedCount - pendingCount) {
       const { subject, amount } = queued.shift()!;
-      this.#addToTotal(subject, amount, -1);
+      this.#setTotal(subject, difference(this.#totalOf(subject), amount));
     }
   }
 
   /** What the writer's subject has pending in its other transactions. A transaction must not wait for itself. */
   pendingBeside(writer: SubjectWriter): Amount {
-    return combine(this.#totals.get(writer.shareOwner), this.#listed.get(writer) ?? NONE, -1);
+    return difference(this.#totalOf(writer.shareOwner), this.#listed.get(writer) ?? NOTHING);
   }
 
   /** What is left of a backlog without the most documents, and the most bytes, that one subject has queued. */
@@ -67,22 +65,24 @@ export class SubjectBacklogs {
     const sums = new Map<string | undefined, Amount>();
     const largest = { documents: 0, bytes: 0 };
     for (const { subject, amount } of this.#queued) {
-      const sum = combine(sums.get(subject), amount, 1);
-      sums.set(subject, sum);
-      largest.documents = Math.max(largest.documents, sum.documents);
-      largest.bytes = Math.max(largest.bytes, sum.bytes);
+      const queued = sum(sums.get(subject) ?? NOTHING, amount);
+      sums.set(subject, queued);
+      largest.documents = Math.max(largest.documents, queued.documents);
+      largest.bytes = Math.max(largest.bytes, queued.bytes);
     }
-    return combine(backlog, largest, -1);
+    return difference(backlog, largest);
   }
 
-  #addToTotal(subject: string | undefined, amount: Amount, sign: 1 | -1): void {
-    const total = combine(this.#totals.get(subject), amount, sign);
+  #totalOf(subject: string | undefined): Amount {
+    return this.#totals.get(subject) ?? NOTHING;
+  }
+
+  #setTotal(subject: string | undefined, total: Amount): void {
     if (total.documents === 0) this.#totals.delete(subject);
     else this.#totals.set(subject, total);
   }
 }
 
-function combine(left: Amount | undefined, right: Amount, sign: 1 | -1): Amount {
-  const { documents, bytes } = left ?? NONE;
-  return { documents: documents + sign * right.documents, bytes: bytes + sign * right.bytes };
+function difference(left: Amount, right: Amount): Amount {
+  return { documents: left.documents - right.documents, bytes: left.bytes - right.bytes };
 }

@@ -1,6 +1,7 @@
 import { type Clock } from "@kvs/env";
 import { expect, test } from "vitest";
-import { Backlog, NOTHING } from "../../../src/indexes/packed/backlog.ts";
+import { Backlog } from "../../../src/indexes/packed/backlog.ts";
+import { NOTHING } from "../../../src/indexes/packed/pending-rows.ts";
 
 /** A backlog with slices of 800 bytes. Its packer and its short timers run when the test says so. */
 function createBacklog() {
