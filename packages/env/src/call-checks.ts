@@ -100,6 +100,10 @@ export function satisfying(expected: string, isValid: (value: unknown) => boolea
 }
 
 export const aBoolean: Check = satisfying("a boolean", (value) => typeof value === "boolean");
+export const aPositiveNumber: Check = satisfying(
+  "a positive number",
+  (value) => typeof value === "number" && value > 0,
+);
 export const aString: Check = satisfying("a string", (value) => typeof value === "string");
 
 /** For a callback whose result is used at once, where a promise would be taken for that result. */

@@ -15,6 +15,7 @@ export {
   type Check,
   type Checks,
   aBoolean,
+  aPositiveNumber,
   aString,
   aSynchronousFunction,
   anIterable,

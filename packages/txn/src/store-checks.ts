@@ -6,6 +6,7 @@ import {
   type Check,
   type Checks,
   aBoolean,
+  aPositiveNumber,
   aString,
   aSynchronousFunction,
   anIterable,
@@ -38,10 +39,6 @@ import { NAME_BYTES_MAX } from "./tree-maker.ts";
 
 const UINT32_MAX: number = 2 ** 32 - 1;
 
-const aPositiveNumber = satisfying(
-  "a positive number",
-  (value) => typeof value === "number" && value > 0,
-);
 const aTree = optional(integerFrom(0, UINT32_MAX));
 const anInterval = objectWith({ gte: requireBytes, lt: requireBytes });
 const anError = satisfying("a KvsError", (value) => value instanceof KvsError);

@@ -7,9 +7,11 @@ import {
   objectWith,
   optionsOf,
   requireFunction,
+  requireObject,
   satisfying,
   secretObjectWith,
 } from "@kvs/env/internal";
+import type { SpaceRequest } from "./log-space.ts";
 
 /** Checks an upper bound that need not be a record's position: it may be negative, or have a fraction. */
 export function requireAtMost(name: string, position: number, max: number): void {
@@ -18,10 +20,16 @@ export function requireAtMost(name: string, position: number, max: number): void
 }
 
 /** An estimate of bytes may have a fraction. An infinite one would fill the disk with segments. */
-export const aSize: Check = satisfying(
+const aSize: Check = satisfying(
   "a finite number of at least 0",
   (value) => Number.isFinite(value) && (value as number) >= 0,
 );
+
+export function requireSpaceRequest(bytes: number, request: SpaceRequest): void {
+  aSize("bytes", bytes);
+  requireObject("request", request);
+  if (request.urgent !== undefined) aBoolean("request.urgent", request.urgent);
+}
 
 export const anEnvironment: Check = objectWith({ disk: objectWith({ open: requireFunction }) });
 

@@ -7,7 +7,6 @@ import {
   requireBytes,
   requireFunction,
   requireInteger,
-  requireObject,
 } from "@kvs/env/internal";
 import { AppendBuffer, GROUP_BYTES_MAX, type RecordBatch, checkBatch } from "./append-buffer.ts";
 import { Archiver } from "./archiver.ts";
@@ -28,10 +27,10 @@ import { SEGMENT_HEADER_BYTES } from "./segment-format.ts";
 import { SegmentGrowth } from "./segment-growth.ts";
 import { type SegmentSet } from "./segment-set.ts";
 import {
-  aSize,
   anEnvironment,
   recordsOptions,
   requireAtMost,
+  requireSpaceRequest,
   writeOptions,
 } from "./wal-arguments.ts";
 import { busy, closed, recordTooLarge } from "./wal-error.ts";
@@ -656,12 +655,6 @@ export class Wal implements AsyncDisposable {
   #assertOpen(): void {
     if (this.#closing !== undefined) throw closed();
   }
-}
-
-function requireSpaceRequest(bytes: number, request: SpaceRequest): void {
-  aSize("bytes", bytes);
-  requireObject("request", request);
-  if (request.urgent !== undefined) aBoolean("request.urgent", request.urgent);
 }
 
 /** A record of padding: other records wait behind one of them at most. */

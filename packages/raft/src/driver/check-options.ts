@@ -6,6 +6,7 @@ import {
   type Check,
   type Checks,
   aBoolean,
+  aPositiveNumber,
   aSynchronousFunction,
   badArgument,
   integerFrom,
@@ -25,10 +26,6 @@ const anId = integerFrom(1);
 const aNumber = satisfying(
   "a number",
   (value) => typeof value === "number" && !Number.isNaN(value),
-);
-const aPositiveNumber = satisfying(
-  "a positive number",
-  (value) => typeof value === "number" && value > 0,
 );
 
 /** The body of a generator would never run, and every entry would count as applied. */

@@ -21,7 +21,7 @@ import { batchTooLarge } from "../core/raft-error.ts";
 import { type CommandsHeader, encodeCommands } from "./entries.ts";
 import { type CallLimits } from "./options.ts";
 import { messageOf, outcomeUnknown, resultLost, timedOut } from "./service-error.ts";
-import { decodeValue, encodeValue, writeValue } from "./values.ts";
+import { copyOf, writeValue } from "./values.ts";
 
 /** As for a document. It leaves room for many commands within the limits of the log. */
 const COMMAND_BYTES_MAX: number = 16 << 20;
@@ -250,7 +250,7 @@ export class Submissions {
     if (!this.#settle(call)) return;
     try {
       const isPrimitive = typeof result !== "object" || result === null;
-      call.resolve(isPrimitive ? result : decodeValue(encodeValue("its result", result)));
+      call.resolve(isPrimitive ? result : copyOf("its result", result));
     } catch (error) {
       call.reject(resultLost(isKvsError(error) ? withoutCode(error) : messageOf(error)));
     }

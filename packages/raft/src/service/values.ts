@@ -219,6 +219,11 @@ export function decodeValue(bytes: Uint8Array): unknown {
   return readValue(new ByteReader(bytes));
 }
 
+/** A copy as another node would get it. @throws {KvsError} as `writeValue`. */
+export function copyOf(name: string, value: unknown): unknown {
+  return decodeValue(encodeValue(name, value));
+}
+
 const RECORD_VERSION = 1;
 
 /** A value for a file of its own: `checksum:u32 version:u8 value`. The checksum is a CRC-32 of what follows it. */

@@ -3,7 +3,7 @@ import { checkMachine } from "../service/options.ts";
 import { messageOf } from "../service/service-error.ts";
 import { type ServiceMachine } from "../service/service-machine.ts";
 import { isStream } from "../service/snapshot-stream.ts";
-import { decodeValue, encodeValue } from "../service/values.ts";
+import { copyOf, decodeValue } from "../service/values.ts";
 import { describeValue, excerptOf } from "./describe-value.ts";
 import { type MachineContext, type SimulateServiceOptions } from "./options.ts";
 
@@ -124,8 +124,4 @@ async function capture(state: unknown): Promise<Capture> {
   const items: unknown[] = [];
   for await (const item of state) items.push(copyOf("the snapshot", item));
   return { isStream: true, items };
-}
-
-function copyOf(name: string, value: unknown): unknown {
-  return decodeValue(encodeValue(name, value));
 }
