@@ -7,7 +7,7 @@ import {
   unknownName,
 } from "./command-line.ts";
 import { describeMachine } from "./machine.ts";
-import { type Row, headingOf, linesOf, toJson } from "./report.ts";
+import { type Row, type Skipped, headingOf, linesOf, toJson } from "./report.ts";
 import { listRows } from "./row-list.ts";
 import { rowIdsOf, runMeasures } from "./runner.ts";
 import { withShortcutsOff } from "./shortcuts-off.ts";
@@ -24,7 +24,7 @@ export interface BenchConsole {
 /**
  * The whole command.
  *
- * @returns The exit code: 0 when it ran, also if peers were missing; 2 for a mistake in the call.
+ * @returns The exit code: 0 when it ran, also if peers were missing; 1 if a row failed; 2 for a mistake in the call.
  */
 export async function bench(
   given: readonly string[],
@@ -39,8 +39,7 @@ export async function bench(
       console.print(listRows(suite, (id) => matchesFilters(id, request.filters)));
       return 0;
     }
-    await withShortcutsOff(request.shortcutsOff, () => runRequest(request, suite, console));
-    return 0;
+    return await withShortcutsOff(request.shortcutsOff, () => runRequest(request, suite, console));
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     if (error.exitCode === 0) console.print(`${error.message}\n`);
@@ -49,12 +48,13 @@ export async function bench(
   }
 }
 
-/** Prints and saves each row when it ends, so that an interrupted run keeps its figures. */
+/** Prints and saves each row when it ends, so that an interrupted run keeps its figures. Returns the exit code. */
 async function runRequest(
   request: BenchRequest,
-  { measures }: Suite,
+  suite: Suite,
   console: BenchConsole,
-): Promise<void> {
+): Promise<number> {
+  const { measures } = suite;
   const { filters, peers, isQuick } = request;
   checkPeers(peers ?? [], [
     ...new Set(measures.flatMap((measure) => (measure.peers ?? []).map(({ name }) => name))),
@@ -69,6 +69,13 @@ async function runRequest(
       .filter(wantsRow)
       .map(({ length }) => length),
   );
+  let exitCode = 0;
+  const onRow = (row: Row | Skipped): void => {
+    console.print(linesOf(row, idWidth));
+    if ("value" in row) report.rows.push(row);
+    else if (row.hasFailed) exitCode = 1;
+    save();
+  };
   save();
   console.print(headingOf(report, idWidth));
   await runMeasures(measures, {
@@ -79,12 +86,10 @@ async function runRequest(
     wantsRow,
     wantsPeer: (name) => peers === undefined || peers.includes(name),
     progress: (id) => console.warn(`measuring ${id}\n`),
-    onRow: (row) => {
-      console.print(linesOf(row, idWidth));
-      if ("value" in row) report.rows.push(row);
-      save();
-    },
+    onRow,
   });
+  for (const row of suite.summarize?.(report.rows) ?? []) onRow(row);
+  return exitCode;
 }
 
 function checkFilters(filters: readonly string[], ids: readonly string[]): void {

@@ -1,3 +1,4 @@
+import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { readProcessStat } from "../../toolchain/process-stat.ts";
 
@@ -13,6 +14,25 @@ export function cpuMicrosOf(pid?: number): number {
     return usage.user + usage.system;
   }
   return readProcessStat(pid).processorMs * 1000;
+}
+
+/**
+ * As `cpuMicrosOf`, but from the scheduler's counters, which have nanoseconds. The time of a thread
+ * that has ended is missing, so this suits servers that keep their threads.
+ *
+ * Source: Documentation/scheduler/sched-stats.rst of Linux.
+ */
+export function exactCpuMicrosOf(pid: number): number {
+  let nanos = 0;
+  for (const thread of readdirSync(`/proc/${pid}/task`)) {
+    try {
+      nanos += Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8"), 10);
+    } catch (error) {
+      // The thread may have ended since the folder was listed.
+      if (existsSync(`/proc/${pid}/task/${thread}`)) throw error;
+    }
+  }
+  return nanos / 1000;
 }
 
 /** As `cpuMicrosOf`, of the thread that runs a process's event loop. */

@@ -11,6 +11,7 @@ import { mongodbSuite } from "./suites/mongodb.ts";
 import { nodeSuite } from "./suites/node.ts";
 import { observeSuite } from "./suites/observe.ts";
 import { placesSuite } from "./suites/places.ts";
+import { queriesSuite } from "./suites/queries.ts";
 import { queueSuite } from "./suites/queue.ts";
 import { raftSuite } from "./suites/raft.ts";
 import { recallSuite } from "./suites/recall.ts";
@@ -40,6 +41,7 @@ export const suites: readonly Suite[] = [
   rulesSuite,
   documentsSuite,
   mongodbSuite,
+  queriesSuite,
   workloadsSuite,
   searchSuite,
   recallSuite,

@@ -31,6 +31,8 @@ export interface Row {
 export interface Skipped {
   readonly id: string;
   readonly reason: string;
+  /** The row ran, but its result was wrong. */
+  readonly hasFailed?: true;
 }
 
 /** Everything one run found. */
@@ -79,7 +81,7 @@ export function headingOf({ suite, machine, isQuick }: Report, idWidth: number):
 
 /** A row of the table with its note, or the reason why it was skipped. */
 export function linesOf(row: Row | Skipped, idWidth: number): string {
-  if ("reason" in row) return `skipped ${row.id}: ${row.reason}\n`;
+  if ("reason" in row) return `${row.hasFailed ? "FAILED" : "skipped"} ${row.id}: ${row.reason}\n`;
   return `${aligned(cellsOf(row), idWidth)}\n${row.note === undefined ? "" : `  ${row.note}\n`}`;
 }
 

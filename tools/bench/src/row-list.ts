@@ -2,6 +2,7 @@
 import { BEST_CASES } from "./best-cases.ts";
 import { rowIdsOf } from "./runner.ts";
 import { type Suite } from "./suite.ts";
+import { QUERIES } from "./suites/queries.ts";
 
 const LEGEND = `A number at the end of a name counts the callers. "@peer" compares KVS with that peer, and
 "@plain" with a KVS server without the feature. "@off" is KVS without the shortcut. A ratio above 1 means that KVS is better.`;
@@ -282,6 +283,12 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "driver-update": "rate of updates at which the driver's thread would be fully busy",
     "driver-find-one": "rate of reads at which the driver's thread would be fully busy",
   }),
+  ...Object.fromEntries(
+    QUERIES.map(({ name, description, calls = 1 }) => [
+      `queries.${name}`,
+      `the server's CPU time for ${calls === 1 ? "one call" : `${calls} calls`}: ${description}`,
+    ]),
+  ),
   ...prefixed("workloads.", WORKLOAD_ROWS),
   ...prefixed("workloads.embedded-", WORKLOAD_ROWS, "in an embedded database: "),
   ...prefixed("search.", {

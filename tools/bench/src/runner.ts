@@ -9,6 +9,7 @@ import {
   type Contender,
   type Measure,
   type Peer,
+  RowFailure,
   type RunContext,
   createContext,
 } from "./suite.ts";
@@ -74,11 +75,16 @@ class MeasureRun {
     const wantsOwnRow = measure.isOnlyBesidePeers !== true && this.#options.wantsRow(measure.id);
     if (wantsOwnRow || peers.length > 0) {
       await this.#whilePrepared(measure, measure.id, async (note) => {
-        if (wantsOwnRow) await this.#measureAlone(note);
+        const isFallback = measure.isAloneOnlyWithoutPeers === true;
+        if (wantsOwnRow && !isFallback) await this.#measureAlone(note);
+        let hasPeer = false;
         for (const peer of peers) {
-          const id = rowId(measure, peer);
-          await this.#whilePrepared(peer, id, (theirs) => this.#compareWith(peer, theirs ?? note));
+          await this.#whilePrepared(peer, rowId(measure, peer), (theirs) => {
+            hasPeer = true;
+            return this.#compareWith(peer, theirs ?? note);
+          });
         }
+        if (wantsOwnRow && isFallback && !hasPeer) await this.#measureAlone(note);
       });
     }
   }
@@ -96,6 +102,9 @@ class MeasureRun {
     }
     try {
       await body(prepared?.note);
+    } catch (error) {
+      if (!(error instanceof RowFailure)) throw error;
+      this.#options.onRow({ id, reason: error.message, hasFailed: true });
     } finally {
       await prepared?.dispose?.();
     }

@@ -1,3 +1,4 @@
+import { type Row } from "./report.ts";
 import { type Sample } from "./sample.ts";
 import { Subjects } from "./subjects.ts";
 
@@ -10,6 +11,13 @@ export interface Suite {
   readonly prefixes?: readonly string[];
   /** The measures, in the order in which they run. Opens nothing yet. */
   readonly measures: readonly Measure[];
+  /** Derives further rows from the measured ones, at the end of a run. */
+  summarize?(rows: readonly Row[]): Row[];
+}
+
+/** Thrown by a sample whose result is wrong. Its row fails, and the run goes on with the next row. */
+export class RowFailure extends Error {
+  override readonly name = "RowFailure";
 }
 
 /** Something that can be measured: KVS, or a peer. */
@@ -49,6 +57,8 @@ export interface Measure extends Contender {
   readonly peers?: readonly Peer[];
   /** It has no row without a peer: another measure of this id has. */
   readonly isOnlyBesidePeers?: boolean;
+  /** Its row without a peer is measured only if no peer takes part, so both sides take the same samples. */
+  readonly isAloneOnlyWithoutPeers?: boolean;
 }
 
 export interface Peer extends Contender {
@@ -62,7 +72,7 @@ export interface RunContext {
   readonly isQuick: boolean;
   /** How often a leader is lost in each way, if the user has said so. */
   readonly losses?: number | undefined;
-  /** A factor for the size of the data, in the suites `search`, `recall` and `places`. */
+  /** A factor for the size of the data, in the suites `search`, `recall`, `places` and `queries`. */
   readonly scale: number;
   /** A sample that is thrown away, so that code is compiled and caches are filled. */
   readonly isWarmUp: boolean;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { bench } from "../src/bench.ts";
 import { matchesFilters } from "../src/command-line.ts";
-import { type Suite } from "../src/suite.ts";
+import { type Measure, RowFailure, type Suite } from "../src/suite.ts";
 
 const demo: Suite = {
   name: "demo",
@@ -35,6 +35,53 @@ async function run(
   });
   return { exitCode, ...texts };
 }
+
+async function runSuite(
+  suite: Partial<Suite>,
+  ...flags: string[]
+): Promise<{ exitCode: number; output: string }> {
+  let output = "";
+  const exitCode = await bench(["demo", "--quick", ...flags], [{ ...demo, ...suite }], {
+    folder: tmpdir(),
+    print: (text) => void (output += text),
+    warn: () => undefined,
+  });
+  return { exitCode, output };
+}
+
+test("a row with a wrong result fails the run, and later rows are still measured", async () => {
+  const wrong = { id: "demo.wrong", unit: "ms", run: () => Promise.reject(new RowFailure("odd")) };
+
+  const { exitCode, output } = await runSuite({ measures: [wrong, ...demo.measures] });
+
+  expect(exitCode).toBe(1);
+  expect(output).toContain("FAILED demo.wrong: odd");
+  expect(output).toContain("demo.put.1");
+});
+
+test("a suite's summary is printed after the rows from which it is derived", async () => {
+  const { output } = await runSuite({
+    summarize: (rows) => [{ id: "demo.rows", unit: "rows", value: rows.length }],
+  });
+
+  expect(output).toMatch(/demo\.rows +3 +rows\n$/);
+});
+
+test("isAloneOnlyWithoutPeers measures a row alone only if no peer takes part", async () => {
+  const measure: Measure = { ...demo.measures[0]!, isAloneOnlyWithoutPeers: true };
+  const missing = {
+    ...measure.peers![0]!,
+    prepare: async () => ({ type: "unavailable", reason: "not installed" }) as const,
+  };
+
+  const withPeer = await runSuite({ measures: [measure] });
+  const unwanted = await runSuite({ measures: [measure] }, "--peers", "none");
+  const unavailable = await runSuite({ measures: [{ ...measure, peers: [missing] }] });
+
+  expect(withPeer.output).not.toContain("demo.get.1 ");
+  expect(unwanted.output).toContain("demo.get.1 ");
+  expect(unavailable.output).toContain("demo.get.1 ");
+});
 
 test("the number of losses reaches a measure, and is a count", async () => {
   expect((await run("demo", "--filter", "demo.put", "--losses", "731")).output).toContain("731");

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { cpuMicrosOf } from "../src/cpu.ts";
+import { cpuMicrosOf, exactCpuMicrosOf } from "../src/cpu.ts";
 import { hasProc, parseProcessStat } from "../../toolchain/process-stat.ts";
 
 test("user and system time are read past a name with spaces and parentheses", () => {
@@ -18,9 +18,11 @@ test.runIf(hasProc)(
   () => {
     const inside = cpuMicrosOf();
     const outside = cpuMicrosOf(process.pid);
+    const exact = exactCpuMicrosOf(process.pid);
     let sum = 0;
     while (cpuMicrosOf() - inside < 50_000) sum += Math.sqrt(sum + 1);
 
     expect(cpuMicrosOf(process.pid)).toBeGreaterThan(outside);
+    expect(exactCpuMicrosOf(process.pid)).toBeGreaterThan(exact);
   },
 );

@@ -132,6 +132,8 @@ test("the rows that others ask for by name are there", () => {
       "mongodb.server-cpu-insert@mongodb",
       "mongodb.server-cpu-update@mongodb",
       "mongodb.server-cpu-find-one@mongodb",
+      "queries.read-all@mongodb",
+      "queries.claim-job@mongodb",
       "workloads.ycsb-a@mongodb",
       "workloads.ycsb-e@mongodb",
       "workloads.tpcc@mongodb",
