@@ -8,6 +8,7 @@
  * 4. Greetings and logins are never answered compressed, which would let lengths tell of secrets.
  * 5. They are short after a login, too: no rate holds for them, and a `hello` keeps its memory for as long as it waits.
  */
+import { concatBytes } from "@kvs/codec";
 import {
   AssertionFailure,
   CancelSource,
@@ -273,13 +274,14 @@ export class Connection {
   }
 
   #send(request: Request, reply: Reply, moreToCome = false): Promise<void> | undefined {
-    let bytes: Soon<Uint8Array>;
+    let bytes: Soon<Uint8Array> | Uint8Array[];
     try {
       bytes = writeReply(request, reply, { moreToCome });
     } catch (error) {
       if (!isKvsError(error)) throw error;
       bytes = writeReply(request, errorReply(error));
     }
+    if (Array.isArray(bytes)) return this.#writePieces(bytes);
     return bytes instanceof Promise
       ? bytes.then((packed) => this.#write(packed))
       : this.#write(bytes);
@@ -288,6 +290,12 @@ export class Connection {
   #write(bytes: Uint8Array): Promise<void> | undefined {
     this.#deps.handlers.status.countSent(bytes.length);
     return this.#client.send(bytes);
+  }
+
+  #writePieces(pieces: readonly Uint8Array[]): Promise<void> | undefined {
+    if (this.#client.sendPieces === undefined) return this.#write(concatBytes(pieces));
+    this.#deps.handlers.status.countSent(pieces.reduce((bytes, { length }) => bytes + length, 0));
+    return this.#client.sendPieces(pieces);
   }
 
   #answer(request: Request, name: string): Soon<Reply> {

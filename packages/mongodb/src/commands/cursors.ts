@@ -35,8 +35,7 @@ import {
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { ServerParameters } from "../parameters.ts";
-import { type BsonDocument, SLICE_BYTES } from "../wire/bson-writer.ts";
-import { Found, foundSoon } from "../wire/bson.ts";
+import { Found, FoundBatch } from "../wire/bson.ts";
 import { CursorLifetimes } from "./cursor-lifetimes.ts";
 import { type BoundedCursor, CursorLimits } from "./cursor-limits.ts";
 import { mongoError } from "./errors.ts";
@@ -356,7 +355,7 @@ class Cursor implements BoundedCursor {
   }
 
   /** At most `count` documents and 16 MB. @param lost Set if nobody receives them. */
-  async next(count: number, lost: CancelSignal): Promise<BsonDocument[]> {
+  async next(count: number, lost: CancelSignal): Promise<FoundBatch> {
     this.isBusy = true;
     lost.addEventListener("abort", this.#stop);
     if (lost.aborted || this.facts.transactionEnd?.aborted === true) this.#stop();
@@ -419,39 +418,39 @@ class Cursor implements BoundedCursor {
   readonly #stop = (): void => void this.end();
 
   /** Reads one document ahead, so that the last batch says that it is the last. */
-  async #fill(count: number): Promise<BsonDocument[]> {
+  async #fill(count: number): Promise<FoundBatch> {
     const { turns } = this.facts;
-    const batch: BsonDocument[] = [];
-    for (let pauseAt = SLICE_BYTES; !this.isEnded;) {
-      const document = this.#step.items[this.#used];
-      if (document === undefined) {
-        if (this.#step.isEnd || !(await this.#readStep(count, batch.length))) return batch;
+    const batch = new FoundBatch(DOCUMENT_MAX_BYTES);
+    while (!this.isEnded) {
+      const { items, isEnd } = this.#step;
+      const { length, byteLength } = batch;
+      if (this.#used === items.length) {
+        if (isEnd || !(await this.#readStep(count, length))) return batch;
         continue;
       }
-      if (batch.length === count || this.#mustEndBatch()) return batch;
-      const converting = foundSoon(document, turns);
-      const found = converting instanceof Promise ? await converting : converting;
-      const bytes = found.bson.length + ELEMENT_BYTES;
-      if (this.#batchBytes + bytes > DOCUMENT_MAX_BYTES && batch.length > 0) return batch;
-      batch.push(found);
-      this.#used++;
-      this.#batchBytes += bytes;
-      this.#environment.memory?.charge(bytes, this.facts.shareOwner);
-      if (this.#batchBytes < pauseAt) continue;
-      await turns.wait();
-      pauseAt = this.#batchBytes + SLICE_BYTES;
+      if (length === count || this.#mustEndBatch()) return batch;
+      const to = Math.min(items.length, this.#used + count - length);
+      const adding = batch.add(items, this.#used, to, turns);
+      if (adding !== undefined) await adding;
+      this.#used += batch.length - length;
+      // `next` gives this memory back, also if the cursor has ended meanwhile.
+      this.#batchBytes = batch.byteLength;
+      this.#environment.memory?.charge(batch.byteLength - byteLength, this.facts.shareOwner);
+      if (batch.isFull) return batch;
+      if (this.#used < to) await turns.wait();
     }
     throw killed();
   }
 
   /** Nothing is read ahead or left over: the resume token would be past it. */
-  async #takeStep(count: number): Promise<BsonDocument[]> {
+  async #takeStep(count: number): Promise<FoundBatch> {
     const { turns } = this.facts;
-    const batch: BsonDocument[] = [];
+    const batch = new FoundBatch(Number.POSITIVE_INFINITY);
     this.#step = await this.#batches.next(count, CURSOR_BATCH_BYTES);
-    this.#used = this.#step.items.length;
-    for (const event of this.#step.items) {
-      batch.push(await foundSoon(event, turns));
+    const events = this.#step.items;
+    this.#used = events.length;
+    while (batch.length < events.length) {
+      await batch.add(events, batch.length, events.length, turns);
       await turns.wait();
     }
     if (this.isEnded) throw killed();

@@ -312,7 +312,8 @@ function checkLength(length: number, maxBytes: number): void {
 
 /**
  * The message that answers a request. It has `ok: 1` unless the reply has `ok: 0`. A long reply to a compressed request
- * is compressed outside the event loop or in several turns, and gives a promise.
+ * is compressed outside the event loop or in several turns, and gives a promise. A reply with a long
+ * batch comes in pieces, so that the batch is not copied.
  *
  * @param options `moreToCome`: another reply follows unasked; only if the request `allowsExhaust`.
  * @throws {KvsError} as `BsonWriter`, and never through the promise. Answer with that error instead.
@@ -321,7 +322,7 @@ export function writeReply(
   request: Request,
   reply: Reply,
   options: { readonly moreToCome?: boolean } = {},
-): Soon<Uint8Array> {
+): Soon<Uint8Array> | Uint8Array[] {
   const { output } = replyWriter;
   output.reset();
   const answered = request.id + request.replyCount;
@@ -337,12 +338,18 @@ export function writeReply(
     output.u32(options.moreToCome === true ? Flag.MORE_TO_COME : 0);
     output.u8(0);
   }
-  replyWriter.reply(reply);
-  output.patchU32(0, output.position);
+  const uncopied = replyWriter.reply(reply);
+  output.patchU32(0, output.position + (uncopied?.array.byteLength ?? 0));
   request.replyCount++;
+  const { compressor } = request;
+  if (uncopied !== undefined) {
+    const { array, at } = uncopied;
+    const frame = output.take();
+    const pieces = [frame.subarray(0, at), ...array.pieces, frame.subarray(at)];
+    return compressor === undefined ? pieces : compress(concatBytes(pieces), compressor);
+  }
   if (output.position < COMPRESSED_FROM_BYTES)
     return shortReplies.copy(output.buffer, 0, output.position);
-  const { compressor } = request;
   return compressor === undefined ? output.take() : compress(output.take(), compressor);
 }
 

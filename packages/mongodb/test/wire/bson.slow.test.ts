@@ -8,7 +8,7 @@ import {
 import { isKvsError } from "@kvs/env";
 import * as bson from "bson";
 import { expect, test } from "vitest";
-import { Found, foundSoon, storedFromBson } from "../../src/wire/bson.ts";
+import { Found, FoundBatch, foundSoon, storedFromBson } from "../../src/wire/bson.ts";
 import { bsonOf, flipped, generatedDocuments, hexOf, patched } from "./generated.ts";
 
 const storedOf = (value: unknown): Uint8Array => encodeDocument(value as DocumentValue);
@@ -45,6 +45,46 @@ test("a long document gives the same bytes over several turns", async () => {
   expect(waitCount).toBeGreaterThan(10);
 });
 
+test("conversions that pause do not disturb each other or short ones", async () => {
+  const turns = { wait: () => Promise.resolve() };
+  const documents = [{ first: 1, ...long }, { short: true }, { ...long, last: 2 }];
+
+  const found = await Promise.all(
+    documents.map(async (document) => foundSoon({ data: storedOf(document) }, turns)),
+  );
+
+  expect(found.map((each) => hexOf(each.bson))).toEqual(
+    documents.map((each) => hexOf(bsonOf(each))),
+  );
+});
+
+test("names and strings of every length around the thresholds of copying are converted", () => {
+  for (const length of [...Array.from({ length: 300 }).keys(), 1015, 1020, 1021, 1022, 1025]) {
+    const document = { ["n".repeat(length)]: "é".repeat(length >> 1) + "x".repeat(length & 1) };
+
+    expect(hexOf(foundOf(document))).toBe(hexOf(bsonOf(document)));
+  }
+});
+
+test("a batch leaves out the document that exceeds its limit, unless that is the first", async () => {
+  const documents = [{ n: 1 }, { n: 2 }, long].map((each) => ({ data: storedOf(each) }));
+  const fill = async (bytesMax: number): Promise<unknown> => {
+    const batch = new FoundBatch(bytesMax);
+    await batch.add(documents, 0, 3, { wait: () => undefined });
+    expect(Buffer.concat(batch.pieces)).toHaveLength(batch.byteLength);
+    return [batch.length, batch.isFull];
+  };
+
+  const outcomes = [await fill(1), await fill(29), await fill(30), await fill(Infinity)];
+
+  expect(outcomes).toEqual([
+    [1, true],
+    [1, true],
+    [2, true],
+    [3, false],
+  ]);
+});
+
 test("a found document gets its _id first", () => {
   const found = new Found({ id: "é", data: storedOf({ 1: 2 }) });
 
@@ -75,6 +115,16 @@ test("a zero byte in a name or pattern is refused on the way out", () => {
   expect(() => foundOf({ a: new RegularExpression("\0") })).toThrow(
     refusal("CODEC_UNSUPPORTED", "a"),
   );
+});
+
+test("a zero byte is found at each position of a name of any length", () => {
+  for (let length = 1; length <= 34; length++) {
+    for (let at = 0; at < length; at++) {
+      const name = `${"\u0001".repeat(at)}\0`.padEnd(length, "\u0001");
+
+      expect(() => foundOf({ [name]: 1 })).toThrow(refusal("CODEC_UNSUPPORTED", name));
+    }
+  }
 });
 
 test("options are sorted, and the names within an array mean nothing", () => {

@@ -6,7 +6,7 @@ import { toyCompressors } from "@kvs/sim";
 import * as bson from "bson";
 import * as zlib from "node:zlib";
 import { expect, test } from "vitest";
-import { Found } from "../../src/wire/bson.ts";
+import { Found, FoundBatch } from "../../src/wire/bson.ts";
 import { crc32c } from "../../src/wire/crc32c.ts";
 import {
   MessageReader,
@@ -20,6 +20,11 @@ import { bsonOf, flipped, hexOf, patched } from "./generated.ts";
 const environment = createNodeEnvironment();
 const read = async (bytes: Uint8Array, maxBytes?: number): Promise<Request> =>
   readRequest(environment, bytes, maxBytes);
+
+async function replyBytes(...parameters: Parameters<typeof writeReply>): Promise<Uint8Array> {
+  const written = await writeReply(...parameters);
+  return Array.isArray(written) ? concatBytes(written) : written;
+}
 
 const ints = (...values: number[]): Uint8Array => new Uint8Array(Int32Array.from(values).buffer);
 const intsOf = (bytes: Uint8Array, count: number): number[] =>
@@ -206,7 +211,7 @@ test("a reply holds values, encoded values and found documents, and ok as a doub
   const value = new Encoded(encodeDocument([new Double(2)]));
 
   const reply = { cursor: { batch, id: 0n }, value, no: undefined, _id: new ObjectId(_id) };
-  const written = await writeReply(request, reply);
+  const written = await replyBytes(request, reply);
 
   const cursor = { batch: [{ _id: "x", n: 1 }, null], id: 0n };
   const [two, ok] = [new bson.Double(2), new bson.Double(1)];
@@ -216,11 +221,34 @@ test("a reply holds values, encoded values and found documents, and ok as a doub
   );
 });
 
+test.each([
+  { count: 255, isInPieces: false },
+  { count: 256, isInPieces: true },
+])("a batch of $count KiB is sent in pieces: $isInPieces", async ({ count, isInPieces }) => {
+  const request = await read(message(0, PING));
+  const document = { text: "x".repeat(1004) };
+  const found = Array.from({ length: count }, () => ({ data: encodeDocument(document) }));
+  const batch = new FoundBatch(Infinity);
+  while (batch.length < count)
+    await batch.add(found, batch.length, count, { wait: () => undefined });
+  const reply = { before: { a: 1 }, cursor: { batch, again: batch }, after: { b: 1 } };
+
+  const written = await replyBytes(request, reply);
+
+  const documents = found.map(() => document);
+  const cursor = { batch: documents, again: documents };
+  expect(Array.isArray(writeReply(request, reply))).toBe(isInPieces);
+  expect(intsOf(written, 1)).toEqual([written.length]);
+  expect(hexOf(written.subarray(20))).toBe(
+    hexOf(command({ ...reply, cursor, ok: new bson.Double(1) })),
+  );
+});
+
 test("each further reply answers the one before it", async () => {
   const request = await read(message(0x1_0000, PING));
 
-  const first = await writeReply(request, {}, { moreToCome: true });
-  const second = await writeReply(request, { ok: 0 });
+  const first = await replyBytes(request, {}, { moreToCome: true });
+  const second = await replyBytes(request, { ok: 0 });
 
   expect(intsOf(first, 5).slice(1)).toEqual([8, 7, 2013, 2]);
   expect(intsOf(second, 5).slice(1)).toEqual([9, 8, 2013, 0]);
@@ -232,7 +260,7 @@ test.each([{ isMaster: 1 }, { $query: { isMaster: 1 }, $readPreference: {} }])(
   async (body) => {
     const request = await read(query("admin.$cmd", body));
 
-    const written = await writeReply(request, { a: 1 });
+    const written = await replyBytes(request, { a: 1 });
 
     expect(request).toMatchObject({ isLegacy: true, database: "admin", wantsAnswer: true });
     expect(request.body.names).toEqual(["isMaster"]);
@@ -249,7 +277,7 @@ test.each([
   const request = await read(sent);
   const text = "x".repeat(5000);
 
-  const written = await writeReply(request, { text });
+  const written = await replyBytes(request, { text });
 
   const plain = unpack(written.subarray(25));
   expect(request.body.value("insert")).toBe("c");

@@ -292,11 +292,21 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
   }
 
   send(bytes: Uint8Array): Promise<void> | undefined {
+    this.#countAnswer(bytes.length);
+    return this.stream.send(bytes);
+  }
+
+  sendPieces(pieces: readonly Uint8Array[]): Promise<void> {
+    const bytes = pieces.reduce((sum, { length }) => sum + length, 0);
+    this.#countAnswer(bytes);
+    return this.stream.sendLong(pieces, bytes);
+  }
+
+  #countAnswer(bytes: number): void {
     const throttle = this.#login?.throttle;
     const isPaid = this.#kind === "work" || this.#kind === "step";
-    if (isPaid && throttle?.isActive === true) throttle.payBytes(bytes.length);
-    if (this.#isMetered) throttle?.meter?.countAnswer(bytes.length);
-    return this.stream.send(bytes);
+    if (isPaid && throttle?.isActive === true) throttle.payBytes(bytes);
+    if (this.#isMetered) throttle?.meter?.countAnswer(bytes);
   }
 
   finish(name: string, isFailed: boolean): void {

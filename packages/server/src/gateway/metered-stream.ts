@@ -147,10 +147,23 @@ export class MeteredStream extends ManyFields {
 
   send(bytes: Uint8Array): Promise<void> | undefined {
     if (this.signal.aborted) return undefined;
-    if (bytes.length > PIECE_BYTES) return this.#sendLong(bytes);
+    if (bytes.length > PIECE_BYTES) return this.sendLong([bytes], bytes.length);
     const hasRoom = this.#stream.write(bytes);
     this.#tell();
     return hasRoom || this.isEnded ? undefined : this.#untilRoom();
+  }
+
+  /** Sends the parts of one answer, which have `totalBytes` together. */
+  async sendLong(parts: readonly Uint8Array[], totalBytes: number): Promise<void> {
+    const { memory } = this.#environment;
+    const owner = this.owner?.answersName;
+    memory?.charge(totalBytes, owner);
+    for (const part of parts) {
+      for (let at = 0; at < part.length && !this.signal.aborted; at += PIECE_BYTES) {
+        if (!this.#stream.write(part.subarray(at, at + PIECE_BYTES))) await this.#untilRoom();
+      }
+    }
+    memory?.give(totalBytes, owner);
   }
 
   /** Sends what is queued, and closes; but see rule 4. */
@@ -185,16 +198,6 @@ export class MeteredStream extends ManyFields {
 
   #isInMessage(): boolean {
     return this.takenBytes + this.#unread.length > 0;
-  }
-
-  async #sendLong(bytes: Uint8Array): Promise<void> {
-    const { memory } = this.#environment;
-    const owner = this.owner?.answersName;
-    memory?.charge(bytes.length, owner);
-    for (let at = 0; at < bytes.length && !this.signal.aborted; at += PIECE_BYTES) {
-      if (!this.#stream.write(bytes.subarray(at, at + PIECE_BYTES))) await this.#untilRoom();
-    }
-    memory?.give(bytes.length, owner);
   }
 
   #untilRoom(): Promise<void> {
