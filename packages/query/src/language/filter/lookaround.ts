@@ -21,15 +21,33 @@ export interface Program {
   readonly inst: readonly Instruction[];
 }
 
-interface Instruction {
+export interface Instruction {
   readonly op: number;
   readonly out: number;
   readonly arg: number;
+  /** One character, or the first and last character of each range. */
+  readonly runes: Int32Array;
   matchRune(point: number): boolean;
 }
 
-const Op = { ALT: 1, CAPTURE: 3, EMPTY_WIDTH: 4, FAIL: 5, MATCH: 6, FIRST_RUNE: 8 } as const;
-const Context = { LINE: 1, LINE_END: 2, TEXT: 4, TEXT_END: 8, BORDER: 16, NO_BORDER: 32 } as const;
+export const Op = {
+  ALT: 1,
+  CAPTURE: 3,
+  EMPTY_WIDTH: 4,
+  FAIL: 5,
+  MATCH: 6,
+  NOP: 7,
+  FIRST_RUNE: 8,
+  LAST_RUNE: 11,
+} as const;
+export const Context = {
+  LINE: 1,
+  LINE_END: 2,
+  TEXT: 4,
+  TEXT_END: 8,
+  BORDER: 16,
+  NO_BORDER: 32,
+} as const;
 
 export interface Lookaround {
   /** Of its group. */

@@ -11,6 +11,7 @@ import {
   type Program,
   withGroups,
 } from "./lookaround.ts";
+import { NativeRegex } from "./native-regex.ts";
 import { badOperand } from "./query-reader.ts";
 import { translatePcre } from "./pcre-syntax.ts";
 import { classEnd } from "./regex-extended.ts";
@@ -140,8 +141,8 @@ function plainEscapes(source: string, isUnicode: boolean): string {
  * A parsed test, compiled: "does the text hold a match?". Unless it may pause, it throws `QUERY_TEXT_TOO_LONG` for
  * a text beyond `REGEX_WORK_MAX`.
  *
- * Cost: time linear in the text, whatever the pattern; some 30 ns a character for most, 40 µs for the
- * worst that is allowed. Source: Cox, "Regular Expression Matching
+ * Cost: time linear in the text, whatever the pattern; about 1 ns a character for a simple one
+ * (native-regex.ts), 30 ns for most others, 40 µs for the worst that is allowed. Source: Cox, "Regular Expression Matching
  * Can Be Simple And Fast" (2007).
  */
 export class CompiledRegex {
@@ -150,6 +151,8 @@ export class CompiledRegex {
   readonly #expression: RE2JS;
   /** Runs the compiled pattern in place of the library, if it has lookarounds. */
   readonly #around: LookaroundRegex | undefined;
+  /** Tests in place of the library, if the pattern is simple enough. */
+  readonly #native: NativeRegex | undefined;
   readonly #charactersMax: number;
   readonly #hasSoftEnd: boolean;
   readonly #written: RegexTest["written"];
@@ -159,25 +162,29 @@ export class CompiledRegex {
     this.#written = written;
     const { pattern: plain, lookarounds } = withGroups(pattern);
     this.#expression = compile(plain, options);
-    if (lookarounds.length > 0) {
+    const { prog } = this.#expression.re2() as Engine;
+    if (lookarounds.length === 0) this.#native = NativeRegex.of(prog);
+    else {
       const numbers = this.#expression.namedGroups();
-      this.#around = new LookaroundRegex((this.#expression.re2() as Engine).prog, lookarounds, {
+      this.#around = new LookaroundRegex(prog, lookarounds, {
         count: this.#expression.groupCount(),
         numberOf: (name) => numbers[name]!,
       });
     }
     const instructions = this.#expression.programSize();
     this.#charactersMax = Math.floor(REGEX_WORK_MAX / instructions);
-    this.cost = Math.max(COST_MIN, INSTRUCTION_COST * instructions);
+    // No cost is below `instructions`, so a text that is tested without a pause is never too long.
+    this.cost =
+      this.#native === undefined
+        ? Math.max(COST_MIN, INSTRUCTION_COST * instructions)
+        : Math.max(NATIVE_COST_MIN, this.#native.steps, instructions);
   }
 
   test(text: string): boolean {
     this.#checkLength(text);
     if (this.#around !== undefined) return atOnce(this.#around.test(text));
-    return (
-      this.#expression.test(text) ||
-      (this.#hasLastLineFeed(text) && this.#expression.test(text.slice(0, -1)))
-    );
+    const engine = this.#native ?? this.#expression;
+    return engine.test(text) || (this.#hasLastLineFeed(text) && engine.test(text.slice(0, -1)));
   }
 
   /** Whether a stored value is this expression. */
@@ -232,6 +239,7 @@ export class CompiledRegex {
 
   async #searchInTurns(text: string, turns: Turns): Promise<boolean> {
     if (this.#around !== undefined) return inTurns(this.#around.test(text), turns);
+    if (this.#native !== undefined) return this.#native.testInTurns(text, turns);
     const engine = this.#expression.re2() as Engine;
     if (engine.prefixComplete) return this.#expression.test(text);
     const literals: Literals = {
@@ -285,6 +293,8 @@ function unescaped(pattern: string): string {
 /** Building a state of the automaton costs this much at least, and this much for each instruction. */
 const COST_MIN = 128;
 const INSTRUCTION_COST = 4;
+/** JavaScript's engine needs less for a character, but compiles the pattern during its first tests. */
+const NATIVE_COST_MIN = 32;
 
 /** What is used of the inner parts of re2js. The library does not document them, so tests compare `testInTurns` with `test`. */
 interface Engine {
