@@ -22,7 +22,7 @@ const OF_VIEW: CollectionSizes = { documentCount: 0, documentBytes: 0, indexByte
 export interface SizeSource {
   readonly rows: RowAccess;
   readonly catalogs: Catalogs;
-  /** Whether the documents and entries of a large collection are counted. An estimate is usually within a tenth. */
+  /** Whether the documents of a large collection are counted. An estimate is usually within a tenth. */
   readonly isCounted: boolean;
   readonly signal: CancelSignal | undefined;
 }
@@ -52,7 +52,8 @@ async function sizesOf(source: SizeSource, view: RowView, space: number): Promis
   const indexBytes = new Map([[ID_INDEX.name, documents.keyBytes]]);
   for (const index of (await source.catalogs.entryIn(view, space)).indexes) {
     if (index.state === "dropping") continue;
-    const entries = await measure(source, view, index.space);
+    // Only the bytes of an index are reported, and those are extrapolated in any case.
+    const entries = await measure({ ...source, isCounted: false }, view, index.space);
     // A collection with a collation has a real index of `_id`, beside the keys of its documents.
     const { name } = index.definition;
     indexBytes.set(name, (indexBytes.get(name) ?? 0) + entries.keyBytes + entries.valueBytes);

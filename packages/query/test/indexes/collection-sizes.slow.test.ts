@@ -59,6 +59,19 @@ test("deleted documents and old versions do not count, and sizes do not follow t
     expect(errorOf(counted!.documentBytes, bytes)).toBeLessThan(0.05);
   }));
 
+test("counting the documents does not count the entries of their indexes", () =>
+  withHistory(async (db) => {
+    const things = db.collection("things");
+    await things.createIndex({ n: 1 });
+    await things.insertMany(Array.from({ length: 3000 }, (_, n) => ({ _id: n, n })));
+
+    const [[estimated], [counted]] = [await sizesOf(db, "estimated"), await sizesOf(db, "counted")];
+
+    expect(counted!.documentCount).toBe(3000);
+    expect(counted!.indexBytes.get("n_1")).toBeGreaterThan(3000);
+    expect(counted!.indexBytes.get("n_1")).toBe(estimated!.indexBytes.get("n_1"));
+  }));
+
 test("long documents are still estimated once no more of them may be read", () =>
   withHistory(async (db) => {
     const [things, text] = [db.collection("things"), "x".repeat(1 << 20)];
