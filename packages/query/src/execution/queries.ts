@@ -32,6 +32,7 @@ import {
 import { isArray, isObject } from "../language/filter/value-kind.ts";
 import type { Projection } from "../language/projection/parse-projection.ts";
 import { projectStored } from "../language/projection/project-in-turns.ts";
+import { isSelection } from "../language/projection/select-bytes.ts";
 import { selectedObject } from "../language/projection/select-members.ts";
 import { queryError } from "../language/query-error.ts";
 import { ExternalSorter, type SortSpace } from "../language/sort/external-sorter.ts";
@@ -164,8 +165,9 @@ class FoundDocuments implements Batches<FoundDocument> {
   #project(document: StoredDocument): FoundDocument | Promise<FoundDocument> {
     const { projection } = this.#execution.plan;
     if (projection === undefined) return document;
-    if (projection.computed !== undefined) return this.#compute(projection, document);
-    if (this.#decodes) return { data: document.data, whole: selectedObject(projection, document) };
+    if (!isSelection(projection)) return this.#compute(projection, document);
+    if (this.#decodes && projection.computed === undefined)
+      return { data: document.data, whole: selectedObject(projection, document) };
     const bytes = projectStored(projection, document, this.#execution);
     return bytes instanceof Promise ? bytes.then((long) => ({ data: long })) : { data: bytes };
   }

@@ -42,6 +42,8 @@ export type FieldRule = { readonly names: readonly string[] } & (
   | { readonly type: "slice"; readonly skip: number; readonly count: number }
 );
 
+export type SliceRule = Extract<FieldRule, { type: "slice" }>;
+
 type Value = DocumentValue | undefined;
 /** The position of the element that each rule with a condition has found. */
 type Positions = ReadonlyMap<FieldRule, number | undefined>;
@@ -54,6 +56,8 @@ export class ComputedFields {
   readonly reads: ReadonlySet<string> | "all";
   /** The top-level members that it changes or adds. */
   readonly writes: ReadonlySet<string>;
+  /** All its rules, if each of them is a `$slice`. */
+  readonly slices: readonly SliceRule[] | undefined;
   readonly #rules: readonly FieldRule[];
   readonly #additions: Additions = new Map();
   readonly #conditions = new Map<FieldRule, ValueQuestion>();
@@ -63,6 +67,7 @@ export class ComputedFields {
   constructor(selection: Projection, rules: readonly FieldRule[], context: ProjectionContext) {
     const { filter = { type: "and", filters: [] }, collation, scope = TIMELESS } = context;
     this.selection = selection;
+    this.slices = rules.every((rule) => rule.type === "slice") ? rules : undefined;
     this.#rules = rules;
     this.#scope = scope;
     this.#finder = new PositionFinder(filter, collation);
@@ -207,17 +212,18 @@ function withElement(
 }
 
 /** The path goes on in the objects of an array, but not in its arrays. */
-function withSlice(
-  value: DocumentValue,
-  names: readonly string[],
-  rule: Extract<FieldRule, { type: "slice" }>,
-): DocumentValue {
+function withSlice(value: DocumentValue, names: readonly string[], rule: SliceRule): DocumentValue {
   const enter = (inner: DocumentValue): DocumentValue =>
     withMember(inner, names, (member, rest) => withSlice(member, rest, rule));
   if (!isArray(value)) return enter(value);
   if (names.length > 0) return value.map(enter);
-  const from = rule.skip < 0 ? Math.max(0, value.length + rule.skip) : rule.skip;
+  const from = sliceStart(rule, value.length);
   return value.slice(from, from + rule.count);
+}
+
+/** The position of the first element that a `$slice` keeps of an array of this length. It may lie beyond the end. */
+export function sliceStart({ skip }: SliceRule, length: number): number {
+  return skip < 0 ? Math.max(0, length + skip) : skip;
 }
 
 /** An object with the member changed that a path begins with. Any other value stays. */

@@ -3,8 +3,10 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../../tools/toolchain/seeds.ts";
 import { applyProjection, parseProjection } from "../../../src/index.ts";
-import { projectInTurns } from "../../../src/language/projection/project-in-turns.ts";
+import { projectStored } from "../../../src/language/projection/project-in-turns.ts";
 import { document } from "../../arbitrary.ts";
+
+const shortDocument = { isOn: false, noteTaken: (): void => undefined };
 
 /** The bytes of a projection in turns, and of one at once. */
 async function project(
@@ -14,7 +16,10 @@ async function project(
 ): Promise<[Uint8Array, Uint8Array]> {
   const [projection, data] = [parseProjection(fields), encodeDocument(given)];
   const whole = applyProjection(projection, decodeObjectInto(data, { _id: "x" }));
-  return [await projectInTurns(projection, { id: "x", data }, { wait }), encodeDocument(whole)];
+  return [
+    await projectStored(projection, { id: "x", data }, { wait, shortDocument }),
+    encodeDocument(whole),
+  ];
 }
 
 test("a projection in turns gives the same document as one at once", async () => {

@@ -3,7 +3,8 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../../tools/toolchain/seeds.ts";
 import { applyProjection, parseProjection } from "../../../src/index.ts";
-import { selectedBytes, selectedObject } from "../../../src/language/projection/select-members.ts";
+import { selectBytes } from "../../../src/language/projection/select-bytes.ts";
+import { selectedObject } from "../../../src/language/projection/select-members.ts";
 import { type StoredDocument, headOf } from "../../../src/language/sort/sorted-runs.ts";
 import { document } from "../../arbitrary.ts";
 
@@ -44,7 +45,9 @@ test("selected members are those of the projected document, in its order and wit
       const exact = applyProjection(projection, decodeExactInto(given.data, headOf(given)));
 
       expect(encodeDocument(selectedObject(projection, given))).toEqual(encodeDocument(plain));
-      expect(selectedBytes(projection, given)).toEqual(encodeDocument(exact));
+      expect(selectBytes(projection, given, { wait: () => undefined })).toEqual(
+        encodeDocument(exact),
+      );
     }),
     { numRuns: repeats(500) },
   );
