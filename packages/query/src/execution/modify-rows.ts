@@ -18,7 +18,7 @@ import {
   rowKeyOfId,
   versionMismatch,
 } from "../rows/document-id.ts";
-import { documentRow, splitCheckedSoon } from "../rows/document-input.ts";
+import { documentRow, rowOfWhole, splitCheckedSoon } from "../rows/document-input.ts";
 import {
   type DocumentRow,
   decodeDocumentRow,
@@ -284,7 +284,7 @@ export class ModifyRows implements Modifier {
   ): Soon<Uint8Array | undefined> {
     return andThen(
       update.apply(wholeBytes(document), this.#call.updateContext()),
-      (updated) => updated && this.#rowOf(version + 1, updated),
+      (updated) => updated && rowOfWhole(version + 1, updated, this.#call.documents.memory),
     );
   }
 

@@ -10,18 +10,20 @@ import {
   checkDocument,
   checkDocumentInTurns,
   checkDocumentSoon,
+  copyBytes,
   encodeDocument,
   encodeDocumentInto,
   isEncodedObject,
   isShortDocument,
   prependMember,
+  rewriteCount,
   takeMember,
   takeMemberInTurns,
   tryEncodeWithout,
   tryWriteFlatWithout,
   writeWithoutMember,
 } from "@kvs/codec";
-import { type Soon } from "@kvs/env";
+import { type Soon, assert } from "@kvs/env";
 import {
   type InsertRequest,
   type UuidSource,
@@ -58,6 +60,28 @@ export function documentRow(
   writeRow(writer, version, id, rest);
   return writer.take();
 }
+
+/** As `documentRow`, with one copy of the bytes. @param whole A valid encoded document whose first member is its `_id`. */
+export function rowOfWhole(version: number, whole: Uint8Array, memory: ByteSlabs): Uint8Array {
+  const walk = new MemberWalk(whole);
+  assert(walk.find() === "found" && walk.name() === "_id", "a whole document begins with its _id");
+  const id = idAt(walk);
+  const isText = isDocumentId(id);
+  head.reset();
+  writeDocumentHead(head, version, !isText);
+  const header = head.position;
+  if (isText) head.bytes(EMPTY_OBJECT);
+  else prependMember(head, "_id", id, EMPTY_OBJECT);
+  rewriteCount(head, header, walk.count - Number(isText));
+  const row = memory.take(head.position + whole.length - walk.to);
+  copyBytes(row, 0, head.buffer, 0, head.position);
+  copyBytes(row, head.position, whole, walk.to, whole.length - walk.to);
+  return row;
+}
+
+const EMPTY_OBJECT = encodeDocument({});
+/** Holds the first bytes of a row within one call of `rowOfWhole`. */
+const head = new ByteWriter();
 
 function writeRow(writer: ByteWriter, version: number, id: DocumentValue, rest: Uint8Array): void {
   const isText = isDocumentId(id);
