@@ -23,6 +23,27 @@ export function hasBytesAt(bytes: Uint8Array, from: number, part: Uint8Array): b
   return true;
 }
 
+/** From this length on, `memcmp` makes up for the two views and the call out of JavaScript. */
+const NATIVE_BYTES_MIN = 128;
+
+/** Whether two ranges of this length have the same bytes. Both must lie within their arrays. */
+// oxlint-disable-next-line eslint/max-params -- two ranges of one length have five
+export function isSameRange(
+  left: Uint8Array,
+  leftFrom: number,
+  right: Uint8Array,
+  rightFrom: number,
+  length: number,
+): boolean {
+  if (length >= NATIVE_BYTES_MIN) {
+    const range = left.subarray(leftFrom, leftFrom + length);
+    return platformEquals(range, right.subarray(rightFrom, rightFrom + length));
+  }
+  for (let at = 0; at < length; at++)
+    if (left[leftFrom + at] !== right[rightFrom + at]) return false;
+  return true;
+}
+
 /** Whether all bytes are 0. For long arrays: it is one `memcmp`, of each byte with the next. */
 export function isAllZero(bytes: Uint8Array): boolean {
   if ((bytes[0] ?? 0) !== 0) return false;

@@ -1,16 +1,19 @@
 import { type AnyDocument, type MemberNames, compareBytes } from "@kvs/codec";
-import { KvsError, type Soon, andThen, assert } from "@kvs/env";
+import { KvsError, type Soon, type Steps, andThen, assert, awaited, finish } from "@kvs/env";
 import { type SecondaryWrites, type Mutation } from "@kvs/txn";
 import { describeIdOf, keyDetails } from "../rows/document-id.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { keyOfRow, rowKey, spaceOfRow, storedDocument } from "../rows/rows.ts";
 import type { DocumentChange, PartSize } from "../rows/write-parts.ts";
 import { showValue } from "../language/show-value.ts";
+import type { StoredDocument } from "../language/sort/sorted-runs.ts";
+import { hashOf } from "./changed-elements.ts";
+import { DocumentDifference, type Narrowed } from "./document-difference.ts";
 import type { Index } from "./index-kind.ts";
 import { indexError } from "./index-error.ts";
 import { IndexKeys, type KeyedEntry, type FoundFlags, PAUSE } from "./index-keys.ts";
 import { EMPTY_ARRAY, multikeyFlag, cutKeyFlag, idKeyOfEntry } from "./index-rows.ts";
-import { haveSameMembers, indexedMembers, withIndexedMembers, namesOf } from "./indexed-members.ts";
+import { indexedMembers, withIndexedMembers, namesOf } from "./indexed-members.ts";
 
 /** Entries between two looks at the clock. */
 const SLICE_ENTRIES = 256;
@@ -23,6 +26,14 @@ interface Claim {
   readonly index: Index;
   readonly entry: KeyedEntry;
   readonly change: DocumentChange;
+}
+
+/** The decoded members of two versions of a document. */
+interface Compared {
+  readonly before: AnyDocument | undefined;
+  readonly after: AnyDocument | undefined;
+  /** Present if the versions are narrowed. It takes the entries that the new version lacks, because dropped elements may have them. */
+  readonly missing?: Map<string, KeyedEntry> | undefined;
 }
 
 /**
@@ -74,29 +85,107 @@ export class IndexChanges implements SecondaryWrites {
     if (settling !== undefined) await settling;
   }
 
-  /** Decodes a document, and compares it for the indexes from this one on. Returns no promise if none of the steps does. */
+  /** Compares a document for the indexes from this one on. Returns no promise if none of the steps does. */
   #compareFrom(first: number, change: DocumentChange): Soon<void> {
-    const compareAll = (
-      from: number,
-      before: AnyDocument | undefined,
-      after: AnyDocument | undefined,
-    ): Promise<void> | undefined => {
+    const { key, before } = change;
+    const after = change.type === "put" ? change.value : undefined;
+    if (before !== undefined && after !== undefined) {
+      const versions = [storedDocument(key, before), storedDocument(key, after)] as const;
+      return finish(this.#compareUpdate(first, change, ...versions));
+    }
+    const compareAll = (from: number, compared: Compared): Promise<void> | undefined => {
       for (let place = from; place < this.#indexes.length; place++) {
-        const comparing = this.#compare(place, change, before, after);
-        if (comparing !== undefined)
-          return comparing.then(() => compareAll(place + 1, before, after));
+        const comparing = this.#compare(place, change, compared);
+        if (comparing !== undefined) return comparing.then(() => compareAll(place + 1, compared));
       }
       return undefined;
     };
-    const { key } = change;
-    if (change.type !== "put")
-      return this.#withMembers(key, change.before, (before) =>
-        compareAll(first, before, undefined),
-      );
-    const withBefore = (before: AnyDocument | undefined): Soon<void> =>
-      this.#withMembers(key, change.value, (after) => compareAll(first, before, after));
-    const before = this.#withMembers(key, change.before, (members) => members);
-    return andThen(before, withBefore);
+    const row = before ?? after;
+    if (row === undefined) return undefined;
+    return this.#withMembers(storedDocument(key, row), this.#names, (members) =>
+      compareAll(first, { before: before && members, after: after && members }),
+    );
+  }
+
+  /** Decodes for each index only what the update has changed of its members. */
+  *#compareUpdate(
+    first: number,
+    change: DocumentChange,
+    before: StoredDocument,
+    after: StoredDocument,
+  ): Steps {
+    const difference = new DocumentDifference(before.data, after.data, this.#rows.budget);
+    yield* difference.compare(this.#names);
+    for (let place = first; place < this.#indexes.length; place++) {
+      const index = this.#indexes[place]!;
+      if (!difference.affects(index)) continue;
+      if (place > first && this.#compareEncoded(place, change)) continue;
+      const { id } = after;
+      const narrowed = yield* difference.narrow(index, id === undefined);
+      if (narrowed === undefined)
+        yield* awaited(this.#compareStored(place, change, [before, after]));
+      else yield* this.#compareNarrowed(place, change, narrowed, id);
+    }
+  }
+
+  *#compareNarrowed(
+    place: number,
+    change: DocumentChange,
+    { before, after, unabridged }: Narrowed,
+    id: string | undefined,
+  ): Steps {
+    const missing = unabridged && new Map<string, KeyedEntry>();
+    const versions = [
+      { id, data: before },
+      { id, data: after },
+    ] as const;
+    yield* awaited(this.#compareStored(place, change, versions, missing));
+    if (missing === undefined || missing.size === 0) return;
+    yield this.#removeMissing(this.#indexes[place]!, change, missing, { id, data: unabridged!() });
+  }
+
+  #compareStored(
+    place: number,
+    change: DocumentChange,
+    [old, fresh]: readonly [StoredDocument, StoredDocument],
+    missing?: Compared["missing"],
+  ): Soon<void> {
+    const names = namesOf([this.#indexes[place]!]);
+    return andThen(
+      this.#withMembers(old, names, (members) => members),
+      (before) =>
+        this.#withMembers(fresh, names, (after) =>
+          this.#compare(place, change, { before, after, missing }),
+        ),
+    );
+  }
+
+  /** Removes those of the entries that the new version of a document does not have. */
+  async #removeMissing(
+    index: Index,
+    change: DocumentChange,
+    missing: Map<string, KeyedEntry>,
+    document: StoredDocument,
+  ): Promise<void> {
+    // Naming an entry takes longer than deriving it, and few of them are among the missing ones.
+    const hashes = new Set<number>();
+    let count = 0;
+    for (const entry of missing.values()) {
+      if (++count % SLICE_ENTRIES === 0) await this.#rows.budget.wait();
+      hashes.add(hashOfKey(entry));
+    }
+    await this.#withMembers(document, namesOf([index]), async (members) => {
+      const flags = { arrays: 0, isCut: false };
+      for (const entry of this.#entries.entries(index, members, keyOfRow(change.key), flags)) {
+        if (entry === PAUSE || ++count % SLICE_ENTRIES === 0) await this.#rows.budget.wait();
+        if (hashes.has(hashOfKey(entry))) missing.delete(nameOf(entry.key));
+        if (missing.size === 0) return;
+      }
+    });
+    for (const entry of missing.values()) {
+      if (++count % SLICE_ENTRIES === 0) await this.#rows.budget.wait();
+      this.#remove({ index, entry, change });
+    }
   }
 
   /** Returns no promise where the entries need neither a feature that is off nor a flag. */
@@ -133,30 +222,19 @@ export class IndexChanges implements SecondaryWrites {
 
   /** The members of a long document count as memory until `use` has ended, which takes many turns for a large shape. */
   #withMembers<T>(
-    key: Uint8Array,
-    row: Uint8Array | undefined,
-    use: (members: AnyDocument | undefined) => Soon<T>,
+    document: StoredDocument,
+    names: MemberNames | "all",
+    use: (members: AnyDocument) => Soon<T>,
   ): Soon<T> {
-    if (row === undefined) return use(undefined);
     const { budget: turns, sortSpace } = this.#rows;
-    const means = { turns, decoding: sortSpace.decoding };
-    return withIndexedMembers(storedDocument(key, row), this.#names, means, use);
-  }
-
-  async #keepsMembers(index: Index, change: DocumentChange): Promise<boolean> {
-    if (change.type !== "put" || change.before === undefined) return false;
-    const [before, after] = [change.before, change.value].map(
-      (row) => storedDocument(change.key, row).data,
-    );
-    return haveSameMembers(before!, after!, namesOf([index]), this.#rows.budget);
+    return withIndexedMembers(document, names, { turns, decoding: sortSpace.decoding }, use);
   }
 
   /** Returns no promise where the document has at most one entry, before and after. */
   #compare(
     place: number,
     change: DocumentChange,
-    before: AnyDocument | undefined,
-    after: AnyDocument | undefined,
+    { before, after, missing }: Compared,
   ): Promise<void> | undefined {
     const index = this.#indexes[place]!;
     const idKey = keyOfRow(change.key);
@@ -166,8 +244,8 @@ export class IndexChanges implements SecondaryWrites {
         : this.#entries.entries(index, before, idKey, { arrays: 0, isCut: false });
     const fresh =
       after === undefined ? [] : this.#entries.entries(index, after, idKey, this.#flags[place]!);
-    if (!isAtMostOne(old) || !isAtMostOne(fresh))
-      return this.#compareMany(index, change, old, fresh);
+    if (missing !== undefined || !isAtMostOne(old) || !isAtMostOne(fresh))
+      return this.#compareMany(index, change, { old, fresh }, missing);
     this.#replace(index, change, old[0], fresh[0]);
     return undefined;
   }
@@ -204,10 +282,9 @@ export class IndexChanges implements SecondaryWrites {
   async #compareMany(
     index: Index,
     change: DocumentChange,
-    old: Iterable<KeyedEntry>,
-    fresh: Iterable<KeyedEntry>,
+    { old, fresh }: Record<"old" | "fresh", Iterable<KeyedEntry>>,
+    missing: Compared["missing"],
   ): Promise<void> {
-    if (index.hasCostlyEntries && (await this.#keepsMembers(index, change))) return;
     const are = await this.#byName(fresh);
     const were = await this.#byName(old).catch((error: unknown) => {
       // The build has not come to this document, or it would have failed. Changing the document is the remedy.
@@ -222,7 +299,9 @@ export class IndexChanges implements SecondaryWrites {
     let count = 0;
     for (const [name, entry] of were) {
       if (++count % SLICE_ENTRIES === 0) await this.#rows.budget.wait();
-      if (!are.has(name)) this.#remove({ index, entry, change });
+      if (are.has(name)) continue;
+      if (missing === undefined) this.#remove({ index, entry, change });
+      else missing.set(name, entry);
     }
     for (const [name, entry] of are) {
       if (++count % SLICE_ENTRIES === 0) await this.#rows.budget.wait();
@@ -347,6 +426,10 @@ export function flagKeys(index: Index, { arrays, isCut, others }: FoundFlags): U
   );
   if (isCut) keys.push(cutKeyFlag(index));
   return others === undefined ? keys : [...keys, ...others.values()];
+}
+
+function hashOfKey({ key }: KeyedEntry): number {
+  return hashOf(key, 0, key.length, key.length);
 }
 
 function nameOf(key: Uint8Array): string {

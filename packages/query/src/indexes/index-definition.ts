@@ -53,9 +53,17 @@ export function compileIndex(
     collation,
     definition,
   });
-  if (filter === undefined || index.members === "all") return index;
+  if (filter === undefined) return index;
   const filtered = pathsOf(filter).map(({ names }) => names[0]!);
-  return { ...index, members: new Set([...index.members, ...filtered]) };
+  const { members, sources } = index;
+  return {
+    ...index,
+    members: members === "all" ? members : new Set([...members, ...filtered]),
+    sources: sources && {
+      ...sources,
+      wholeMembers: new Set([...sources.wholeMembers, ...filtered]),
+    },
+  };
 }
 
 /**

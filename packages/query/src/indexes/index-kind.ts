@@ -140,8 +140,8 @@ export interface IndexField {
 export interface Index extends IndexLayout {
   /** The top-level members that `entries` reads. `compileIndex` adds those of the partial filter. */
   readonly members: ReadonlySet<string> | "all";
-  /** True if `entries` takes many times as long as comparing the bytes of `members`. An update then compares them first. */
-  readonly hasCostlyEntries: boolean;
+  /** Present if an update may derive the entries of only what it has changed: document-difference.ts. */
+  readonly sources?: EntrySources | undefined;
   /** `undefined` if only the operators of its kind read the index. */
   readonly planner: IndexPlanner | undefined;
   /** The paths at which it refuses a document with an invalid shape, so that queries need not validate those again. */
@@ -175,6 +175,20 @@ export interface Index extends IndexLayout {
     | ((writer: ByteWriter, bytes: Uint8Array, from: number) => boolean | undefined)
     | undefined;
 }
+
+/**
+ * Which parts of a document an entry depends on. An index that has them promises that no entry depends on two elements of one
+ * array, on the position of an element, or on the order of the members that lead to its values.
+ */
+export interface EntrySources {
+  /** The paths whose values one entry combines. With "each", every member of an object has entries with keys of its own. */
+  readonly paths: PathTree | "each";
+  /** Top-level members on which any entry may depend as a whole. `compileIndex` adds those of the partial filter. */
+  readonly wholeMembers: ReadonlySet<string>;
+}
+
+/** The next names of some paths. "end" stands where one of the paths ends. */
+export interface PathTree extends ReadonlyMap<string, PathTree | "end"> {}
 
 /** Offers the plans of one index for ordinary conditions. They compete with the plans of all other indexes. */
 export interface IndexPlanner {

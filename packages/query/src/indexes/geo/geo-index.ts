@@ -59,7 +59,6 @@ export function compileGeoIndex(base: IndexBase & Pick<StoredIndex, "readsGeoJso
   return {
     ...layout,
     members: new Set(fields.map(({ path }) => path.names[0]!)),
-    hasCostlyEntries: true,
     planner: new GeoPlanner(layout),
     shapePaths: key.flatMap(([text, order]) => (order === "2dsphere" ? [text] : [])),
     entries(members, idKey, flags, keys) {

@@ -11,7 +11,7 @@ import {
   refused,
   tooMany,
 } from "../index-keys.ts";
-import type { Index, IndexLayout } from "../index-kind.ts";
+import type { EntrySources, Index, IndexLayout } from "../index-kind.ts";
 import { EMPTY_ARRAY, type FieldValue } from "../index-rows.ts";
 
 /**
@@ -55,6 +55,23 @@ export function orderedEntries(index: IndexLayout): Index["entries"] {
   };
 }
 
+interface MutablePathTree extends Map<string, MutablePathTree | "end"> {}
+
+/** Undefined if a path has a position, whose value changes when the elements before it do. */
+export function orderedSources({ fields }: IndexLayout): EntrySources | undefined {
+  if (fields.some(({ path }) => hasPosition(path))) return undefined;
+  const paths: MutablePathTree = new Map();
+  for (const { path } of fields) addPath(paths, path.names);
+  return { paths, wholeMembers: new Set() };
+}
+
+function addPath(tree: MutablePathTree, [name, ...rest]: readonly string[]): void {
+  const below: MutablePathTree | "end" =
+    rest.length === 0 ? "end" : (tree.get(name!) ?? new Map<string, "end">());
+  tree.set(name!, below);
+  if (below !== "end") addPath(below, rest);
+}
+
 /** The values of one field by the same rules, for a kind that combines each with all values of its other fields. */
 export function valuesOfField(
   index: IndexLayout,
@@ -89,14 +106,14 @@ class Expansion {
     this.#flags = flags;
   }
 
-  *all(): Iterable<readonly FieldValue[]> {
+  all(): Iterable<readonly FieldValue[]> {
     const { fields } = this.#index;
     const reached = fields.map(({ path }, field) =>
       hasPosition(path) ? this.#reached(field) : undefined,
     );
     const places = reached.map((values) => (values === undefined ? 0 : DONE));
-    for (const values of this.#within(this.#members, places, []))
-      yield* combined(values, reached, 0);
+    const all = this.#within(this.#members, places, []);
+    return places.includes(DONE) ? eachCombined(all, reached) : all;
   }
 
   /** Recursion ends: each call stands at least one name further. */
@@ -125,9 +142,11 @@ class Expansion {
       yield values;
       return;
     }
+    const isLast = places.every((place) => place === DONE);
     for (const each of array.length === 0 ? NO_ELEMENT : array) {
       for (const field of ending) values[field] = each;
-      yield* this.#within(each, places, values);
+      if (isLast) yield [...values];
+      else yield* this.#within(each, places, values);
     }
   }
 
@@ -165,6 +184,13 @@ class Expansion {
       171,
     );
   }
+}
+
+function* eachCombined(
+  all: Iterable<readonly FieldValue[]>,
+  lists: readonly (readonly FieldValue[] | undefined)[],
+): Iterable<readonly FieldValue[]> {
+  for (const values of all) yield* combined(values, lists, 0);
 }
 
 /** The values, with each choice from the lists that some fields have. */

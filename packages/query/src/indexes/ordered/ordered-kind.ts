@@ -4,7 +4,7 @@ import { parsePath } from "../../language/document-path.ts";
 import { plannedIndex } from "../../plans/index-plan.ts";
 import type { Index, IndexBase, IndexField, IndexKind } from "../index-kind.ts";
 import { encodedFields } from "./encoded-fields.ts";
-import { orderedEntries } from "./ordered-entries.ts";
+import { orderedEntries, orderedSources } from "./ordered-entries.ts";
 import { OrderedPlanner } from "./ordered-planner.ts";
 
 /** The ordinary index: the values of its fields in their order, or the hash of one. It serves filters, sorts and groups. */
@@ -26,7 +26,7 @@ function compile(base: IndexBase): Index {
   return {
     ...layout,
     members: new Set(fields.map(({ path }) => path.names[0]!)),
-    hasCostlyEntries: false,
+    sources: orderedSources(layout),
     planner: new OrderedPlanner(key, plannedIndex(layout)),
     entries: orderedEntries(layout),
     writeFields: encodedFields(layout),

@@ -56,7 +56,6 @@ export function compileSearchIndex(base: IndexBase): SearchIndex {
   return {
     ...layout,
     members: root.dynamic === undefined ? new Set(root.fields!.keys()) : "all",
-    hasCostlyEntries: true,
     planner: undefined,
     entries: () => [],
     packed: packingOf(layout, mappings, inverted),

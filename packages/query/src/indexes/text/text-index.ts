@@ -34,7 +34,6 @@ export function compileTextIndex(base: IndexBase): TextIndex {
   return {
     ...layout,
     members: texts.isWildcard ? "all" : new Set(members),
-    hasCostlyEntries: true,
     planner: undefined,
     entries: textEntries(layout, texts),
     texts,

@@ -51,7 +51,6 @@ export function compileVectorIndex(base: IndexBase): VectorIndex {
   return {
     ...layout,
     members: new Set(paths.map(({ names }) => names[0]!)),
-    hasCostlyEntries: true,
     planner: undefined,
     entries: () => [],
     vectors,

@@ -29,7 +29,7 @@ function compile(base: IndexBase): Index {
   return {
     ...layout,
     members: selection.isIndexed ? "all" : new Set([...ordinary, ...selection.members.keys()]),
-    hasCostlyEntries: true,
+    sources: { paths: "each", wholeMembers: new Set(ordinary) },
     planner: new WildcardPlanner(layout),
     entries: wildcardEntries(layout),
   };

@@ -61,7 +61,6 @@ function tagKind(probe: Probe): IndexKind {
       return {
         ...layout,
         members: new Set(["tag"]),
-        hasCostlyEntries: false,
         planner: undefined,
         entries: () => [],
         packed,
