@@ -262,7 +262,8 @@ export class BlockCollector {
    * @returns The block, if this was its last. Its bytes are the caller's.
    */
   add(fragment: Omit<Fragment, "type">): WholeBlock | undefined {
-    const { kind, flags, epoch, syncedDistance, start, lsn, payload } = fragment;
+    const { kind, flags, epoch, syncedDistance, start, lsn } = fragment;
+    const payload = fragment.bytes.subarray(fragment.from, fragment.to);
     const isFirst = (flags & IN_BLOCK) === 0;
     assert(isFirst !== this.isOpen, "a block is collected from its first fragment on");
     if (isFirst) this.#seal = payload.slice(0, SEAL_BYTES);

@@ -3,7 +3,7 @@ import { type DataKeys, type Environment, type KvsError, isKvsError } from "@kvs
 import { optionsOf, requirePath } from "@kvs/env/internal";
 
 import { sealKeyId } from "./fragment-seal.ts";
-import { type Fragment, LogCursor } from "./log-cursor.ts";
+import { type Fragment, LogCursor, payloadOf } from "./log-cursor.ts";
 import { isCompressed } from "./record-compression.ts";
 import { FIRST_FRAGMENT, LAST_FRAGMENT, SEALED_FRAGMENT, sealBytesOf } from "./record-format.ts";
 import { RecordOpener } from "./record-opener.ts";
@@ -155,7 +155,8 @@ class Tally {
   }
 
   note(fragment: Fragment): void {
-    const { start, flags, epoch, payload } = fragment;
+    const { start, flags, epoch } = fragment;
+    const payload = payloadOf(fragment);
     const base = this.#source.geometry.baseOf(start);
     const bytes = payload.length - sealBytesOf(flags);
     const isFirst = (flags & FIRST_FRAGMENT) !== 0;
@@ -181,14 +182,14 @@ class Tally {
 
   /** @throws {KvsError} if the fragment, or the record that it ends, is not what was appended. */
   #open(fragment: Fragment): void {
-    const { start, flags, payload } = fragment;
+    const { start, flags } = fragment;
     const isFirst = (flags & FIRST_FRAGMENT) !== 0;
     if ((flags & SEALED_FRAGMENT) !== 0 && !this.#hasKeys) return;
     if (isInBlock(flags)) {
       this.#openBlock(fragment);
       return;
     }
-    const content = this.#opener.open(fragment, start, payload);
+    const content = this.#opener.open(fragment, start, payloadOf(fragment));
     if (isFirst) {
       this.#parts = [];
       this.#start = start;

@@ -27,4 +27,4 @@ export {
   type WalCompression,
   type WalOptions,
 } from "./wal-options.ts";
-export { WalReader, type WalRecord } from "./wal-reader.ts";
+export { type RecordSpan, WalReader, type WalRecord } from "./wal-reader.ts";

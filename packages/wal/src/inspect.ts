@@ -10,7 +10,7 @@ import {
   requirePath,
 } from "@kvs/env/internal";
 import { sealKeyId } from "./fragment-seal.ts";
-import { type Fragment, LogCursor, type Rejection } from "./log-cursor.ts";
+import { type Fragment, LogCursor, type Rejection, payloadOf } from "./log-cursor.ts";
 import { isCompressed } from "./record-compression.ts";
 import {
   FIRST_FRAGMENT,
@@ -142,7 +142,7 @@ function describeFragment(
   const name = checkText("kindName", options.kindName?.(kind) ?? `kind ${kind}`);
   const line =
     `${start}  ${name}  ${part}  epoch ${epoch}  ${packingName(fragment)}` +
-    `${fragment.payload.length - sealBytesOf(flags)} bytes  → ${lsn}  ` +
+    `${fragment.to - fragment.from - sealBytesOf(flags)} bytes  → ${lsn}  ` +
     `durable before: ${start - syncedDistance}`;
   const payload = opened === undefined ? openedPayload(fragment, opener, options) : opened.content;
   if (typeof payload === "string") return `${line}\n  ${payload}`;
@@ -156,7 +156,9 @@ function describeFragment(
 }
 
 /** How a fragment is stored, if not as it was appended. */
-function packingName({ flags, payload }: Fragment): string {
+function packingName(fragment: Fragment): string {
+  const { flags } = fragment;
+  const payload = payloadOf(fragment);
   const sealed = (flags & SEALED_FRAGMENT) === 0 ? "" : `sealed with key ${sealKeyId(payload)}  `;
   return isCompressed(flags) ? `${sealed}compressed  ` : sealed;
 }
@@ -167,7 +169,8 @@ function openedPayload(
   opener: RecordOpener,
   { keys }: DumpOptions,
 ): Uint8Array | string | undefined {
-  const { flags, start, payload } = fragment;
+  const { flags, start } = fragment;
+  const payload = payloadOf(fragment);
   if ((flags & SEALED_FRAGMENT) !== 0 && keys === undefined) return undefined;
   return orCode(() => {
     const content = opener.open(fragment, start, payload);
@@ -212,7 +215,8 @@ class BlockContents {
     if (!isInBlock(flags)) return [{ fragment, opened: undefined }];
     const isHeadless = (flags & IN_BLOCK) !== 0 && !this.#block.isOpen;
     if (!this.#hasKeys || isHeadless) return [closed(fragment)];
-    this.#waiting.push({ ...fragment, payload: fragment.payload.slice() });
+    const bytes = payloadOf(fragment).slice();
+    this.#waiting.push({ ...fragment, bytes, from: 0, to: bytes.length });
     const block = this.#block.add(fragment);
     if (block === undefined) return [];
     const contents = this.#contents(block);

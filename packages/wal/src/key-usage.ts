@@ -1,7 +1,7 @@
 import { isKvsError } from "@kvs/env";
 
 import { sealKeyId } from "./fragment-seal.ts";
-import { LogCursor, type SegmentSource } from "./log-cursor.ts";
+import { LogCursor, payloadOf, type SegmentSource } from "./log-cursor.ts";
 import { SEALED_FRAGMENT } from "./record-format.ts";
 import { SEGMENT_HEADER_BYTES } from "./segment-format.ts";
 import { damagedAt } from "./tail-repair.ts";
@@ -77,7 +77,7 @@ export class KeyUsage {
       else if ((step.flags & SEALED_FRAGMENT) !== 0) {
         const base = source.geometry.baseOf(step.start);
         const keys = this.#keys.get(base) ?? new Set();
-        this.#keys.set(base, keys.add(sealKeyId(step.payload)));
+        this.#keys.set(base, keys.add(sealKeyId(payloadOf(step))));
       }
     }
   }

@@ -16,12 +16,12 @@
  * A segment is entered through its header: sound, of this log, with its own base, `previousLsn` L
  * and an epoch of at least E. A walk that begins in the middle of a segment does not look at it.
  *
- * Reads are of large chunks; a fragment's payload is a view into the chunk, valid until the next
+ * Reads are of large chunks; a fragment's payload lies in the chunk, and is valid until the next
  * `fill`. Memory: a chunk, or the largest fragment.
  */
 import { ManyFields, assert } from "@kvs/env";
 
-import { type Geometry, type Lsn } from "./geometry.ts";
+import { FRAGMENT_MIN_BYTES, type Geometry, type Lsn } from "./geometry.ts";
 import {
   FIRST_FRAGMENT,
   FRAGMENT_HEADER_BYTES,
@@ -35,6 +35,7 @@ import {
   storedChecksum,
 } from "./record-format.ts";
 import { BlockWalk } from "./block-seal.ts";
+import { RunChecksum } from "./run-checksum.ts";
 import {
   type LogIdentity,
   SEGMENT_HEADER_BYTES,
@@ -55,8 +56,15 @@ export interface SegmentSource {
   read(base: number, target: Uint8Array, offset: number): Promise<number>;
 }
 
-/** One fragment that belongs to the log. */
-export interface Fragment {
+/** A payload that lies at [from, to) of other bytes. */
+export interface PayloadRange {
+  readonly bytes: Uint8Array;
+  readonly from: number;
+  readonly to: number;
+}
+
+/** One fragment that belongs to the log. Its payload lies in the cursor's chunk. */
+export interface Fragment extends PayloadRange {
   readonly type: "fragment";
   readonly start: number;
   readonly lsn: number;
@@ -64,8 +72,6 @@ export interface Fragment {
   readonly flags: number;
   readonly epoch: number;
   readonly syncedDistance: number;
-  /** A view into the cursor's chunk. */
-  readonly payload: Uint8Array;
 }
 
 /** Why the bytes where the next fragment should be are none. */
@@ -135,10 +141,15 @@ export class LogCursor extends ManyFields {
   /** Position of `#chunk[0]`, and after its last byte. */
   #chunkStart = -1;
   #chunkEnd = -1;
+  readonly #runs: RunChecksum;
+  /** Where in the chunk the latest run of fragments ends, and whether all its checksums are right. */
+  #runEnd = 0;
+  #isRunSound = false;
   /** Bytes from the next fragment's start on that the next `fill` must bring. */
   #wanted = 0;
   /** Base of the segment whose header was checked, or -1. */
   #segmentBase = -1;
+  #segmentEnd = -1;
   /** `previousLsn` that the next fragment must carry; `undefined` before the first header. */
   #previous: number | undefined;
   #open: OpenRecord | undefined;
@@ -153,6 +164,7 @@ export class LogCursor extends ManyFields {
     super();
     this.#source = options.source;
     this.#geometry = options.source.geometry;
+    this.#runs = new RunChecksum(options.source.identity.seed);
     this.#chunkBytes = options.chunkBytes ?? CHUNK_BYTES;
     this.#limit = options.limit ?? (() => Number.POSITIVE_INFINITY);
     this.#mayBeginInside = options.mayBeginInside ?? false;
@@ -162,6 +174,7 @@ export class LogCursor extends ManyFields {
     if (this.#geometry.isFirstInSegment(start)) return;
     // Where the fragment before ended follows from where this one begins: no header is needed.
     this.#segmentBase = this.#geometry.baseOf(start);
+    this.#segmentEnd = this.#geometry.endOf(start);
     this.#previous = start;
   }
 
@@ -192,14 +205,18 @@ export class LogCursor extends ManyFields {
    *   payloads handed out, then `step` again. After a rejection it returns the same one.
    */
   step(): Fragment | Rejection | undefined {
-    const start = this.#geometry.startAfter(this.#position);
-    const base = this.#geometry.baseOf(start);
+    const position = this.#position;
+    const isInSegment =
+      position >= this.#segmentBase + SEGMENT_HEADER_BYTES &&
+      position + FRAGMENT_MIN_BYTES <= this.#segmentEnd;
+    const start = isInSegment ? position : this.#geometry.startAfter(position);
+    const base = isInSegment ? this.#segmentBase : this.#geometry.baseOf(start);
     if (base !== this.#segmentBase) {
       if (!this.#has(base, SEGMENT_HEADER_BYTES)) return this.#want(base, SEGMENT_HEADER_BYTES);
       const entered = this.#enter(base);
       if (entered !== undefined) return entered;
     }
-    const rest = this.#geometry.endOf(base) - start;
+    const rest = this.#segmentEnd - start;
     if (!this.#has(start, FRAGMENT_HEADER_BYTES)) return this.#want(start, FRAGMENT_HEADER_BYTES);
     const header = this.#header;
     const fault = readFragmentHeader(this.#view, start - this.#chunkStart, rest, header);
@@ -246,6 +263,7 @@ export class LogCursor extends ManyFields {
   #want(start: number, bytes: number): undefined {
     this.#chunkStart = start;
     this.#chunkEnd = -1;
+    this.#runEnd = 0;
     this.#wanted = bytes;
   }
 
@@ -263,6 +281,7 @@ export class LogCursor extends ManyFields {
       !this.#isOutdated(header);
     if (!isNext) return { type: "rejection", position: base, base, reason: "segment header" };
     this.#segmentBase = base;
+    this.#segmentEnd = this.#geometry.endOf(base);
     this.#epoch = Math.max(this.#epoch, header.epoch);
     this.#previous = header.previousLsn;
     return undefined;
@@ -270,25 +289,32 @@ export class LogCursor extends ManyFields {
 
   #check(header: FragmentHeader, position: number, base: number): Rejection | undefined {
     assert(this.#previous !== undefined, "a segment is entered through its header");
-    const rejection = { type: "rejection", position, base } as const;
+    const type = "rejection";
     if (header.previousLsn !== this.#previous) {
       const found = header.previousLsn;
-      return { ...rejection, reason: "previous", expected: this.#previous, found };
+      return { type, position, base, reason: "previous", expected: this.#previous, found };
     }
     if (this.#isOutdated(header)) {
-      return { ...rejection, reason: "epoch", expected: this.#epoch, found: header.epoch };
+      return { type, position, base, reason: "epoch", expected: this.#epoch, found: header.epoch };
     }
     const isFirst = (header.flags & FIRST_FRAGMENT) !== 0;
     const open = this.#open;
     const isExpected = isFirst
       ? open === undefined
       : this.#mayBeginInside || (open !== undefined && continues(open, header));
-    const isFirstInSegment = this.#geometry.isFirstInSegment(position);
+    const isFirstInSegment = position === base + SEGMENT_HEADER_BYTES;
     if (!isExpected || !this.#block.allows(header, isFirstInSegment)) {
-      return { ...rejection, reason: "sequence" };
+      return { type, position, base, reason: "sequence" };
     }
     if ((open?.bytes ?? 0) + contentBytes(header) > RECORD_BYTES_MAX) {
-      return { ...rejection, reason: "length", expected: RECORD_BYTES_MAX, found: header.length };
+      return {
+        type,
+        position,
+        base,
+        reason: "length",
+        expected: RECORD_BYTES_MAX,
+        found: header.length,
+      };
     }
     return undefined;
   }
@@ -300,14 +326,28 @@ export class LogCursor extends ManyFields {
 
   #verify(header: FragmentHeader, position: number, base: number): Rejection | undefined {
     const offset = position - this.#chunkStart;
-    const { seed } = this.#source.identity;
-    const found = fragmentChecksum(this.#chunk, offset, header.length, seed);
-    const expected = storedChecksum(this.#view, offset);
-    if (found !== expected) {
-      return { type: "rejection", position, base, reason: "checksum", expected, found };
+    if (offset >= this.#runEnd) this.#verifyRun(offset);
+    if (!this.#isRunSound) {
+      const found = fragmentChecksum(
+        this.#chunk,
+        offset,
+        header.length,
+        this.#source.identity.seed,
+      );
+      const expected = storedChecksum(this.#view, offset);
+      if (found !== expected) {
+        return { type: "rejection", position, base, reason: "checksum", expected, found };
+      }
     }
     if (this.#block.links(this.#view, offset, header, position)) return undefined;
     return { type: "rejection", position, base, reason: "sequence" };
+  }
+
+  /** Verifies the fragments from `offset` on together. A fragment that is too long for a run is verified alone. */
+  #verifyRun(offset: number): void {
+    const end = RunChecksum.endOf(this.#view, offset, this.#chunkEnd - this.#chunkStart);
+    this.#runEnd = end;
+    this.#isRunSound = end > offset && this.#runs.isSound(this.#chunk, this.#view, offset, end);
   }
 
   #take(header: FragmentHeader, start: number): Fragment {
@@ -328,9 +368,15 @@ export class LogCursor extends ManyFields {
       this.#open = { start, kind, epoch, packing, bytes: contentBytes(header) };
     } else open.bytes += contentBytes(header);
     const { kind, flags, epoch, syncedDistance } = header;
-    const payload = this.#chunk.subarray(from, from + header.length);
-    return { type: "fragment", start, lsn, kind, flags, epoch, syncedDistance, payload };
+    const bytes = this.#chunk;
+    const to = from + header.length;
+    return { type: "fragment", start, lsn, kind, flags, epoch, syncedDistance, bytes, from, to };
   }
+}
+
+/** A view of the payload. Making it costs as much as checking a short fragment, so the cursor makes none. */
+export function payloadOf({ bytes, from, to }: PayloadRange): Uint8Array {
+  return bytes.subarray(from, to);
 }
 
 /** Whether a fragment that is not the first may follow what was seen of its record. */

@@ -26,13 +26,13 @@
  * Format: docs/formats/wal.md.
  */
 import { NONCE_BYTES, TAG_BYTES, assert } from "@kvs/env";
-import { crc32, crc32Range } from "@kvs/codec";
+import { crc32Range } from "@kvs/codec";
 
 import { getUint64, putUint64 } from "./segment-format.ts";
 
 export const FRAGMENT_HEADER_BYTES = 32;
 /** The checksum stands first, and covers all but itself. */
-const CHECKSUM_BYTES = 4;
+export const CHECKSUM_BYTES = 4;
 /** Flag of the first fragment of a record. */
 export const FIRST_FRAGMENT = 1;
 /** Flag of the last fragment of a record. */
@@ -193,6 +193,11 @@ export function storedChecksum(view: DataView, offset: number): number {
   return view.getUint32(offset, true);
 }
 
+/** The payload's length that the header at `offset` carries. */
+export function storedLength(view: DataView, offset: number): number {
+  return view.getUint32(offset + 4, true);
+}
+
 /** The checksum that the fragment of `length` payload bytes at `offset` should carry. */
 export function fragmentChecksum(
   source: Uint8Array,
@@ -202,5 +207,5 @@ export function fragmentChecksum(
 ): number {
   const end = offset + FRAGMENT_HEADER_BYTES + length;
   assert(end <= source.length, "a fragment is checked when all of it is there");
-  return crc32(source.subarray(offset + CHECKSUM_BYTES, end), seed);
+  return crc32Range(source, offset + CHECKSUM_BYTES, end, seed);
 }

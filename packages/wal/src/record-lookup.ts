@@ -3,7 +3,7 @@ import { assert, isKvsError } from "@kvs/env";
 
 import { type AppendBuffer, type Group } from "./append-buffer.ts";
 import { type Geometry, type Lsn } from "./geometry.ts";
-import { type Fragment } from "./log-cursor.ts";
+import { type Fragment, payloadOf } from "./log-cursor.ts";
 import {
   RECORD_READ_BYTES,
   isBufferedBoundary,
@@ -169,7 +169,7 @@ function readBuffered(
     const { kind, flags, lsn } = fragment;
     const isFirst = (flags & FIRST_FRAGMENT) !== 0;
     assert(isFirst === (parts.length === 0), "a record begins at this position");
-    parts.push(opener.open(fragment, fragment.start, fragment.payload));
+    parts.push(opener.open(fragment, fragment.start, payloadOf(fragment)));
     if ((flags & LAST_FRAGMENT) === 0) continue;
     const whole = opener.restore(flags, start, concatBytes(parts));
     return { kind, start: start as Lsn, lsn: lsn as Lsn, payload: whole };
@@ -180,7 +180,7 @@ function readBuffered(
 function blockIn(group: Group, member: Fragment, geometry: Geometry): WholeBlock {
   const collector = new BlockCollector();
   const isFirst = (member.flags & IN_BLOCK) === 0;
-  let position = isFirst ? member.start : member.start - blockDistance(member.payload);
+  let position = isFirst ? member.start : member.start - blockDistance(payloadOf(member));
   for (;;) {
     const fragment = fragmentIn(group, position, geometry);
     const block = collector.add(fragment);
@@ -195,8 +195,9 @@ function fragmentIn(group: Group, lsn: number, geometry: Geometry): Fragment {
   const header = readBufferedHeader(group, start, geometry);
   assert(header !== undefined, "a record begins at this position");
   const from = start - group.start + FRAGMENT_HEADER_BYTES;
-  const payload = group.bytes.slice(from, from + header.length);
+  const bytes = group.bytes.slice(from, from + header.length);
   const end = start + FRAGMENT_HEADER_BYTES + header.length;
   const { kind, flags, epoch, syncedDistance } = header;
-  return { type: "fragment", start, lsn: end, kind, flags, epoch, syncedDistance, payload };
+  const payload = { bytes, from: 0, to: bytes.length };
+  return { type: "fragment", start, lsn: end, kind, flags, epoch, syncedDistance, ...payload };
 }

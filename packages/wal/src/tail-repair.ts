@@ -36,6 +36,7 @@ import {
   FLAGS_MAX,
   FRAGMENT_HEADER_BYTES,
   type FragmentHeader,
+  WHOLE_RECORD,
   emptyHeader,
   readFragmentHeader,
   storedChecksum,
@@ -120,7 +121,7 @@ interface Walk extends Pick<Tail, "rejection" | "lastStart"> {
 }
 
 /**
- * Walks to the end of the log. If the walk begins a segment and finds only a torn record or block,
+ * Walks to the end of the log. If the walk begins a segment and finds no whole record that begins there or later,
  * it is repeated from an earlier segment. The log must not end right behind a segment's header: the
  * header names the end of the previous record, so a record appended there would be unreadable.
  */
@@ -128,10 +129,11 @@ async function walkTail(source: TailSource, knownRecord: number | undefined): Pr
   const { geometry, headBase } = source;
   for (let lastBase = source.lastBegunBase(); ;) {
     const { from, provenLsn } = await findWalkStart(source, lastBase, knownRecord);
-    const isHead = from === headBase + SEGMENT_HEADER_BYTES;
-    const cursor = new LogCursor({ source, from, mayBeginInside: isHead });
+    const isAtHeader = geometry.isFirstInSegment(from);
+    const cursor = new LogCursor({ source, from, mayBeginInside: isAtHeader });
     const walk = await walkToEnd(cursor, provenLsn);
-    if (isHead || !geometry.isFirstInSegment(cursor.recordLsn)) return walk;
+    const isHead = from === headBase + SEGMENT_HEADER_BYTES;
+    if (isHead || !isAtHeader || walk.lastStart !== undefined) return walk;
     lastBase = geometry.baseBefore(geometry.baseOf(from));
   }
 }
@@ -143,8 +145,9 @@ interface WalkStart {
 }
 
 /**
- * The known record, or else the newest segment whose first fragment begins a record: what lies before it was durable
- * before that segment was begun. Else the head.
+ * The known record, or else the newest segment whose first fragment begins or ends a record: what lies before it was durable
+ * before that segment was begun. Else the head. Most segments begin with the end of a record, so a search for one that begins
+ * with a whole record would lead back through most of the log.
  */
 async function findWalkStart(
   source: TailSource,
@@ -155,20 +158,23 @@ async function findWalkStart(
   for (let base = lastBase; ; base = geometry.baseBefore(base)) {
     const from = base + SEGMENT_HEADER_BYTES;
     const isKnownHere = knownRecord > from && knownRecord < geometry.endOf(base);
-    // A walk from the middle of a segment does not look at its header.
-    const isEntered = isKnownHere && (await isFragment({ source, from, mayBeginInside: true }));
-    if (isEntered && (await isFragment({ source, from: knownRecord }))) {
-      return { from: knownRecord, provenLsn: knownRecord };
-    }
     // A segment's header is as new as its first records, but for the head's.
+    if (base <= headBase && !isKnownHere) return { from, provenLsn: from };
+    // A walk from the middle of a segment does not look at its header, so the first fragment is read here too.
+    const flags = await flagsAt({ source, from, mayBeginInside: true });
+    if (isKnownHere && flags !== undefined) {
+      const isRecord = (await flagsAt({ source, from: knownRecord })) !== undefined;
+      if (isRecord) return { from: knownRecord, provenLsn: knownRecord };
+    }
     if (base <= headBase) return { from, provenLsn: from };
-    if (await isFragment({ source, from })) return { from, provenLsn: base };
+    if (((flags ?? 0) & WHOLE_RECORD) !== 0) return { from, provenLsn: base };
   }
 }
 
-async function isFragment(options: CursorOptions): Promise<boolean> {
+/** The flags of the fragment where a walk begins; `undefined` if there is no sound one. */
+async function flagsAt(options: CursorOptions): Promise<number | undefined> {
   const step = await new LogCursor({ ...options, chunkBytes: 4096 }).next();
-  return step.type === "fragment";
+  return step.type === "fragment" ? step.flags : undefined;
 }
 
 async function walkToEnd(cursor: LogCursor, provenAtStart: number): Promise<Walk> {

@@ -2,7 +2,15 @@ import { concatBytes } from "@kvs/codec";
 import { ManyFields } from "@kvs/env";
 import { requireInteger, requireObject } from "@kvs/env/internal";
 
-import { type CursorOptions, type Fragment, LogCursor, type SegmentSource } from "./log-cursor.ts";
+import {
+  type CursorOptions,
+  type Fragment,
+  LogCursor,
+  type PayloadRange,
+  type Rejection,
+  type SegmentSource,
+  payloadOf,
+} from "./log-cursor.ts";
 import { type Lsn } from "./geometry.ts";
 import { FIRST_FRAGMENT, IN_BLOCK, LAST_FRAGMENT, WHOLE_RECORD } from "./record-format.ts";
 import { type RecordOpener } from "./record-opener.ts";
@@ -28,6 +36,13 @@ export interface WalRecord {
   /** Where its last fragment ends. */
   readonly lsn: Lsn;
   readonly payload: Uint8Array;
+}
+
+/** Internal to KVS. A record whose payload has no view of its own. */
+export interface RecordSpan extends PayloadRange {
+  readonly kind: number;
+  readonly start: number;
+  readonly lsn: number;
 }
 
 export interface ReaderOptions extends CursorOptions {
@@ -96,6 +111,11 @@ export class WalReader extends ManyFields implements AsyncIterable<readonly WalR
    *   errors of the disk.
    */
   async nextBatch(): Promise<readonly WalRecord[] | undefined> {
+    return (await this.nextSpans())?.map(toRecord);
+  }
+
+  /** Internal to KVS. As `nextBatch`, but makes no view of each payload. */
+  async nextSpans(): Promise<readonly RecordSpan[] | undefined> {
     if (this.#isReading) throw busy("this reader");
     this.#isReading = true;
     try {
@@ -123,35 +143,40 @@ export class WalReader extends ManyFields implements AsyncIterable<readonly WalR
     }
   }
 
-  async #read(): Promise<readonly WalRecord[] | undefined> {
-    const batch: WalRecord[] = [];
+  async #read(): Promise<readonly RecordSpan[] | undefined> {
+    const batch: RecordSpan[] = [];
     this.#restoredBytes = 0;
-    while (this.#cursor.position < this.#limit()) {
+    for (;;) {
+      const limit = this.#limit();
+      const rejection = this.#collectChunk(limit, batch);
+      if (batch.length > 0) return batch; // the next call meets the same fault, and reports it
+      if (this.#failure !== undefined) throw this.#failure.error;
+      if (rejection !== undefined) {
+        if (this.#cursor.position === this.#options.from) await this.#options.checkFrom?.();
+        throw damagedAt(this.#source, rejection, undefined);
+      }
+      if (this.#cursor.position >= limit) return undefined;
+      await this.#cursor.fill();
+    }
+  }
+
+  /** Adds the records before `limit` that need no further read to `batch`. Returns the fault that ended them, if any. */
+  #collectChunk(limit: number, batch: RecordSpan[]): Rejection | undefined {
+    while (this.#cursor.position < limit) {
       if (this.#failure !== undefined || this.#restoredBytes >= RESTORED_BYTES_MAX) break;
       const step = this.#cursor.step();
-      if (step === undefined) {
-        if (batch.length > 0) return batch;
-        await this.#cursor.fill();
-      } else if (step.type === "fragment") {
-        this.#collect(step, batch);
-      } else {
-        if (batch.length > 0) return batch; // the next call meets the same bytes, and tells
-        if (this.#cursor.position === this.#options.from) await this.#options.checkFrom?.();
-        throw damagedAt(this.#source, step, undefined);
-      }
+      if (step?.type !== "fragment") return step;
+      this.#collect(step, batch);
     }
-    if (batch.length > 0) return batch;
-    if (this.#failure !== undefined) throw this.#failure.error;
     return undefined;
   }
 
   /** Adds a fragment to its record or block, and what is whole with it to `batch`. */
-  #collect(fragment: Fragment, batch: WalRecord[]): void {
-    const { kind, flags, start } = fragment;
-    const lsn = fragment.lsn as Lsn;
+  #collect(fragment: Fragment, batch: RecordSpan[]): void {
+    const { flags, start } = fragment;
     if (flags === WHOLE_RECORD && start < this.#opener.sealedFrom) {
-      this.#position = lsn;
-      batch.push({ kind, start: start as Lsn, lsn, payload: fragment.payload });
+      this.#position = fragment.lsn as Lsn;
+      batch.push(fragment);
       return;
     }
     try {
@@ -160,13 +185,13 @@ export class WalReader extends ManyFields implements AsyncIterable<readonly WalR
         return;
       }
       const record = this.#collectPart(fragment);
-      if (record !== undefined) batch.push(record);
+      if (record !== undefined) batch.push(toSpan(record));
     } catch (error) {
       this.#failure = { error };
     }
   }
 
-  #collectBlock(fragment: Fragment, batch: WalRecord[]): void {
+  #collectBlock(fragment: Fragment, batch: RecordSpan[]): void {
     if ((fragment.flags & IN_BLOCK) !== 0 && !this.#block.isOpen) {
       this.#beginWithBlock(fragment);
       return;
@@ -177,15 +202,16 @@ export class WalReader extends ManyFields implements AsyncIterable<readonly WalR
     this.#options.onBlock?.(records);
     for (const record of records) {
       if (record.start < this.#options.from) continue;
-      batch.push(record);
+      batch.push(toSpan(record));
       this.#restoredBytes += record.payload.length;
       this.#position = record.lsn;
     }
   }
 
   /** The walk began inside a block: it begins anew where the block does. */
-  #beginWithBlock({ start, payload }: Fragment): void {
-    const from = start - blockDistance(payload);
+  #beginWithBlock(fragment: Fragment): void {
+    const { start } = fragment;
+    const from = start - blockDistance(payloadOf(fragment));
     const base = this.#source.geometry.baseOf(start);
     if (this.#hasBegunAnew || from < base + SEGMENT_HEADER_BYTES) {
       const rejection = { type: "rejection", position: start, base, reason: "sequence" } as const;
@@ -197,13 +223,13 @@ export class WalReader extends ManyFields implements AsyncIterable<readonly WalR
 
   /** A part of a record, or one that has to be opened. */
   #collectPart(fragment: Fragment): WalRecord | undefined {
-    const { kind, flags, payload } = fragment;
+    const { kind, flags } = fragment;
     const isFirst = (flags & FIRST_FRAGMENT) !== 0;
     const isLast = (flags & LAST_FRAGMENT) !== 0;
     if (isFirst) this.#partStart = fragment.start;
     const start = this.#partStart;
     // Opened in any case: else a record could be hidden by making it look like the rest of another.
-    const content = this.#opener.open(fragment, fragment.start, payload);
+    const content = this.#opener.open(fragment, fragment.start, payloadOf(fragment));
     if (start === undefined) {
       if (isLast) this.#position = fragment.lsn as Lsn;
       return undefined; // the rest of a record that was dropped
@@ -218,6 +244,16 @@ export class WalReader extends ManyFields implements AsyncIterable<readonly WalR
     this.#position = fragment.lsn as Lsn;
     return { kind, start: start as Lsn, lsn: this.#position, payload: whole };
   }
+}
+
+function toSpan({ kind, start, lsn, payload }: WalRecord): RecordSpan {
+  return { kind, start, lsn, bytes: payload, from: 0, to: payload.length };
+}
+
+function toRecord(span: RecordSpan): WalRecord {
+  const { kind, bytes } = span;
+  const payload = span.to - span.from === bytes.length ? bytes : payloadOf(span);
+  return { kind, start: span.start as Lsn, lsn: span.lsn as Lsn, payload };
 }
 
 /**

@@ -1,7 +1,16 @@
 import { AppendBuffer, type AppendBufferOptions } from "../src/append-buffer.ts";
 import { Geometry, toLsn } from "../src/geometry.ts";
-import { type Fragment, LogCursor, type Rejection, type SegmentSource } from "../src/log-cursor.ts";
+import {
+  type Fragment,
+  LogCursor,
+  type Rejection,
+  type SegmentSource,
+  payloadOf,
+} from "../src/log-cursor.ts";
 import { type LogIdentity, encodeSegmentHeader, toIdentity } from "../src/segment-format.ts";
+
+/** A fragment with a copy of its payload, which outlives the chunk. */
+type CopiedFragment = Omit<Fragment, "bytes" | "from" | "to"> & { readonly payload: Uint8Array };
 
 export interface MemoryLogOptions {
   readonly start?: number;
@@ -91,15 +100,19 @@ export class MemoryLog implements SegmentSource {
   /** Everything a cursor takes, and why it stopped. */
   async walk(
     options: { from?: number; chunkBytes?: number } = {},
-  ): Promise<{ fragments: Fragment[]; rejection: Rejection }> {
+  ): Promise<{ fragments: CopiedFragment[]; rejection: Rejection }> {
     const { from = this.start + 64 } = options;
     const cursor = new LogCursor({ ...options, source: this, from });
-    const fragments: Fragment[] = [];
+    const fragments: CopiedFragment[] = [];
     for (;;) {
       const step = cursor.step();
       if (step === undefined) await cursor.fill();
       else if (step.type === "rejection") return { fragments, rejection: step };
-      else fragments.push({ ...step, payload: step.payload.slice() });
+      else fragments.push(copyOf(step));
     }
   }
+}
+
+function copyOf({ bytes, from, to, ...fields }: Fragment): CopiedFragment {
+  return { ...fields, payload: payloadOf({ bytes, from, to }).slice() };
 }

@@ -175,7 +175,7 @@ export const mutants = [
     id: "wal.end-behind-header",
     breaks: "after a torn first record, the log ends right behind its segment's header",
     file: "packages/wal/src/tail-repair.ts",
-    find: "if (isHead || !geometry.isFirstInSegment(cursor.recordLsn)) return walk;",
+    find: "if (isHead || !isAtHeader || walk.lastStart !== undefined) return walk;",
     replace: "return walk;",
     tests: {
       "packages/wal/test/tail-repair.test.ts": "a crash tears the first record of a segment",

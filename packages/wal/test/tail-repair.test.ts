@@ -158,3 +158,36 @@ test("after a crash tears the first record of a segment, later records survive r
   expect(records.map(({ kind }) => kind)).toEqual([1, 3]);
   expect([state, endLsn]).toEqual(["torn", kept]);
 });
+
+/** Writes records of these lengths, and reports whether `findTail` finds the last one, and how many segments it reads. */
+async function findTailOf(lengths: readonly number[]): Promise<{
+  readonly isRight: boolean;
+  readonly segmentCount: number;
+  readonly readCount: number;
+}> {
+  const log = new MemoryLog();
+  for (const [at, length] of lengths.entries())
+    log.buffer.append(1, payloadOf(at, length), 0, length);
+  log.flush();
+  const bases = new Set<number>();
+  const read = log.read.bind(log);
+  log.read = (base, target, offset) => {
+    if (log.segments.has(base)) bases.add(base);
+    return read(base, target, offset);
+  };
+  const { lsn, lastStart } = await findTail(log, noTestHooks);
+  const isRight = lsn === log.buffer.lsn && lastStart === log.buffer.lastStart;
+  return { isRight, segmentCount: log.segments.size, readCount: bases.size };
+}
+
+test("findTail reads only the last segment although every segment begins inside a record", async () => {
+  const found = await findTailOf([500, 928, 928, 928, 928, 10]);
+
+  expect(found).toEqual({ isRight: true, segmentCount: 5, readCount: 1 });
+});
+
+test("findTail goes back to where the last record begins", async () => {
+  const found = await findTailOf([500, 928, 928, 2000]);
+
+  expect(found).toEqual({ isRight: true, segmentCount: 5, readCount: 3 });
+});
