@@ -133,11 +133,12 @@ export class PageOps {
   /**
    * Where the op at `at` ends: the offset of the next one.
    *
+   * @param to Where its record ends.
    * @throws {KvsError} `BTREE_DAMAGED_OP`.
    */
-  static endOf(bytes: Uint8Array, at: number): number {
+  static endOf(bytes: Uint8Array, at: number, to: number = bytes.length): number {
     const end = at + OP_HEADER_BYTES + bodyLength(bytes, at);
-    if (end > bytes.length) throw damagedOp(at, "longer than its record");
+    if (end > to) throw damagedOp(at, "longer than its record");
     return end;
   }
 

@@ -157,8 +157,8 @@ export class FrameAllocator {
 
   /** Whether a request cannot be served with the frames that are not dirty. */
   #needsWrite({ attempt, isForChanges }: Wish): boolean {
-    const { dirtyCount, frameCount } = this.#cache;
-    return isForChanges || frameCount - dirtyCount <= attempt.pins.length;
+    const { dirtyCount, frameCount, lentCount } = this.#cache;
+    return isForChanges || frameCount - lentCount - dirtyCount <= attempt.pins.length;
   }
 
   /** @param withoutWrites No write will free a frame. */

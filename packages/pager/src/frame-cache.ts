@@ -51,6 +51,8 @@ export class FrameCache extends ManyFields {
   readonly nextRecLsn: Float64Array;
   dirtyCount = 0;
   evictions = 0;
+  /** Frames that must stay untouched, because somebody else uses as much memory. */
+  lentCount = 0;
   readonly #table = new PageTable();
   readonly #replacement: Replacement;
   readonly #used: Int32Array;
@@ -103,7 +105,12 @@ export class FrameCache extends ManyFields {
   }
 
   get freeCount(): number {
-    return this.#listedCount + this.frameCount - this.#touchedCount;
+    return this.#listedCount + this.untouchedCount;
+  }
+
+  /** Free frames that have taken no memory yet. */
+  get untouchedCount(): number {
+    return this.frameCount - this.lentCount - this.#touchedCount;
   }
 
   /**

@@ -176,6 +176,12 @@ export class Pager {
     return this.#cache.fetch(id, view) !== ABSENT;
   }
 
+  /** Internal to KVS. As `peek`, but returns the page's frame; `undefined` if the page is not resident. */
+  tryFetch(id: PageId, view: PageView): Frame | undefined {
+    const frame = this.#cache.fetch(id, view);
+    return frame === ABSENT ? undefined : frame;
+  }
+
   /** The id of the page in this frame; `undefined` if the frame holds none. */
   pageIn(frame: Frame): PageId | undefined {
     return this.#cache.pageIn(frame);
@@ -265,6 +271,20 @@ export class Pager {
     this.#writeBack.forget(id);
     this.#cache.drop(frame);
     if (this.#allocator.isWaitedFor) this.#writeBack.schedule();
+  }
+
+  /**
+   * Internal to KVS. Leaves up to `count` frames unused that have taken no memory yet, so that recovery can use as much memory
+   * itself. At least half of all frames, and four, stay in use. Each call replaces the previous one, so 0 ends the loan; make
+   * it while no attempt runs.
+   *
+   * @returns How many frames are lent.
+   */
+  lendFrames(count: number): number {
+    const cache = this.#cache;
+    const most = Math.min(cache.frameCount >>> 1, cache.frameCount - 4);
+    cache.lentCount = Math.min(count, most, cache.untouchedCount + cache.lentCount);
+    return cache.lentCount;
   }
 
   /** The LSN of the last change to a page, if it is in memory; else 0. */

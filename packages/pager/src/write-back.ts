@@ -68,6 +68,8 @@ export interface FlushOptions {
    * as it takes. Default: never.
    */
   readonly syncPages?: number;
+  /** Pages behind this one need not be written. Default: all are. */
+  readonly lastPage?: number;
 }
 
 /**
@@ -182,9 +184,9 @@ export class WriteBack extends ManyFields {
    * @throws {KvsError} `DISK_FULL`: call again. `PAGER_WRITE_FAILED`, or what it was poisoned with.
    */
   async flushBefore(lsn: PageLsn, options: FlushOptions, sync: () => Promise<void>): Promise<void> {
-    const { sliceFrames = SLICE_FRAMES, syncPages = Infinity } = options;
+    const { sliceFrames = SLICE_FRAMES, syncPages = Infinity, lastPage = Infinity } = options;
     assert(sliceFrames >= 1, "a slice has a frame at least");
-    const pace = { sliceFrames, syncPages, sync };
+    const pace = { sliceFrames, syncPages, lastPage, sync };
     while (await this.#sweepBefore(lsn, pace)) if (!this.isIdle) await this.#nextSettled();
     if (this.#poison !== undefined) throw this.#poison;
   }
@@ -200,7 +202,7 @@ export class WriteBack extends ManyFields {
     let syncAt = this.pagesWritten + pace.syncPages;
     for (let count = 1; ; count++) {
       const frame = cache.findDirty(page, isDue);
-      if (frame < 0) return count > 1;
+      if (frame < 0 || cache.pageOf[frame]! > pace.lastPage) return count > 1;
       page = cache.pageOf[frame]!;
       while (cache.pageOf[frame] === page && isDue(frame) && !this.#tryBegin(frame)) {
         await this.#nextSettled();

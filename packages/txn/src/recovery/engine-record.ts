@@ -194,15 +194,15 @@ export class MiniHeadReader {
   /** 0 unless it belongs to a batch. */
   timestamp: Timestamp = 0;
   previousStart: number = NO_START;
-  /** Where the ops begin. */
+  /** Where the ops begin in the bytes that were read. */
   opsFrom = 0;
   readonly #reader = new ByteReader(new Uint8Array(0));
 
   /** @throws {KvsError} `TXN_DAMAGED_LOG`. */
-  read(payload: Uint8Array): void {
+  read(bytes: Uint8Array, from: number, to: number): void {
     const reader = this.#reader;
     try {
-      reader.reset(payload);
+      reader.reset(bytes, from, to);
       this.flags = reader.u8();
       const undo = reader.u8();
       const isInBatch = (this.flags & MINI_IN_BATCH) !== 0;

@@ -1,6 +1,6 @@
 import { type Environment } from "@kvs/env";
 import { type PageFileHeader, type Pager } from "@kvs/pager";
-import { type Wal, type WalRecord } from "@kvs/wal";
+import { type RecordSpan, type Wal } from "@kvs/wal";
 import {
   type ActiveBatch,
   MINI_COMMITS,
@@ -54,7 +54,7 @@ export interface RecoveryDependencies {
 export async function analyzeAndRedo(deps: RecoveryDependencies): Promise<Analysis> {
   const { environment, wal, pager, header, onProgress } = deps;
   const analyzer = new Analyzer(header);
-  const redo = new Redo(environment, pager);
+  const redo = new Redo(environment, pager, wal.durableLsn);
   const reader = wal.scan(header.redoLsn);
   const totalBytes = wal.durableLsn - header.redoLsn;
   const report = (phase: "analysis" | "redo", lsn: number): void => {
@@ -64,25 +64,22 @@ export async function analyzeAndRedo(deps: RecoveryDependencies): Promise<Analys
     await redo.apply();
     report("redo", lsn);
   };
-  let records = await reader.nextBatch();
-  for (; records !== undefined; records = await reader.nextBatch()) {
-    redo.copyBatch(records);
-    for (const record of records) {
-      const opsFrom = analyzer.note(record);
-      if (opsFrom === NO_OPS) continue;
-      if (!redo.canTake(record.lsn)) await apply(record.start);
-      redo.add(record, opsFrom);
-      if (redo.isFull) await apply(record.lsn);
+  try {
+    let records = await reader.nextSpans();
+    for (; records !== undefined; records = await reader.nextSpans()) {
+      const batch = { records, opsFrom: analyzer.noteAll(records) };
+      for (let at = redo.add(batch, 0); at < records.length; at = redo.add(batch, at)) {
+        await apply(records[at]!.start);
+      }
+      report("analysis", records.at(-1)!.lsn);
     }
-    report("analysis", records.at(-1)!.lsn);
+    await apply(wal.durableLsn);
+  } finally {
+    redo.release();
   }
-  await apply(wal.durableLsn);
   if (redo.counts.skipped > 0) environment.hooks.probe("txn.redo-skipped");
   return analyzer.result(redo, totalBytes);
 }
-
-/** The record changes no page. */
-const NO_OPS = -1;
 
 /** Follows the log and knows which batches are open. */
 class Analyzer {
@@ -99,33 +96,40 @@ class Analyzer {
     this.#newestTs = header.publishedTimestamp;
   }
 
-  /** Notes one record; returns where its ops begin, or `NO_OPS`. */
-  note(record: WalRecord): number {
+  /** Notes the records. Returns `RedoBatch.opsFrom` for them. */
+  noteAll(records: readonly RecordSpan[]): Uint32Array {
+    const opsFrom = new Uint32Array(records.length);
+    for (let at = 0; at < records.length; at++) opsFrom[at] = this.#note(records[at]!);
+    return opsFrom;
+  }
+
+  /** Notes one record, and returns where its ops begin: at its end if it has none. */
+  #note(record: RecordSpan): number {
     this.#recordCount++;
-    const { kind, payload, start } = record;
+    const { kind, start } = record;
     switch (kind) {
       case RECORD_MINI:
       case RECORD_COMPENSATION: {
-        this.#head.read(payload);
+        this.#head.read(record.bytes, record.from, record.to);
         this.#noteMini(start);
         return this.#head.opsFrom;
       }
       case RECORD_COMMIT:
-        this.#decide(readTimestamp(payload), true);
-        return NO_OPS;
+        this.#decide(readTimestamp(payloadOf(record)), true);
+        return record.to;
       case RECORD_END_OF_UNDO:
-        this.#decide(readTimestamp(payload), false);
-        return NO_OPS;
+        this.#decide(readTimestamp(payloadOf(record)), false);
+        return record.to;
       case RECORD_BEGIN_CHECKPOINT:
-        if (Number(start) === Number(this.#header.redoLsn)) this.#noteActive(payload);
-        return NO_OPS;
+        if (start === Number(this.#header.redoLsn)) this.#noteActive(payloadOf(record));
+        return record.to;
       case RECORD_BATCH:
         // Its batch may have left nothing else. A later commit with the same timestamp would be taken for it.
-        this.#newestTs = Math.max(this.#newestTs, readTimestamp(payload));
-        return NO_OPS;
+        this.#newestTs = Math.max(this.#newestTs, readTimestamp(payloadOf(record)));
+        return record.to;
       case RECORD_END_CHECKPOINT:
       case RECORD_PADDING:
-        return NO_OPS;
+        return record.to;
       default:
         throw txnError(
           "TXN_DAMAGED_LOG",
@@ -162,7 +166,7 @@ class Analyzer {
   }
 
   #decide(timestamp: Timestamp, isCommitted: boolean): void {
-    this.#open.delete(timestamp);
+    if (this.#open.size > 0) this.#open.delete(timestamp);
     this.#newestTs = Math.max(this.#newestTs, timestamp);
     if (isCommitted) this.#committedTs = Math.max(this.#committedTs, timestamp);
   }
@@ -173,6 +177,10 @@ class Analyzer {
       this.#newestTs = Math.max(this.#newestTs, batch.timestamp);
     }
   }
+}
+
+function payloadOf({ bytes, from, to }: RecordSpan): Uint8Array {
+  return bytes.subarray(from, to);
 }
 
 /**

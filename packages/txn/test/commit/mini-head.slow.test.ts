@@ -19,11 +19,11 @@ test("the quick reader of heads agrees with the other one, on heads and on any b
     const payload = writer.toBytes();
     try {
       const { flags, timestamp, previousStart, opsFrom } = readMiniHead(payload);
-      reader.read(payload);
+      reader.read(payload, 0, payload.length);
       expect(reader).toMatchObject({ flags, timestamp, previousStart, opsFrom });
       heads++;
     } catch {
-      expect(() => reader.read(payload)).toThrow(codeIs("TXN_DAMAGED_LOG"));
+      expect(() => reader.read(payload, 0, payload.length)).toThrow(codeIs("TXN_DAMAGED_LOG"));
     }
   }
   expect(heads).toBeGreaterThan(500);

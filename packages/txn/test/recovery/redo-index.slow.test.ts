@@ -2,7 +2,7 @@ import { createRandom } from "@kvs/env";
 import { type PageId } from "@kvs/pager";
 import { expect, test } from "vitest";
 
-import { NO_ENTRY, RedoIndex } from "../../src/recovery/redo.ts";
+import { NO_ENTRY, RedoIndex } from "../../src/recovery/redo-index.ts";
 
 interface Op {
   readonly isImage: boolean;
