@@ -172,6 +172,9 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   }),
   ...prefixed("recovery.", {
     "replay-mb-per-s": "log replayed after kill -9, with 1 GB of small records",
+    "cache-48-mb-per-s":
+      "270 MB of log replayed after random puts over a million keys, 48 MiB cache",
+    "cache-512-mb-per-s": "the same with a cache of 512 MiB",
     "open-ms": "time to open after kill -9 during a checkpoint, with 256 MiB of log",
   }),
   ...prefixed("raft.", {

@@ -88,6 +88,8 @@ test("the rows that others ask for by name are there", () => {
       "server.txn-p99-ms.1",
       "server.txn-p99-ms.64",
       "recovery.replay-mb-per-s",
+      "recovery.cache-48-mb-per-s",
+      "recovery.cache-512-mb-per-s",
       "recovery.open-ms",
       "server.import-docs-per-s",
       "server.import-rss-mb",

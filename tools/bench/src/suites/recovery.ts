@@ -13,30 +13,48 @@ const ENDLESS = { checkpointLogBytes: 2 ** 40, checkpointIntervalMs: 2 ** 31 - 1
 export const recoverySuite: Suite = {
   name: "recovery",
   description: "the storage engine after kill -9: redo of a long log, opening",
-  measures: [replay(), open()],
+  measures: [replayLong(), replayWide(48), replayWide(512), open()],
 };
 
-/** Log of the crashed store: 10^9 bytes. */
-const REPLAY_LOG_BYTES = 1e9;
 const REPLAY_LOG_QUICK_BYTES = 1e6;
-/** Few enough that the images of all pages come to less than a tenth of the log. */
-const REPLAY_KEYS = 300_000;
 const REPLAY_KEYS_QUICK = 400;
 const REPLAY_CALLERS = 512;
-const IMAGES_SHARE_MAX = 0.1;
 
-/** `Store.open` of a store that was killed with a gigabyte of log and no checkpoint. */
-function replay(): Measure {
+/** A store that was killed after random puts without a checkpoint, and how it is opened. */
+interface Replay {
+  readonly id: string;
+  readonly keys: number;
+  readonly logBytes: number;
+  /** The run fails if the images of all pages may be more than this share of the log. */
+  readonly imagesShareMax: number;
+  readonly options: { readonly memoryBytes?: number };
+}
+
+/** A gigabyte of log that consists of small records, over pages that fit into the cache. */
+function replayLong(): Measure {
+  const id = "recovery.replay-mb-per-s";
+  return replay({ id, keys: 300_000, logBytes: 1e9, imagesShareMax: 0.1, options: {} });
+}
+
+/** As much log as lies between two checkpoints, over 130 MB of pages. A server of 512 MB has a cache of 48 MB. */
+function replayWide(cacheMb: number): Measure {
+  const id = `recovery.cache-${cacheMb}-mb-per-s`;
+  const options = { memoryBytes: cacheMb << 20 };
+  return replay({ id, keys: 1_000_000, logBytes: 270e6, imagesShareMax: 1, options });
+}
+
+/** The speed of `Store.open`. */
+function replay(shape: Replay): Measure {
   let crashed: string;
   let log: PutResult;
   return {
-    id: "recovery.replay-mb-per-s",
+    id: shape.id,
     unit: "MB/s",
     prepare: async (context) => {
       crashed = mkdtempSync(join(context.folder, "crashed-"));
-      log = await makeCrashedStore(crashed, context);
+      log = await makeCrashedStore(crashed, shape, context);
       const imagesShare = log.pageFileBytes / log.logBytes;
-      if (imagesShare > IMAGES_SHARE_MAX && !context.isQuick) {
+      if (imagesShare > shape.imagesShareMax && !context.isQuick) {
         throw new Error(`images may be ${imagesShare} of the log`);
       }
       return {
@@ -52,7 +70,7 @@ function replay(): Measure {
       dropPageCache();
       try {
         const { elapsedMs, cpuMicros } = await EngineProcess.use(copy, (engine) =>
-          engine.call("open", {}),
+          engine.call("open", shape.options),
         );
         return {
           value: log.logBytes / 1e6 / (elapsedMs / 1000),
@@ -66,9 +84,13 @@ function replay(): Measure {
 }
 
 /** A store whose process was killed when its log had this length. */
-function makeCrashedStore(folder: string, { isQuick }: RunContext): Promise<PutResult> {
-  const keys = isQuick ? REPLAY_KEYS_QUICK : REPLAY_KEYS;
-  const logBytes = isQuick ? REPLAY_LOG_QUICK_BYTES : REPLAY_LOG_BYTES;
+function makeCrashedStore(
+  folder: string,
+  shape: Replay,
+  { isQuick }: RunContext,
+): Promise<PutResult> {
+  const keys = isQuick ? REPLAY_KEYS_QUICK : shape.keys;
+  const logBytes = isQuick ? REPLAY_LOG_QUICK_BYTES : shape.logBytes;
   return EngineProcess.use(folder, async (engine) => {
     await engine.call("open", ENDLESS);
     await engine.call("fill", { keys, valueBytes: VALUE_BYTES });
