@@ -7,7 +7,17 @@ import { encodeDocument, encodeDocumentInto, tryWriteShortAscii } from "./docume
 import { SLICE_VALUES, type Turns } from "./document-scan.ts";
 import { type DocumentObject, type DocumentValue } from "./document-value.ts";
 import { readName } from "./member-name.ts";
-import { SHAPE_OF, Shape, Token, WIDTH_OF, isLongDateAt, readLength, tokenEnd } from "./msgpack.ts";
+import {
+  FIXED_LENGTH_OF,
+  INNER_VALUES_OF,
+  SHAPE_OF,
+  Shape,
+  Token,
+  WIDTH_OF,
+  isLongDateAt,
+  readLength,
+  tokenEnd,
+} from "./msgpack.ts";
 import { decodeUtf8, encodeUtf8 } from "./utf8.ts";
 import { setMember } from "./value-type.ts";
 
@@ -142,10 +152,19 @@ export function encodedValueEnd(bytes: Uint8Array, offset: number): number {
   let at = offset;
   for (let left = 1; left > 0; left--) {
     if (!(at < bytes.length)) throw truncated(at, 1, bytes.length);
-    const shape = SHAPE_OF[bytes[at]!]!;
-    if (shape === Shape.MAP) left += 2 * readLength(bytes, at);
-    else if (shape === Shape.ARRAY) left += readLength(bytes, at);
-    at = tokenEnd(bytes, at);
+    const token = bytes[at]!;
+    const length = FIXED_LENGTH_OF[token]!;
+    if (length > 0) {
+      left += INNER_VALUES_OF[token]!;
+      at += length;
+    } else if (token === Token.STRING_8) {
+      at += 2 + bytes[at + 1]!;
+    } else {
+      const shape = SHAPE_OF[token]!;
+      if (shape === Shape.MAP) left += 2 * readLength(bytes, at);
+      else if (shape === Shape.ARRAY) left += readLength(bytes, at);
+      at = tokenEnd(bytes, at);
+    }
   }
   return at;
 }

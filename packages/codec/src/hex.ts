@@ -9,10 +9,28 @@ export function toHex(bytes: Uint8Array): string {
 
 /** The bytes in [from, to) as lower-case hexadecimal digits, each byte first combined with `mask` by exclusive or. */
 export function readHex(bytes: Uint8Array, from: number, to: number, mask = 0): string {
+  if (to - from === OBJECT_ID_CODES.length / 2) return readObjectIdHex(bytes, from, mask);
   const pairs: string[] = [];
   for (let at = from; at < to; at++) pairs.push(DIGITS[bytes[at]! ^ mask]!);
   // Adding the pairs one by one would leave a chain of strings, several times the size.
   return pairs.join("");
+}
+
+/** The digits of the twelve bytes of an ObjectId. Filled before each use in the same call. */
+const OBJECT_ID_CODES: number[] = Array.from({ length: 24 }, () => 0);
+
+/** Most documents have an ObjectId, and making its string in one call takes a third of the time. */
+function readObjectIdHex(bytes: Uint8Array, from: number, mask: number): string {
+  for (let at = 0; at < OBJECT_ID_CODES.length; at += 2) {
+    const byte = bytes[from + (at >>> 1)]! ^ mask;
+    OBJECT_ID_CODES[at] = codeOf(byte >>> 4);
+    OBJECT_ID_CODES[at + 1] = codeOf(byte & 0xf);
+  }
+  return String.fromCharCode.apply(undefined, OBJECT_ID_CODES);
+}
+
+function codeOf(digit: number): number {
+  return digit + (digit < 10 ? 0x30 : 0x57);
 }
 
 /** Writes the bytes that an even number of hexadecimal digits stands for. */

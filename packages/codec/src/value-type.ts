@@ -44,15 +44,22 @@ export function isInt(value: number): boolean {
 
 /** Whether a value has names and members: a plain object, a `Map` or a `ListedObject`. */
 export function isDocument(value: unknown): value is AnyDocument {
-  return typeof value === "object" && value !== null && typeOfObject(value) === "object";
+  if (typeof value !== "object" || value === null) return false;
+  return value.constructor === Object || typeOfObject(value) === "object";
 }
 
 /** The members of a document in their order, without those that are `undefined`. */
 export function entriesOf(document: AnyDocument): [string, DocumentValue][] {
   const lists = ListedObject.listsOf(document);
   if (lists !== undefined) return lists.names.map((name, at) => [name, lists.values[at]!]);
-  const entries = isMap(document) ? [...document] : Object.entries(document);
-  return entries.every(isPresent) ? entries : entries.filter(isPresent);
+  if (isMap(document)) return [...document].filter(isPresent);
+  // `Object.entries` takes several times as long.
+  const entries: [string, DocumentValue][] = [];
+  for (const name of Object.keys(document)) {
+    const value = document[name];
+    if (value !== undefined) entries.push([name, value]);
+  }
+  return entries;
 }
 
 /** As `entriesOf`. A value that is no document has none. */
