@@ -21,12 +21,7 @@ export const SHORTCUTS = {
     savedPercent: 83,
     does: "reads the first rows of a range without starting a scan",
   },
-  "byte-filter": {
-    savedPercent: 89,
-    does: "tests simple conditions on a document without decoding it",
-  },
   "leaf-count": { savedPercent: 91, does: "counts the rows of a leaf without reading them" },
-  "row-grouping": { savedPercent: 85, does: "groups documents where they lie in their pages" },
   "column-groups": { savedPercent: 95, does: "groups the points of a time series by column" },
   "write-by-id": {
     savedPercent: 24,
@@ -73,7 +68,14 @@ export const SHORTCUTS = {
   "bulk-insert": { savedPercent: 51, does: "writes ascending rows as whole leaves" },
 } as const;
 
-export type ShortcutName = keyof typeof SHORTCUTS;
+/** Shortcuts that the general code has replaced. The options still accept their names, which have no effect. */
+const RETIRED_SHORTCUTS = ["byte-filter", "row-grouping"] as const;
+
+/** The name of a shortcut that exists. */
+type CurrentShortcutName = keyof typeof SHORTCUTS;
+
+/** A name that the options accept. */
+export type ShortcutName = CurrentShortcutName | (typeof RETIRED_SHORTCUTS)[number];
 
 /** The switch of one shortcut. */
 export interface Shortcut {
@@ -90,27 +92,30 @@ export function shortcutsOf(environment: {
   readonly shortcutsOff?: readonly ShortcutName[] | undefined;
 }): Shortcuts {
   const { hooks, shortcutsOff = [] } = environment;
-  const entries = shortcutNames().map((name): [ShortcutName, Shortcut] => {
-    const state = `shortcut.${name}`;
-    return [name, { isOn: !shortcutsOff.includes(name), noteTaken: () => hooks.probe(state) }];
-  });
+  const entries = [...shortcutNames(), ...RETIRED_SHORTCUTS].map(
+    (name): [ShortcutName, Shortcut] => {
+      const state = `shortcut.${name}`;
+      return [name, { isOn: !shortcutsOff.includes(name), noteTaken: () => hooks.probe(state) }];
+    },
+  );
   return Object.fromEntries(entries) as Shortcuts;
 }
 
 /** The names of all shortcuts, in the order of the table. */
-export function shortcutNames(): ShortcutName[] {
-  return Object.keys(SHORTCUTS) as ShortcutName[];
+export function shortcutNames(): CurrentShortcutName[] {
+  return Object.keys(SHORTCUTS) as CurrentShortcutName[];
 }
 
 /**
- * The shortcuts that a person has named. The name `all` stands for all of them.
+ * The shortcuts that a person has named. The name `all` stands for all of them, and a retired name for none.
  *
  * @throws {KvsError} `BAD_OPTION` for an unknown name.
  */
 export function parseShortcuts(given: readonly string[]): ShortcutName[] {
   const names = shortcutNames();
   const known = ["all", ...names];
-  const unknown = given.find((name) => !known.includes(name));
+  const accepted: readonly string[] = [...known, ...RETIRED_SHORTCUTS];
+  const unknown = given.find((name) => !accepted.includes(name));
   if (unknown === undefined)
     return names.filter((name) => given.includes(name) || given.includes("all"));
   const meant = closestName(unknown, known);

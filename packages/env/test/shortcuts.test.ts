@@ -19,8 +19,8 @@ test("a shortcut that was taken is a probe", () => {
 });
 
 test("a person names some shortcuts, none or all", () => {
-  expect(parseShortcuts(["blind-put", "byte-filter", "blind-put"])).toEqual([
-    "byte-filter",
+  expect(parseShortcuts(["blind-put", "leaf-count", "blind-put"])).toEqual([
+    "leaf-count",
     "blind-put",
   ]);
   expect(parseShortcuts([])).toEqual([]);
@@ -34,4 +34,8 @@ test.each([
   expect(() => parseShortcuts(["all", name])).toThrow(
     expect.objectContaining({ code: "BAD_OPTION", message: expect.stringContaining(message) }),
   );
+});
+
+test("the name of a retired shortcut is accepted, and turns nothing off", () => {
+  expect(parseShortcuts(["byte-filter", "row-grouping", "blind-put"])).toEqual(["blind-put"]);
 });

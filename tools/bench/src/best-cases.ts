@@ -1,6 +1,6 @@
 /** For each shortcut, the calls of a user in which it saves the largest share of the processor time. */
 import { setImmediate } from "node:timers/promises";
-import { type Environment, type ShortcutName, TurnBudget } from "@kvs/env";
+import { type Environment, type SHORTCUTS, TurnBudget } from "@kvs/env";
 import { type Collection, type Database } from "@kvs/protocol";
 import { type Store, Transactions, encodeDistinctInTurns } from "@kvs/txn";
 
@@ -44,7 +44,7 @@ const BATCH = 1000;
 const VALUE = new Uint8Array(20);
 const INCREMENT = { $inc: { count: 1 } };
 
-export const BEST_CASES: Readonly<Record<ShortcutName, BestCase>> = {
+export const BEST_CASES: Readonly<Record<keyof typeof SHORTCUTS, BestCase>> = {
   "few-by-equality": {
     does: "a findOne by an indexed field",
     calls: 500,
@@ -62,25 +62,11 @@ export const BEST_CASES: Readonly<Record<ShortcutName, BestCase>> = {
     calls: 300,
     prepare: onThings(FEW, ["n"], (things, n) => things.findOne({ n })),
   },
-  "byte-filter": {
-    does: "a scan of 20,000 documents that finds one",
-    calls: 1,
-    pairs: 21,
-    prepare: onThings(MANY, [], (things, n) => things.find({ filter: { n } }).toArray()),
-  },
   "leaf-count": {
     does: "a count of 20,000 documents by an index",
     calls: 2,
     pairs: 21,
     prepare: onThings(MANY, ["n"], (things) => things.count({ n: { $gte: 0 } })),
-  },
-  "row-grouping": {
-    does: "a $group of 20,000 documents into ten groups",
-    calls: 1,
-    pairs: 21,
-    prepare: onThings(MANY, [], (things) =>
-      things.aggregate([{ $group: { _id: "$kind", sum: { $sum: "$n" } } }]).toArray(),
-    ),
   },
   "column-groups": {
     does: "a $group of 20,000 points by minute",

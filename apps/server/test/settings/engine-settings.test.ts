@@ -12,8 +12,8 @@ import { type ServerConfig } from "../../src/settings/settings.ts";
 test.each([
   [{}, [true, undefined]],
   [
-    { KVS_HOT_KEYS: "off", KVS_SHORTCUTS_OFF: "byte-filter, blind-put" },
-    [false, ["byte-filter", "blind-put"]],
+    { KVS_HOT_KEYS: "off", KVS_SHORTCUTS_OFF: "leaf-count, blind-put" },
+    [false, ["leaf-count", "blind-put"]],
   ],
 ])("the variables %j reach the environment", (variables, expected) => {
   const config = loadConfig({ variables, flags: {} });
@@ -27,7 +27,7 @@ test.each([
   ["blind-puts", 'there is no shortcut "blind-puts"; did you mean "blind-put"?'],
   ["all,blind-puts", 'there is no shortcut "blind-puts"'],
   ["blind-put,", 'there is no shortcut ""'],
-  ["blind-put byte-filter", 'there is no shortcut "blind-put byte-filter"'],
+  ["blind-put leaf-count", 'there is no shortcut "blind-put leaf-count"'],
 ])("--shortcuts-off %s is refused", (list, why) => {
   expect(() => configOf(["--shortcuts-off", list])).toThrow(why);
 });

@@ -42,7 +42,7 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   history: ["1h", 3_600_000, "400d"],
   historySize: ["2GB", 2 ** 31, "lots"],
   hotKeys: ["off", "off", "warm"],
-  shortcutsOff: ["blind-put,byte-filter", "blind-put,byte-filter", "blind-puts"],
+  shortcutsOff: ["blind-put,leaf-count", "blind-put,leaf-count", "blind-puts"],
   keyFile: ["/etc/kvs/master.keys", "/etc/kvs/master.keys", "[]"],
   keyVariable: ["MASTER", "MASTER", "{}"],
   keySource: ["command pass show kvs", "command pass show kvs", "vault"],

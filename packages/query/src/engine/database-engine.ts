@@ -26,6 +26,7 @@ import { userCallSite } from "./call-site.ts";
 import { ChangeLog } from "./changes/change-log.ts";
 import { LogRetention } from "./changes/log-retention.ts";
 import { Watchers } from "./changes/watchers.ts";
+import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { DecodingMemory } from "../language/decoding-memory.ts";
 import { FilterMemory } from "../language/filter-memory.ts";
 import { SlowQueryTable } from "../rows/slow-query-table.ts";
@@ -123,12 +124,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     this.#environment = environment;
     this.#deps = deps;
     this.#transactions = transactions;
-    const { sortMemory = new MemoryBudget(MEMORY_BYTES), whenLost } = environment;
-    const { memory = sortMemory } = environment;
-    const decoding =
-      environment.memory && new DecodingMemory(environment.memory, TurnBudget.of(clock));
-    const filters = environment.memory && new FilterMemory(environment.memory);
-    const sortSpace = { memory, decoding, filters, temporaryFile: deps.temporaryFile, whenLost };
+    const sortSpace = sortSpaceOf(environment, deps.temporaryFile);
     const enable = (feature: Feature): Promise<void> => this.enable(feature);
     const slowQueries = new SlowQueryTable(trace, environment.slowQueryMs, environment.onSlowQuery);
     const rowParts = {
@@ -361,4 +357,16 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
 
 function nothing(): Promise<void> {
   return Promise.resolve();
+}
+
+function sortSpaceOf(
+  environment: Environment,
+  temporaryFile: SortSpace["temporaryFile"],
+): SortSpace {
+  const { sortMemory = new MemoryBudget(MEMORY_BYTES), whenLost } = environment;
+  const { memory = sortMemory } = environment;
+  const budget = TurnBudget.of(environment.clock);
+  const decoding = environment.memory && new DecodingMemory(environment.memory, budget);
+  const filters = environment.memory && new FilterMemory(environment.memory);
+  return { memory, decoding, filters, budget, temporaryFile, whenLost };
 }

@@ -7,7 +7,7 @@ import { queryError } from "../language/query-error.ts";
 import { type Decoding, withMembers } from "../language/stored-members.ts";
 import type { DocumentSource } from "../plans/collection-view.ts";
 import { planOfFilter } from "../plans/query-plan.ts";
-import { elementsAt } from "./queries.ts";
+import { elementsAt } from "./distinct.ts";
 import { QueryExecution } from "./query-execution.ts";
 
 /** The values of a lookup become part of a query's filter, which is compiled for each request. */
@@ -74,7 +74,7 @@ export class LookupReader {
     const names = new MemberNames(new Set(field.names.slice(0, 1)), new Set(field.names));
     const add = (members: DocumentValue): void =>
       values.add(elementsAt(members, field.names, 0).filter((value) => isWanted(value)));
-    const execution = new QueryExecution(planOfFilter(filter), this.#source, false);
+    const execution = new QueryExecution(planOfFilter(filter), this.#source);
     for await (const documents of execution.found({ paths: [field.text] })) {
       for (const document of documents) {
         await (withMembers(document, names, this.#means, add) ?? this.#means.turns.wait());

@@ -257,7 +257,7 @@ export class ModifyDocuments implements NamedWrite<ModifyAnswer> {
       total.add(await modifier.writePart(operation, part), 0);
     };
     const means = { rows: documents.rows, context };
-    const execution = new QueryExecution(operation.plan, this.#call.source(documents), false);
+    const execution = new QueryExecution(operation.plan, this.#call.source(documents));
     const locators: Uint8Array[] = [];
     let bytes = 0;
     try {

@@ -156,7 +156,7 @@ class PointWrite {
       throw seriesError("the points of a time series have no versions; leave ifVersion out", 72);
     const chunks: Uint8Array[][] = [];
     let bytes = Infinity;
-    for await (const some of new QueryExecution(operation.plan, source, false).found()) {
+    for await (const some of new QueryExecution(operation.plan, source).found()) {
       for (const document of some) {
         const point = copyOfPoint(document);
         if (operation.given.isMany !== true) return [[point]];
@@ -210,7 +210,7 @@ class PointWrite {
       const missing = await search.find(points, (one, other) => compareBytes(one, other) === 0);
       if (missing.length === 0) return search.holders;
       // Another write has changed them since they were found. Each still counts if it has its `_id`, and matches.
-      const execution = new QueryExecution(planForSeries(operation.plan, series), source, false);
+      const execution = new QueryExecution(planForSeries(operation.plan, series), source);
       await search.find(
         missing,
         (wanted, data) =>

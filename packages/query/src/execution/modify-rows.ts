@@ -150,7 +150,7 @@ export class ModifyRows implements Modifier {
     const source = this.#call.source(documents);
     const { chunkDocuments } = documents.rows.thresholds;
     const found = new FoundKeys(operation.given.content?.length ?? 0, chunkDocuments);
-    for await (const some of new QueryExecution(operation.plan, source, false).found()) {
+    for await (const some of new QueryExecution(operation.plan, source).found()) {
       for (const document of some) found.add(this.locatorOf(document), document.data.length);
       if (operation.given.isMany === true) this.#call.hold(some.length * KEY_BYTES);
     }
@@ -235,7 +235,7 @@ export class ModifyRows implements Modifier {
   #matcher(batch: Batch): (key: Uint8Array, row: Uint8Array) => Soon<boolean> {
     const { documents, operation, isOnlyKey } = batch;
     if (operation.isById) return () => true; // the key has decided it
-    const execution = new QueryExecution(operation.plan, this.#call.source(documents), false);
+    const execution = new QueryExecution(operation.plan, this.#call.source(documents));
     const { rows, catalogs } = documents;
     const { space } = this.collection;
     return (key, row) => {

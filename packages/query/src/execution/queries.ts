@@ -1,12 +1,6 @@
 import {
-  type AnyDocument,
   type DocumentObject,
-  type DocumentValue,
-  MemberNames,
-  MemberWalk,
   appendMembers,
-  compareValues,
-  decodeExactListedSoon,
   decodedSizeInTurns,
   encodeDocument,
   isShortDocument,
@@ -22,24 +16,14 @@ import {
   type RequestContext,
   type RequestOf,
 } from "@kvs/protocol";
-import { collate } from "../language/collation/collation.ts";
-import {
-  type DocumentPath,
-  indexOfName,
-  parsePath,
-  readMember,
-} from "../language/document-path.ts";
-import { isArray, isObject } from "../language/filter/value-kind.ts";
+import { parsePath } from "../language/document-path.ts";
 import type { Projection } from "../language/projection/parse-projection.ts";
 import { projectStored } from "../language/projection/project-in-turns.ts";
 import { isSelection } from "../language/projection/select-bytes.ts";
 import { selectedObject } from "../language/projection/select-members.ts";
-import { queryError } from "../language/query-error.ts";
-import { ExternalSorter, type SortSpace } from "../language/sort/external-sorter.ts";
 import { type StoredDocument, bytesOfAll } from "../language/sort/sorted-runs.ts";
-import { withMembers } from "../language/stored-members.ts";
 import { type DocumentSource, isInTransaction } from "../plans/collection-view.ts";
-import { describeIdOf } from "../rows/document-id.ts";
+import { distinctValues } from "./distinct.ts";
 import { FewByEquality } from "./few-by-equality.ts";
 import { QueryExecution } from "./query-execution.ts";
 import { equalityIn } from "./short-queries.ts";
@@ -57,7 +41,7 @@ type Queries = {
 export const QUERIES: Queries = {
   find({ query }, source, { decodes = false }) {
     const general = (given = query): FoundDocuments => {
-      const execution = new QueryExecution(given, source, decodes);
+      const execution = new QueryExecution(given, source);
       return new FoundDocuments(execution, execution.found("projected"), source, decodes);
     };
     const { shortcuts } = source;
@@ -67,14 +51,14 @@ export const QUERIES: Queries = {
     return equality === undefined ? general() : new FewByEquality(equality, source, general);
   },
   page({ query, bytesMax }, source, { decodes = false }) {
-    const execution = new QueryExecution(query, source, decodes);
+    const execution = new QueryExecution(query, source);
     execution.preparePage();
     const found = new FoundDocuments(execution, execution.found("projected"), source, decodes);
     return new FoundPage(execution, found, bytesMax || Infinity);
   },
   distinct({ field, query }, source) {
     const path = parsePath(field, "field");
-    const execution = new QueryExecution(query, source, false);
+    const execution = new QueryExecution(query, source);
     return new FoundDocuments(
       execution,
       distinctValues(execution, path, source.sortSpace),
@@ -90,13 +74,9 @@ export const QUERIES: Queries = {
       context,
     ),
   count: ({ query }, source, { signal }) =>
-    whileAwaited(new QueryExecution(query, source, false), signal, (execution) =>
-      execution.count(),
-    ),
+    whileAwaited(new QueryExecution(query, source), signal, (execution) => execution.count()),
   explain: ({ query }, source, { signal }) =>
-    whileAwaited(new QueryExecution(query, source, false), signal, (execution) =>
-      execution.explain(),
-    ),
+    whileAwaited(new QueryExecution(query, source), signal, (execution) => execution.explain()),
 };
 
 type Chunks = AsyncGenerator<readonly StoredDocument[], void, undefined>;
@@ -268,110 +248,7 @@ async function whileAwaited<T>(
   }
 }
 
-/**
- * The different values at a path, each as the member `v` of a document. There may be more than fit in memory, so they
- * are sorted, on disk if need be, and equal neighbours are dropped. Most fields have few values: a small set keeps
- * their repetitions out of the sort.
- */
-async function* distinctValues(
-  execution: QueryExecution,
-  path: DocumentPath,
-  space: SortSpace,
-): Chunks {
-  const sort = [{ path, direction: 1 }] as const;
-  const sorter = new ExternalSorter({ sort, skip: 0, limit: Infinity, space, turns: execution });
-  const names = new MemberNames(new Set(path.names.slice(0, 1)), new Set(path.names));
-  const means = { turns: execution, decoding: space.decoding };
-  const seen = new Set<DocumentValue>();
-  let added = 0;
-  const add = async (members: AnyDocument): Promise<void> => {
-    for (const v of elementsAt(members, path.names, 0)) {
-      if (seen.has(v)) continue;
-      if (seen.size < SEEN_MAX && isSmall(v)) seen.add(v);
-      await sorter.add({ id: undefined, data: encodeDocument({ v }) }, [
-        collate(v, execution.plan.collation),
-      ]);
-      if (++added % PAUSE_VALUES === 0) await execution.wait();
-    }
-  };
-  try {
-    for await (const documents of execution.found({ distinct: path.text })) {
-      for (const document of documents) {
-        // Each value takes a byte at least, so a shorter document needs no count.
-        if (document.data.length > FIELD_VALUES_MAX)
-          await requireFewValues(document, names, execution);
-        await withMembers(document, names, means, add);
-        await execution.wait();
-      }
-    }
-    let last: DocumentValue | undefined;
-    for await (const documents of sorter.sorted()) {
-      const kept: StoredDocument[] = [];
-      for (const document of documents) {
-        const { v } = (await decodeExactListedSoon(document.data, execution)) as DocumentObject;
-        const key = collate(v!, execution.plan.collation);
-        if (last === undefined || compareValues(last, key) !== 0) kept.push(document);
-        last = key;
-        await execution.wait();
-      }
-      yield kept;
-    }
-  } finally {
-    await sorter.close();
-  }
-}
-
-/** With texts of `SEEN_CHARACTERS`, the set stays within the megabyte that each sort reserves. */
-const SEEN_MAX = 4096;
-const SEEN_CHARACTERS = 64;
-/** The most names and values that the field may hold in one document. Each value of `distinct` is encoded and compared within one turn. */
-const FIELD_VALUES_MAX = 100_000;
-
-function isSmall(value: DocumentValue): boolean {
-  if (typeof value === "string") return value.length <= SEEN_CHARACTERS;
-  return typeof value !== "object" || value === null;
-}
-
-/** Counts the values in the member that a path begins with. @throws {KvsError} `QUERY_TOO_LARGE`. */
-async function requireFewValues(
-  document: StoredDocument,
-  names: MemberNames,
-  execution: QueryExecution,
-): Promise<void> {
-  const { data } = document;
-  const walk = new MemberWalk(data, names);
-  if (!(await walk.findInTurns(execution))) return;
-  const field = appendMembers(encodeDocument({}), 1, [data.subarray(walk.memberFrom, walk.to)]);
-  if (new MemberWalk(field).find(FIELD_VALUES_MAX + 1) === "found") return;
-  const message =
-    `${JSON.stringify(walk.name())} of document ${describeIdOf(document)} holds more than the ${FIELD_VALUES_MAX} ` +
-    "values that distinct compares; exclude the document with a filter";
-  throw queryError("QUERY_TOO_LARGE", message, { valuesMax: FIELD_VALUES_MAX });
-}
-
-/**
- * What `distinct` takes from a value, as in MongoDB. Unlike in a filter, an index names only the element at its place,
- * and an array at the end of the path gives only its elements.
- */
-export function elementsAt(
-  value: DocumentValue | undefined,
-  names: readonly string[],
-  at: number,
-): readonly DocumentValue[] {
-  const name = names[at];
-  if (value === undefined) return [];
-  if (name === undefined) return isArray(value) ? value : [value];
-  if (isObject(value)) return elementsAt(readMember(value, name), names, at + 1);
-  if (!isArray(value)) return [];
-  const index = indexOfName(name);
-  if (index >= 0) return elementsAt(value[index], names, at + 1);
-  return value.filter(isObject).flatMap((element) => elementsAt(element, names, at));
-}
-
 /** An object with one more member, whose value is encoded already. */
 export function objectWith(head: DocumentObject, name: string, value: Uint8Array): Uint8Array {
   return appendMembers(encodeDocument(head), 1, [encodeDocument(name), value]);
 }
-
-/** Values sorted between two looks at the clock. */
-const PAUSE_VALUES = 2048;

@@ -1,13 +1,10 @@
 import {
   type AnyDocument,
-  type DocumentObject,
   MemberWalk,
   type MemberNames,
   type Turns,
   decodeExactInto,
   decodeExactMembers,
-  decodeMembers,
-  decodeObjectInto,
   isShortDocument,
 } from "@kvs/codec";
 import {
@@ -24,8 +21,9 @@ import {
 import { Encoded, type Explanation, type FindQuery, decodeQuerySoon } from "@kvs/protocol";
 import { takeGeoRule } from "../indexes/geo/pairs-first.ts";
 import { planForSource } from "../indexes/series/sorted-meta.ts";
+import { COLLATION_COST } from "../language/collation/collation.ts";
 import { PAUSE_WORK } from "../language/element-stack.ts";
-import { type FilterNode, isChangedByPlain } from "../language/filter/filter-node.ts";
+import { type FilterNode } from "../language/filter/filter-node.ts";
 import { geoTestsAt } from "../language/filter/geo-test.ts";
 import {
   AT_ONCE_WORK_MAX,
@@ -41,25 +39,32 @@ import { ExternalSorter } from "../language/sort/external-sorter.ts";
 import { type SortKey, sortKeyInTurns, sortKeyOf } from "../language/sort/sort-key.ts";
 import { type StoredDocument, headOf } from "../language/sort/sorted-runs.ts";
 import { withMembers } from "../language/stored-members.ts";
+import { type DocumentSink, droppingLate, feeding } from "../language/stored/document-sink.ts";
+import { PathReader } from "../language/stored/path-reader.ts";
+import { MAYBE, NO, YES } from "../language/stored/stored-comparison.ts";
+import { type StoredTest, storedTestFor } from "../language/stored/stored-filter.ts";
+import { readsStoredBytes } from "../language/stored/work-limit.ts";
 import { type DocumentSource } from "../plans/collection-view.ts";
 import { type QueryPlan, isPlan, planOf, underRule } from "../plans/query-plan.ts";
-import { withScores } from "../language/sort/sort-spec.ts";
+import { isByScore, withScores } from "../language/sort/sort-spec.ts";
 import { Paging, notPaged } from "./paging.ts";
 import { type FilterPart, ShapeCondition } from "./shape-condition.ts";
 
-/** A document that matches, with what was decoded of it on the way. */
-export interface Match {
+/** A document that matches. */
+interface Match {
   readonly document: StoredDocument;
-  /** The members that the filter and the sort ask for, or all of them. */
-  readonly members: AnyDocument;
-  readonly isWhole: boolean;
-  /** The sort key of a long document, whose members are not kept. */
-  readonly key?: SortKey | undefined;
+  /** Its sort key, while the query sorts. */
+  readonly key: SortKey | undefined;
+}
+
+/** How the caller of a query takes matches while they are read. */
+export interface Offer extends Omit<Sink, "take"> {
+  readonly documents?: DocumentSink | undefined;
 }
 
 /**
- * One execution of a query: filters, sorts and cuts. Documents stay as they are stored; only the members that
- * the filter and the sort ask for are decoded, and those of a long document over several turns.
+ * One execution of a query: filters, sorts and cuts. Documents stay as they are stored, and are evaluated on their bytes.
+ * Where that gives no answer, the members that the filter and the sort read are decoded, long ones over several turns.
  *
  * 1. A canceled query fails with `CANCELED` at its next pause, which is some milliseconds later.
  * 2. A query gives back all that it holds when its generator ends, also by an error or an early return.
@@ -68,10 +73,9 @@ export class QueryExecution extends ManyFields implements Turns {
   /** A query that came encoded is planned when it begins. */
   #plan: QueryPlan | Encoded;
   readonly #source: DocumentSource;
-  readonly #decodesMatches: boolean;
   readonly #meter: QueryMeter;
   #search: DocumentSearch | undefined;
-  #sink: Sink | undefined;
+  #offer: Offer | undefined;
   /** `FindQuery.after`, which `#paging` reads when the query begins. */
   #after: unknown;
   #paging: Paging | undefined;
@@ -79,6 +83,11 @@ export class QueryExecution extends ManyFields implements Turns {
   /** Gives back the memory of a large filter. */
   #releaseFilter: (() => void) | undefined;
   #explains = false;
+  /** Made at their first use. */
+  #storedTest: { readonly test: StoredTest | undefined } | undefined;
+  #sortReader: PathReader | undefined;
+  /** Set once a sort with a limit holds enough documents. It drops those that come after all of them. */
+  #dropLate: Sink["take"];
   #sliced: SlicedFilter | undefined;
   #onShape: ShapeCondition | undefined;
   /** True once a caller has passed in documents to test. Unlike those that a search finds, no index has validated their shapes. */
@@ -87,28 +96,15 @@ export class QueryExecution extends ManyFields implements Turns {
   #isSorting = false;
   /** Work since the latest pause. */
   #unpaused = 0;
-  /** The encoded bytes of the documents that a sort holds decoded. */
-  #wholeBytes = 0;
   /** Matches that were read and dropped for `skip`. */
   #skipped = 0;
-  #tested = 0;
-  #matched = 0;
 
-  /**
-   * @param decodesMatches Whether the caller decodes what is found: where most documents match, they are
-   *   then decoded as a whole at once.
-   * @throws {KvsError} `QUERY_…`, `BAD_OPTION`.
-   */
-  constructor(
-    query: FindQuery | Encoded | QueryPlan,
-    source: DocumentSource,
-    decodesMatches: boolean,
-  ) {
+  /** @throws {KvsError} `QUERY_…`, `BAD_OPTION`. */
+  constructor(query: FindQuery | Encoded | QueryPlan, source: DocumentSource) {
     super();
     this.#plan = query instanceof Encoded || isPlan(query) ? query : this.#planOf(query);
     this.#source = source;
     this.#meter = new QueryMeter(source.clock);
-    this.#decodesMatches = decodesMatches;
     if (!(this.#plan instanceof Encoded)) this.#fillScope();
   }
 
@@ -136,21 +132,9 @@ export class QueryExecution extends ManyFields implements Turns {
     return this.#search?.plans;
   }
 
-  /** Offers matches to a sink as they are read, and `found` leaves out those that it takes. Call it before a query with a plan begins. */
-  offerTo(sink: Sink): void {
-    const { indexSearch, sort, skip, limit } = this.plan;
-    if (indexSearch || sort.length > 0 || skip > 0 || limit < Infinity) return;
-    this.#sink = (bytes, at) => {
-      const isTaken = sink(bytes, at);
-      if (isTaken) this.#meter.documentsReturned++;
-      return isTaken;
-    };
-    this.#sink.takesNoBytes = sink.takesNoBytes;
-    this.#sink.takeColumns = (bucket, indexes) => {
-      const count = sink.takeColumns?.(bucket, indexes) ?? 0;
-      this.#meter.documentsReturned += count;
-      return count;
-    };
+  /** Offers matches to the caller as they are read, and `found` leaves out those that it takes. Call it before the query begins. */
+  offerTo(offer: Offer): void {
+    this.#offer = offer;
   }
 
   /** Makes the query find a page, and one more document if another page follows. Call it before the query begins. */
@@ -345,7 +329,7 @@ export class QueryExecution extends ManyFields implements Turns {
       source: this.#source,
       meter: this.#meter,
       turns: this,
-      sink: this.#sink,
+      sink: this.#sinkFor(need),
     });
     this.#search = search;
     if (this.plan.limit > 0) yield search.open();
@@ -357,6 +341,35 @@ export class QueryExecution extends ManyFields implements Turns {
     yield search.choose(this.#explains);
     this.#check();
     return search;
+  }
+
+  #sinkFor(need: Need): Sink | undefined {
+    const { indexSearch, sort, skip, limit } = this.plan;
+    if (indexSearch !== undefined || need === "count") return undefined;
+    if (sort.length > 0 && limit < Infinity)
+      return {
+        take: (bytes, from, to) => this.#dropLate?.(bytes, from, to) === true,
+        onlyDrops: true,
+      };
+    const isCut = sort.length > 0 || skip > 0 || limit < Infinity;
+    return this.#offer === undefined || isCut ? undefined : this.#sinkOf(this.#offer);
+  }
+
+  #sinkOf({ documents, onlyDrops, takeColumns }: Offer): Sink {
+    const { scope } = this.plan;
+    const feed =
+      documents && readsStoredBytes(this)
+        ? feeding(documents, scope, this.#source.sortSpace.budget)
+        : undefined;
+    const counted = (count: number): number => {
+      this.#meter.documentsReturned += count;
+      return count;
+    };
+    return {
+      take: feed && ((bytes, from, to) => feed(bytes, from, to) && counted(1) > 0),
+      onlyDrops,
+      takeColumns: takeColumns && ((bucket, indexes) => counted(takeColumns(bucket, indexes))),
+    };
   }
 
   #beginPaging(need: Need): void {
@@ -454,12 +467,13 @@ export class QueryExecution extends ManyFields implements Turns {
     space.whenLost?.(owner, () => void sorter.close().catch(() => undefined));
     try {
       for (let step = await next(); step !== undefined; step = await next()) {
-        for (const match of await this.#test(step.documents)) {
-          const key = withScores(match.key ?? this.#keyOf(match), sort, match.document);
+        for (const match of await this.#test(step.documents, step.isDecided)) {
+          const key = withScores(match.key!, sort, match.document);
           if (this.#paging?.follows(key) === false) continue;
-          const spilled = sorter.add(documentOf(match), key);
+          const spilled = sorter.add(match.document, key);
           if (spilled !== undefined) await spilled;
         }
+        if (sorter.isFull && !this.#search!.isSorted) this.#dropLate ??= this.#dropperFor(sorter);
       }
       yield* sorter.sorted();
     } finally {
@@ -467,14 +481,14 @@ export class QueryExecution extends ManyFields implements Turns {
     }
   }
 
-  /** Plain decoding may have changed the order of names in an object, or the text of a regular expression. */
-  #keyOf({ document, members }: Match): SortKey {
-    const { sort, names, decoding } = this.plan;
-    const key = sortKeyOf(members, sort);
-    const isSure = decoding !== "plain" || !key.some((value) => isChangedByPlain(value ?? null));
-    return isSure
-      ? key
-      : sortKeyOf(decodeExactMembers(document.data, names, headOf(document)), sort);
+  #dropperFor(sorter: ExternalSorter): Sink["take"] {
+    const { sort, scope } = this.plan;
+    if (sort.some(isByScore) || !readsStoredBytes(this)) return undefined;
+    return feeding(
+      droppingLate(sort, () => sorter),
+      scope,
+      this.#source.sortSpace.budget,
+    );
   }
 
   /** Prepares the lists of the filter. It runs even if no document is tested, so that an invalid regular expression is always an error. */
@@ -485,28 +499,60 @@ export class QueryExecution extends ManyFields implements Turns {
     this.#plan = { ...plan, lists: [], testCost: costOf(plan.filter, plan.lists, plan.collation) };
   }
 
-  async #test(documents: readonly StoredDocument[]): Promise<Match[]> {
+  /** @param isDecided Whether all documents are known to match, so that only their sort keys are wanted. */
+  async #test(documents: readonly StoredDocument[], isDecided = false): Promise<Match[]> {
     if (this.plan.lists.length > 0) await finish(this.#index());
-    const { names, testCost, decoding } = this.plan;
-    const { turns } = this.#source;
-    const atOnceWorkMax = this.#atOnceWorkMax;
+    const test = isDecided ? () => YES : this.#testOfBytes(documents);
+    const cost = this.#isSorting && this.plan.collation ? COLLATION_COST : 1;
     const found: Match[] = [];
     for (const document of documents) {
       const { data } = document;
-      const isShort = isShortDocument(data.length, turns);
-      let work = bytesOf(document) * testCost;
-      if (isShort && work > AT_ONCE_WORK_MAX && decoding !== "whole")
-        work = testedBytesOf(document, names) * testCost;
-      const match =
-        isShort && work <= atOnceWorkMax
-          ? this.#testShort(document)
-          : await this.#testLong(document);
+      const testing = this.#settle(document, test?.(data, 0, data.length) ?? MAYBE);
+      const match = testing instanceof Promise ? await testing : testing;
       if (match !== undefined) found.push(match);
-      if (names.count > 0) this.#note(match !== undefined);
-      this.#unpaused += data.length + work;
+      this.#unpaused += data.length * cost;
       if (this.#unpaused >= PAUSE_WORK) await this.wait();
     }
     return found;
+  }
+
+  /** Compiling a test does not pay for one short document, such as that of a read by `_id`. */
+  #testOfBytes(documents: readonly StoredDocument[]): StoredTest | undefined {
+    const isWorthIt =
+      documents.length > 1 || documents.some(({ data }) => data.length > ONE_TEST_BYTES);
+    const { shortcuts, sortSpace } = this.#source;
+    if (isWorthIt)
+      this.#storedTest ??= { test: storedTestFor(this.plan, shortcuts, sortSpace.budget) };
+    return this.#storedTest?.test;
+  }
+
+  /** Goes on from what the bytes of a document have told. */
+  #settle(document: StoredDocument, answer: number): Soon<Match | undefined> {
+    if (answer === NO) return undefined;
+    return (answer === YES ? this.#matchOf(document) : undefined) ?? this.#testDecoded(document);
+  }
+
+  /** Adds the sort key to a document that matches. Returns `undefined` if that needs pauses. */
+  #matchOf(document: StoredDocument): Match | undefined {
+    if (!this.#isSorting) return { document, key: undefined };
+    if (!readsStoredBytes(this)) return undefined;
+    const { sort } = this.plan;
+    const { data } = document;
+    this.#sortReader ??= new PathReader(sort.map(({ path }) => path.names));
+    const members = this.#sortReader.read(data, 0, data.length, headOf(document));
+    return members && { document, key: sortKeyOf(members, sort) };
+  }
+
+  #testDecoded(document: StoredDocument): Soon<Match | undefined> {
+    const { names, testCost, decoding } = this.plan;
+    const isShort = isShortDocument(document.data.length, this);
+    let work = bytesOf(document) * testCost;
+    if (isShort && work > AT_ONCE_WORK_MAX && decoding !== "whole")
+      work = testedBytesOf(document, names) * testCost;
+    this.#unpaused += work;
+    return isShort && work <= this.#atOnceWorkMax
+      ? this.#testShort(document)
+      : this.#testLong(document);
   }
 
   /**
@@ -520,19 +566,13 @@ export class QueryExecution extends ManyFields implements Turns {
 
   /** The shortcut `short-document`: as `#testLong`, without the promises that each scanned document would pay for. */
   #testShort(document: StoredDocument): Match | undefined {
-    const { matches, names, decoding } = this.plan;
-    const { data } = document;
-    if (decoding !== "plain") {
-      const members =
-        decoding === "whole"
-          ? decodeExactInto(data, headOf(document))
-          : decodeExactMembers(data, names, headOf(document));
-      return matches(members) ? { document, members, isWhole: false } : undefined;
-    }
-    const isWhole = this.#decodesMatches && this.#isWorthWhole(data.length);
-    const head = headOf(document);
-    const members = isWhole ? decodeObjectInto(data, head) : decodeMembers(data, names, head);
-    return matches(members) ? { document, members, isWhole } : undefined;
+    const { matches, names, decoding, sort } = this.plan;
+    const members =
+      decoding === "whole"
+        ? decodeExactInto(document.data, headOf(document))
+        : decodeExactMembers(document.data, names, headOf(document));
+    if (!matches(members)) return undefined;
+    return { document, key: this.#isSorting ? sortKeyOf(members, sort) : undefined };
   }
 
   /**
@@ -571,7 +611,7 @@ export class QueryExecution extends ManyFields implements Turns {
     return withMembers(document, decoding === "whole" ? "all" : names, means, async (members) => {
       if (!(await this.#matches(filter, members, bytesOf(document)))) return undefined;
       const key = this.#isSorting ? await sortKeyInTurns(members, sort, this) : undefined;
-      return { document, members: {}, isWhole: false, key };
+      return { document, key };
     });
   }
 
@@ -585,38 +625,17 @@ export class QueryExecution extends ManyFields implements Turns {
     }
     return this.#sliced.matches(part, members, bytes);
   }
-
-  /**
-   * Whether to decode all of a document for its test, which pays if it is then returned whole. Without a sort that is likely
-   * while most documents match. A sort with a limit returns few. Any other sort keeps decoded documents up to `WHOLE_BYTES_MAX`.
-   */
-  #isWorthWhole(bytes: number): boolean {
-    if (this.plan.projection !== undefined) return false;
-    if (this.plan.sort.length === 0) return this.#matched * 2 > this.#tested;
-    if (this.plan.limit !== Infinity || this.#wholeBytes > WHOLE_BYTES_MAX) return false;
-    this.#wholeBytes += bytes;
-    return true;
-  }
-
-  /** Tracks the share of documents that match. Halving the counts lets recent documents weigh most. */
-  #note(isMatch: boolean): void {
-    if (++this.#tested > 64) {
-      this.#tested /= 2;
-      this.#matched /= 2;
-    }
-    if (isMatch) this.#matched++;
-  }
 }
 
 /** The size of a page whose query has no limit. */
 const PAGE_DOCUMENTS_DEFAULT = 100;
 /** A long document takes so many times its length while it is tested: a walk holds it twice, and leaves as much garbage. */
 const DOCUMENT_COPIES = 4;
-/** Encoded bytes of documents that a sort holds decoded: some 40 MB of memory. */
-const WHOLE_BYTES_MAX: number = 4 << 20;
+/** A longer document is tested faster on its bytes, even if that test has to be compiled for it alone. */
+const ONE_TEST_BYTES = 1024;
 
-function documentOf({ document, members, isWhole }: Match): StoredDocument {
-  return isWhole ? { ...document, whole: members as DocumentObject } : document;
+function documentOf({ document }: Match): StoredDocument {
+  return document;
 }
 
 function bytesOf({ id, data }: StoredDocument): number {

@@ -23,7 +23,7 @@ import { storedDocument } from "../rows/rows.ts";
 import type { DocumentChange } from "../rows/write-parts.ts";
 import { hasImpliedStringIds } from "./declared-ids.ts";
 import type { LookupQuery } from "./lookup-reader.ts";
-import { elementsAt } from "./queries.ts";
+import { elementsAt } from "./distinct.ts";
 import type { QueryBinding, RuleBindings } from "./rule-bindings.ts";
 
 /** A write compares the old and the new values of these fields within one turn. */

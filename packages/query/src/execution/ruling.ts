@@ -126,7 +126,7 @@ export class RuleReader {
   ): AsyncGenerator<StoredDocument, void, undefined> {
     const all = sourceOf(this.#resolver, ruled.name, this.#context);
     const source = pinned(all, this.#resolver, ruled.space, view);
-    for await (const documents of new QueryExecution(planOfFilter(filter), source, false).found())
+    for await (const documents of new QueryExecution(planOfFilter(filter), source).found())
       for (const document of documents) if (await ruled.shows(document)) yield document;
   }
 

@@ -75,7 +75,7 @@ export class TailStep implements Batches<FoundDocument> {
   async next(itemsMax: number, bytesMax: number): Promise<Batch<FoundDocument>> {
     if (this.#results !== undefined) return this.#results.next(itemsMax, bytesMax);
     if (itemsMax === 0) return { items: [], isEnd: false };
-    const execution = new QueryExecution(await this.#plan(), this.#source, false);
+    const execution = new QueryExecution(await this.#plan(), this.#source);
     this.#execution = execution;
     // An invalid shape or regular expression is an error also while no document comes.
     if (execution.plan.lists.length > 0) await execution.matching([]);

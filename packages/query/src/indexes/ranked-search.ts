@@ -13,6 +13,7 @@
  * 2. A filter never costs results. Hits, counts and facets are those of the documents that the filter keeps.
  * 3. It can go on past `wanted`, because a later `$match` may drop documents.
  */
+import type { Collation } from "../language/collation/collation.ts";
 import type { AnyDocument, DocumentValue, Turns } from "@kvs/codec";
 import { type Soon, quote } from "@kvs/env";
 import { vectorPartNames } from "@kvs/protocol";
@@ -90,7 +91,7 @@ export interface RankedContext {
 export interface RankedFilter {
   readonly node: FilterNode;
   /** Whether its texts compare by a collation. */
-  readonly isCollated: boolean;
+  readonly collation: Collation | undefined;
   /** For the predicate that a serializable search notes. It is `undefined` if every document counts as matching. */
   readonly rowFilter: RowFilter | undefined;
   /** Whether the caller's rule hides a document, which then never matches. Absent without a rule. */

@@ -14,6 +14,8 @@ import {
 import { type Soon } from "@kvs/env";
 import { type DecodingMemory } from "./decoding-memory.ts";
 import { type StoredDocument, exactInTurns, headOf } from "./sort/sorted-runs.ts";
+import { PathReader } from "./stored/path-reader.ts";
+import { readsStoredBytes } from "./stored/work-limit.ts";
 
 /** What decoding a stored document needs. */
 export interface Decoding {
@@ -25,18 +27,24 @@ export interface Decoding {
 }
 
 /**
- * Calls `use` with the exact members of a document. A long document is decoded over several turns once there is memory, and
- * its members count as memory until `use` has ended. So `use` may wait for turns, but must not call this function again.
+ * Calls `use` with the exact members of a document. Long members are decoded over several turns once there is memory, and
+ * count as memory until `use` has ended. So `use` may wait for turns, but must not call this function again.
  *
  * @throws {KvsError} `MEMORY_LIMIT`.
  */
 export function withMembers<T>(
   document: StoredDocument,
-  names: MemberNames | "all",
+  names: MemberNames | PathReader | "all",
   means: Decoding,
   use: (members: AnyDocument) => Soon<T>,
 ): Soon<T> {
   const { data } = document;
+  if (names instanceof PathReader) {
+    const found = readsStoredBytes(means.turns)
+      ? names.read(data, 0, data.length, (means.headOf ?? headOf)(document))
+      : undefined;
+    return found === undefined ? withMembersInTurns(document, names.names, means, use) : use(found);
+  }
   if (!isShortDocument(data.length, means.turns))
     return withMembersInTurns(document, names, means, use);
   return use(

@@ -374,6 +374,7 @@ export function plannedQuery(
   {
     filter: parsed,
     decoding,
+    memberships,
     scope,
     sort,
     collation,
@@ -400,6 +401,8 @@ export function plannedQuery(
     return {
       filter,
       testedFilter: parsed,
+      memberships,
+      scope,
       sort: [],
       collation,
       skip,
@@ -411,6 +414,8 @@ export function plannedQuery(
   const all = {
     filter,
     testedFilter: parsed,
+    memberships,
+    scope,
     sort,
     collation,
     skip,

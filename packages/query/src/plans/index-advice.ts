@@ -13,7 +13,7 @@ import { comparisonOf } from "./expression-bounds.ts";
 import { conditionsOf } from "./field-bounds.ts";
 import { type Examined } from "./plan-reader.ts";
 import { type PlannedQuery } from "./plan-search.ts";
-import { regexPrefix } from "./regex-prefix.ts";
+import { regexPrefix } from "../language/filter/regex-prefix.ts";
 
 /** A query that examines fewer times what it needs gains little from a better index. */
 const WASTE_FACTOR = 4;

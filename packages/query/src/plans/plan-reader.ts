@@ -8,7 +8,8 @@ import { idKeyOfEntry, orderedPrefixOf, rowKeyOfEntry } from "../indexes/index-r
 import { queryError } from "../language/query-error.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
-import { type ByteTest, MAYBE, NO, YES, byteTestFor } from "./byte-filter.ts";
+import { MAYBE, NO, YES } from "../language/stored/stored-comparison.ts";
+import { type StoredTest, storedTestFor } from "../language/stored/stored-filter.ts";
 import { coveredDocument } from "./covered-document.ts";
 import { IndexIntersection } from "./index-intersection.ts";
 import {
@@ -53,16 +54,17 @@ export interface Examined {
   documentsExamined: number;
 }
 
-/**
- * Is offered a match where it lies in its page, once all earlier matches have reached it, and keeps no reference to the
- * bytes. What it does not take comes in a step.
- */
+/** Is offered matches while they are read. What it does not take comes in a step. */
 export interface Sink {
-  (bytes: Uint8Array, at: number): boolean;
-  /** True if it takes only columns. */
-  takesNoBytes?: boolean | undefined;
+  /**
+   * Is offered the document in [from, to), which may lie in its page, once all earlier matches have reached the caller.
+   * It keeps no reference to the bytes. Absent in a sink that takes only columns.
+   */
+  readonly take?: ((bytes: Uint8Array, from: number, to: number) => boolean) | undefined;
+  /** True if it takes only documents that change no result. It is then offered documents ahead of earlier matches too. */
+  readonly onlyDrops?: boolean | undefined;
   /** Is offered some points of a time series by their places in a bucket. @returns How many of the first it has taken. */
-  takeColumns?: ((bucket: Bucket, indexes: Uint16Array) => number) | undefined;
+  readonly takeColumns?: ((bucket: Bucket, indexes: Uint16Array) => number) | undefined;
 }
 
 export interface PlanReaderDependencies {
@@ -70,7 +72,7 @@ export interface PlanReaderDependencies {
   readonly query: PlannedQuery;
   readonly examined: Examined;
   readonly sortSpace: SortSpace;
-  /** For a query that has no sort, skip or limit. */
+  /** One that does more than drop documents needs a query without sort, skip and limit. */
   readonly sink?: Sink | undefined;
 }
 
@@ -79,13 +81,14 @@ const FIRST_ROWS = 16;
 const FIRST_ROWS_MAX = 512;
 /** A step ends with the document that reaches this. */
 const STEP_BYTES: number = 256 << 10;
-/** A longer document is tested in a way that can pause. */
-const BYTE_TEST_BYTES_MAX = 1024;
-/** A test in the page lets one row in so many through, so that the query notices if it is given up. */
+/**
+ * A test in the page lets one row in so many through, so that the query notices if it is given up. Each KiB of a row
+ * counts as one more row.
+ */
 const RETURN_ROWS = 2048;
 /** A count does so with the rows of one leaf in so many. */
 const RETURN_LEAVES = 256;
-/** The same for a sink. It is offered nothing in the rest of that step. */
+/** The same for a sink that keeps the order of matches. It is offered nothing in the rest of that step. */
 const RETURN_TAKEN_ROWS = 32_768;
 
 const NO_ROWS: RowReader = { isAtEnd: true, next: () => undefined, close: () => undefined };
@@ -100,9 +103,9 @@ export class PlanReader extends ManyFields {
   #begunCount = 0;
   #plan!: IndexPlan;
   #reader!: RowReader;
-  #test: ByteTest | undefined;
+  #test: StoredTest | undefined;
   /** The same for all plans that need one: a union may have thousands. */
-  #filterTest: { readonly test: ByteTest | undefined } | undefined;
+  #filterTest: { readonly test: StoredTest | undefined } | undefined;
   /** The `run` of the latest step, and whether any step has had one. */
   #run: Uint8Array | undefined;
   #hasMetRun = false;
@@ -178,7 +181,7 @@ export class PlanReader extends ManyFields {
 
   #enter(entries: Rows, step: Step): Step | undefined | Promise<Step> {
     if (entries === undefined) return this.#beginNext() ? step : undefined;
-    this.#rowsUnderWay -= entries.length;
+    this.#rowsUnderWay = Math.max(0, this.#rowsUnderWay - entries.length);
     this.#entries = entries;
     this.#at = 0;
     return this.#gather(step);
@@ -279,9 +282,10 @@ export class PlanReader extends ManyFields {
     return this.#plan.isSorted && wanted < Infinity ? Math.min(wanted, FIRST_ROWS_MAX) : FIRST_ROWS;
   }
 
-  #testOfFilter(): ByteTest | undefined {
-    const { query, view } = this.#deps;
-    return (this.#filterTest ??= { test: byteTestFor(query, view.rows.shortcuts) }).test;
+  #testOfFilter(): StoredTest | undefined {
+    const { query, view, sortSpace } = this.#deps;
+    this.#filterTest ??= { test: storedTestFor(query, view.rows.shortcuts, sortSpace.budget) };
+    return this.#filterTest.test;
   }
 
   #readerOf(plan: IndexPlan): RowReader {
@@ -339,40 +343,38 @@ export class PlanReader extends ManyFields {
         },
       };
     }
-    return isDocument ? (this.#takeInPage() ?? this.#dropInPage(counts)) : undefined;
+    return isDocument ? this.#evaluateInPage(counts) : undefined;
   }
 
-  #takeInPage(): InPage | undefined {
-    const { view, examined, sink } = this.#deps;
-    const test = this.#plan.isExact ? () => YES : this.#test;
-    if (!sink || sink.takesNoBytes === true || !test || view.rows.hasWrites || this.#seen)
-      return undefined;
-    let rows = 0;
-    const keeps: ScanRange["keeps"] = (bytes, from, to) => {
-      const start =
-        from === to || ++rows % RETURN_TAKEN_ROWS === 0 ? -1 : documentStart(bytes, from);
-      const answer = start < 0 ? MAYBE : test(bytes, start);
-      const isDone =
-        answer === NO || (answer === YES && this.#rowsUnderWay === 0 && sink(bytes, start));
-      if (isDone) examined.documentsExamined++;
-      else this.#rowsUnderWay++;
-      return !isDone;
+  /** Drops what does not match, and counts the matches or offers them to the sink. */
+  #evaluateInPage(counts: boolean): InPage | undefined {
+    const { view, query, examined, sink } = this.#deps;
+    const { isExact, isSorted } = this.#plan;
+    const test = this.#test;
+    // A plan that gives the order of a sort reads no more than its limit, so there is nothing to drop.
+    const isOrdered = isSorted && query.sort.length > 0;
+    const take = view.rows.hasWrites || this.#seen || isOrdered ? undefined : sink?.take;
+    if (test === undefined && (!isExact || take === undefined)) return undefined;
+    const keepsOrder = take !== undefined && sink!.onlyDrops !== true;
+    const returnRows = keepsOrder ? RETURN_TAKEN_ROWS : RETURN_ROWS;
+    const isDone = (bytes: Uint8Array, from: number, to: number): boolean => {
+      const answer = test === undefined ? YES : test(bytes, from, to);
+      if (answer !== YES) return answer === NO;
+      if (counts) this.counted++;
+      if (counts || take === undefined) return counts;
+      return !(keepsOrder && this.#rowsUnderWay > 0) && take(bytes, from, to);
     };
-    return { keeps };
-  }
-
-  #dropInPage(counts: boolean): InPage | undefined {
-    const [{ examined }, test] = [this.#deps, this.#test];
-    if (test === undefined) return undefined;
     let rows = 0;
     const keeps: ScanRange["keeps"] = (bytes, from, to) => {
-      if (examined.documentsExamined >= this.#pauseAtDocuments) return true;
-      const start = from === to || ++rows % RETURN_ROWS === 0 ? -1 : documentStart(bytes, from);
-      const answer = start < 0 ? MAYBE : test(bytes, start);
-      if (answer === MAYBE || (answer === YES && !counts)) return true;
-      if (answer === YES) this.counted++;
-      examined.documentsExamined++;
-      return false;
+      rows += 1 + ((to - from) >>> 10);
+      if (rows >= returnRows) rows = 0;
+      const isLeft =
+        from === to || rows === 0 || examined.documentsExamined >= this.#pauseAtDocuments;
+      const start = isLeft ? -1 : documentStart(bytes, from);
+      const isKept = start < 0 || !isDone(bytes, start, to);
+      if (isKept) this.#rowsUnderWay++;
+      else examined.documentsExamined++;
+      return isKept;
     };
     return { keeps };
   }
@@ -419,12 +421,19 @@ export class PlanReader extends ManyFields {
     if (document === undefined) return;
     const { data } = document;
     this.#stepBytes += data.length;
-    const open = this.#plan.isExact ? YES : MAYBE;
-    const answer =
-      this.#test === undefined || data.length > BYTE_TEST_BYTES_MAX ? open : this.#test(data, 0);
+    const answer = this.#plan.isExact ? YES : (this.#test?.(data, 0, data.length) ?? MAYBE);
     if (answer === NO) return;
     if (answer === YES) this.#matchCount++;
     else step.isDecided = false;
-    step.documents.push(document);
+    if (answer === MAYBE || !this.#offers(step, data)) step.documents.push(document);
+  }
+
+  /** Offers a match to the sink, and returns whether it was taken. */
+  #offers(step: Step, data: Uint8Array): boolean {
+    const { sink } = this.#deps;
+    if (sink?.take === undefined) return false;
+    // A scan has offered the document in its page, and dropping it here would save little.
+    const isDue = sink.onlyDrops === true ? !this.isScanning : step.documents.length === 0;
+    return isDue && sink.take(data, 0, data.length);
   }
 }

@@ -1,3 +1,4 @@
+import { type FilterToTest } from "../language/stored/stored-filter.ts";
 import { type Turns } from "@kvs/codec";
 import { type Collation } from "../language/collation/collation.ts";
 import { type FilterNode } from "../language/filter/filter-node.ts";
@@ -23,7 +24,7 @@ import type { Branches } from "./union-plans.ts";
 import { ValueBounds } from "./value-bounds.ts";
 
 /** What plans are made for. */
-export interface PlannedQuery {
+export interface PlannedQuery extends Pick<FilterToTest, "memberships" | "scope"> {
   readonly filter: FilterNode;
   /** The filter with its constant conditions, as documents are tested. It may read paths that `filter` has lost. */
   readonly testedFilter?: FilterNode;

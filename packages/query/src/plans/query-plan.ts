@@ -84,10 +84,11 @@ export function planOf(query: FindQuery, known?: Conditions): QueryPlan {
   const order = natural === undefined ? parseSort(sort ?? {}, collation, true) : [];
   const scope = { nowMs: Number.NaN };
   const isExact = needsExactValues(parsed);
-  const { matches, lists } = compileUnindexed(parsed, collation, scope);
+  const { matches, lists, memberships } = compileUnindexed(parsed, collation, scope);
   const plan: QueryPlan = {
     matches,
     lists,
+    memberships,
     names: namesOf(parsed, order),
     decoding: isExact ? (fieldsOf(parsed) === "all" ? "whole" : "exact") : "plain",
     filter: parsed,
@@ -176,6 +177,10 @@ export function narrowed(plan: QueryPlan, further: QueryPlan): QueryPlan {
     filter,
     matches: (document) => further.matches(document) && plan.matches(document),
     lists: [...further.lists, ...plan.lists],
+    memberships:
+      further.memberships.size === 0
+        ? plan.memberships
+        : new Map([...further.memberships, ...plan.memberships]),
     names: namesOf(filter, plan.sort),
     decoding: plan.decoding === "plain" ? further.decoding : plan.decoding,
     testCost: further.testCost + plan.testCost,

@@ -30,7 +30,7 @@ import {
   union,
   withPrefix,
 } from "./intervals.ts";
-import { regexPrefix } from "./regex-prefix.ts";
+import { regexPrefix } from "../language/filter/regex-prefix.ts";
 
 /** What a condition says about one field of an index. */
 export interface Bounds {

@@ -4,8 +4,6 @@ import { type TestHooks } from "@kvs/env";
 const USUAL = {
   /** The documents of a write by a filter that are evaluated together. */
   chunkDocuments: 256,
-  /** The documents after which a `$group` makes a cache of its groups. Fewer do not pay for that. */
-  groupCacheDocuments: 256,
   /** The appended points that one step of a reader of a time series gives. */
   stepPoints: 1024,
   /** The open buckets of a group that wait for its full ones. */

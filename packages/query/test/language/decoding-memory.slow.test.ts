@@ -19,7 +19,7 @@ test("large values are decoded one at a time, and count until that ends", async 
   expect(memory.usedBytes).toBe(0);
 });
 
-test("a query is refused only if what it looks into is too large decoded", () =>
+test("a query is refused only if what it has to decode is too large", () =>
   withDatabase(newStorage(), async (_, { environment }) => {
     const bounded = Object.create(environment, {
       memory: { value: new MemoryBudget(4 * MIB) },
@@ -36,7 +36,8 @@ test("a query is refused only if what it looks into is too large decoded", () =>
     );
 
     const refusal = { code: "MEMORY_LIMIT", retryable: false };
-    await expect(things.count({ "list.a": 1 })).rejects.toMatchObject(refusal);
+    expect(await things.count({ "list.a": 1 })).toBe(0);
+    await expect(things.count({ list: [1] })).rejects.toMatchObject(refusal);
     expect((await projected.next(4, MIB)).items).toHaveLength(4);
     await projected.close();
     await expect(things.find({ sort: { within: 1 } }).toArray()).rejects.toMatchObject({

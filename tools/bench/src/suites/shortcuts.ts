@@ -31,7 +31,7 @@ interface Subject {
   close(): Promise<void>;
 }
 
-function measureOf(name: ShortcutName): Measure {
+function measureOf(name: keyof typeof BEST_CASES): Measure {
   const bestCase = BEST_CASES[name];
   return {
     id: `shortcuts.${name}`,

@@ -517,7 +517,7 @@ export class LiveQuery extends ManyFields {
       limit: LiveResult.capacityOf(plan, this.#deps.rows.thresholds.liveSpareDocuments),
       under: undefined,
     };
-    const run = new QueryExecution(wider, moment.source, false);
+    const run = new QueryExecution(wider, moment.source);
     for await (const documents of run.found()) {
       const result = this.#resultOf(plan, run);
       for (const stored of documents) {

@@ -26,7 +26,8 @@ import { isDate } from "../../language/filter/value-kind.ts";
 import { projectStored } from "../../language/projection/project-in-turns.ts";
 import { type SortKey, sortKeyOf, sortKeySoon } from "../../language/sort/sort-key.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
-import { type ByteTest, NO, byteTestFor } from "../../plans/byte-filter.ts";
+import { NO } from "../../language/stored/stored-comparison.ts";
+import { type StoredTest, storedTestFor } from "../../language/stored/stored-filter.ts";
 import { type DocumentSource } from "../../plans/collection-view.ts";
 import { type QueryPlan } from "../../plans/query-plan.ts";
 import {
@@ -72,7 +73,7 @@ export class LiveResult {
   readonly plan: QueryPlan;
   readonly #execution: QueryExecution;
   readonly #decoding: Decoding;
-  readonly #byteTest: ByteTest | undefined;
+  readonly #byteTest: StoredTest | undefined;
   readonly #keys: HeldKeys;
   readonly #bytesMax: number;
   readonly #held: HeldDocument[] = [];
@@ -101,9 +102,12 @@ export class LiveResult {
     },
   ) {
     this.plan = { ...run.plan, skip, limit, maxTimeMS: 0 };
-    this.#execution = new QueryExecution(this.plan, deps.source, false);
+    this.#execution = new QueryExecution(this.plan, deps.source);
     this.#decoding = { turns: this.#execution, decoding: deps.source.sortSpace.decoding };
-    this.#byteTest = byteTestFor(this.plan, deps.source.shortcuts);
+    // Each commit may run this test for thousands of queries, so it gets no lists and no expressions.
+    const { filter, collation } = this.plan;
+    const { shortcuts, sortSpace } = deps.source;
+    this.#byteTest = storedTestFor({ filter, collation }, shortcuts, sortSpace.budget);
     this.#keys = deps.keys;
     this.#capacity = LiveResult.capacityOf(this.plan, deps.spareMin);
     this.#bytesMax = deps.bytesMax;
@@ -159,7 +163,8 @@ export class LiveResult {
   mayChange(key: string, stored: StoredDocument | undefined): boolean {
     if (this.#byKey.has(key)) return true;
     if (stored === undefined) return false;
-    return stored.data.length > BYTE_TEST_BYTES_MAX || this.#byteTest?.(stored.data, 0) !== NO;
+    const { data } = stored;
+    return data.length > BYTE_TEST_BYTES_MAX || this.#byteTest?.(data, 0, data.length) !== NO;
   }
 
   /**

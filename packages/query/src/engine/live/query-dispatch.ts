@@ -14,7 +14,7 @@ import {
   encodeValueKey,
 } from "@kvs/codec";
 import { FreshMap, type Steps, finish } from "@kvs/env";
-import { elementsAt } from "../../execution/queries.ts";
+import { elementsAt } from "../../execution/distinct.ts";
 import { indexOfName, parsePath } from "../../language/document-path.ts";
 import { type FilterNode } from "../../language/filter/filter-node.ts";
 import { type StoredDocument, headOf } from "../../language/sort/sorted-runs.ts";

@@ -22,7 +22,8 @@ import {
 } from "../../language/expression/statistic-operators.ts";
 import { type SortKey, compareSortKeys, sortKeyOf } from "../../language/sort/sort-key.ts";
 import { type SortSpec } from "../../language/sort/sort-spec.ts";
-import { type StageCall, expressionOptions, heapBytes, keyBytes, keyOf } from "./stage.ts";
+import { keyBytes, keyOf } from "../../language/map-key.ts";
+import { type StageCall, expressionOptions, heapBytes } from "./stage.ts";
 import { BY_KEY } from "./stream-stages.ts";
 
 /** One compiled output field of such a stage, for example `total: { $sum: "$price" }`. */

@@ -78,7 +78,7 @@ function bucket(call: StageCall): Stage {
     if (other !== undefined) return other;
     throw call.failed("a value lies outside the boundaries; give a default", 40_066);
   };
-  return thenSorted(call, grouping(fields, { evaluate: id }), { _id: 1 });
+  return thenSorted(call, grouping(fields, id), { _id: 1 });
 }
 
 function boundariesOf(call: StageCall, given: DocumentValue): readonly DocumentValue[] {

@@ -19,7 +19,8 @@ import {
 import { Call, describe } from "../../language/expression/operator.ts";
 import { type ExternalSorter } from "../../language/sort/external-sorter.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
-import { type Sink } from "../../plans/plan-reader.ts";
+import { type DocumentSink } from "../../language/stored/document-sink.ts";
+import type { Offer } from "../query-execution.ts";
 import {
   type Accumulator,
   type WeighedAccumulation,
@@ -28,14 +29,12 @@ import {
 } from "./accumulators.ts";
 import { ColumnGrouping, type GroupsInMemory } from "./column-groups.ts";
 import { type Reservation } from "./pipeline-memory.ts";
-import { type GroupId, RowGrouping, layoutOf } from "./row-grouping.ts";
+import { keyBytes, keyOf } from "../../language/map-key.ts";
 import {
   type Stage,
   StageCall,
   type Stages,
   type Stream,
-  keyBytes,
-  keyOf,
   mapped,
   visitAll,
   heapBytes,
@@ -59,7 +58,7 @@ function group(call: StageCall): Stage {
 }
 
 /** In an `_id` that is an object of one field, MongoDB takes a missing value for `null`. */
-function idOf(call: StageCall, id: DocumentValue): GroupId {
+function idOf(call: StageCall, id: DocumentValue): Evaluator {
   const [only, other] = isDocument(id) ? entriesOf(id) : [];
   const isListed = only !== undefined && !only[0].startsWith("$");
   if (
@@ -71,29 +70,17 @@ function idOf(call: StageCall, id: DocumentValue): GroupId {
       17_390,
     );
   const evaluate = call.compile(id, "_id");
-  if (!isListed) return { evaluate };
-  const members = pathsIn(call, entriesOf(id as never));
-  if (other !== undefined) return { evaluate, members };
-  return {
-    evaluate: (run) => documentOf([[only[0], memberOf(evaluate(run) as never, only[0]) ?? null]]),
-    members,
-  };
-}
-
-/** The members of an `_id`, each compiled by itself, if all of them look like paths. */
-function pathsIn(
-  call: StageCall,
-  members: readonly (readonly [string, DocumentValue])[],
-): GroupId["members"] {
-  if (!members.every(([, each]) => typeof each === "string" && each.startsWith("$")))
-    return undefined;
-  return members.map(([name, each]) => [name, call.compile(each, "_id")]);
+  if (!isListed || other !== undefined) return evaluate;
+  return (run) => documentOf([[only[0], memberOf(evaluate(run) as never, only[0]) ?? null]]);
 }
 
 function count(call: StageCall): Stage {
   const name = countName(call);
   return async function* (input) {
     let total = 0;
+    let offered = 0;
+    const prepare: DocumentSink["prepare"] = (documents) => (offered = documents.length) >= 0;
+    input.offerTo?.({ documents: { paths: [], prepare, commit: () => void (total += offered) } });
     for await (const documents of input) total += documents.length;
     if (total > 0) yield [await call.run.encode(documentOf([[name, total]]), call.at)];
   };
@@ -124,9 +111,7 @@ function sortByCount(call: StageCall): Stage {
   const start = isDocument(operand) ? entriesOf(operand)[0]?.[0] : operand;
   if (typeof start !== "string" || !start.startsWith("$"))
     throw call.malformed('give a path such as "$field", or an operator', 40_148);
-  const counted = grouping(new Grouping(call, COUNT), {
-    evaluate: call.compiler.compile(operand, call.at),
-  });
+  const counted = grouping(new Grouping(call, COUNT), call.compiler.compile(operand, call.at));
   return thenSorted(call, counted, { count: -1 });
 }
 
@@ -203,33 +188,22 @@ export class Grouping {
   }
 }
 
-export function grouping(fields: Grouping, groupId: GroupId): Stage {
+export function grouping(fields: Grouping, id: Evaluator): Stage {
   const { call, inputs } = fields;
-  const id = groupId.evaluate;
-  const { "row-grouping": ofRows, "column-groups": ofColumns } = call.run.shortcuts;
-  // Grouping by rows cannot pause, and computing the collation key of a text may take long. So a stage with a collation
-  // does not use it.
-  const layout =
-    call.within.collation || !ofRows.isOn ? undefined : layoutOf(groupId, inputs, call.compiler);
+  const ofColumns = call.run.shortcuts["column-groups"];
   return async function* (input) {
     const table = new GroupTable(fields);
-    const byRows =
-      layout && new RowGrouping(table, layout, call.run.thresholds.groupCacheDocuments);
-    const sink: Sink = (bytes, at) => {
-      const isTaken = byRows !== undefined && byRows.take(bytes, at);
-      if (isTaken) ofRows.noteTaken();
-      return isTaken;
-    };
     // Made at the first bucket, so that other collections do not pay for it.
     let byColumns: { readonly grouping: ColumnGrouping | undefined } | undefined;
-    sink.takesNoBytes = byRows === undefined;
-    sink.takeColumns = (bucket, indexes) => {
+    const takeColumns: Offer["takeColumns"] = (bucket, indexes) => {
       byColumns ??= { grouping: ofColumns.isOn ? ColumnGrouping.of(call, id, inputs) : undefined };
       const takenCount = byColumns.grouping?.take(table, bucket, indexes) ?? 0;
       if (takenCount > 0) ofColumns.noteTaken();
       return takenCount;
     };
-    if (call.within.collation === undefined) input.offerTo?.(sink);
+    // A sink cannot pause, and computing the collation key of a string may take long.
+    if (call.within.collation === undefined)
+      input.offerTo?.({ documents: sinkOf(table, fields, id), takeColumns });
     const add = (evaluation: Evaluation): Promise<void> | undefined =>
       table.add(evaluation.weigh(id(evaluation)) ?? null, fields.inputsOf(evaluation));
     try {
@@ -238,6 +212,43 @@ export function grouping(fields: Grouping, groupId: GroupId): Stage {
     } finally {
       await table.close();
     }
+  };
+}
+
+/** Adds documents to their groups for as long as the table has memory. `undefined` if the stage reads whole documents. */
+function sinkOf(
+  table: GroupTable,
+  { call, inputs }: Grouping,
+  id: Evaluator,
+): DocumentSink | undefined {
+  const { paths, steps } = call;
+  if (paths === undefined) return undefined;
+  /** The `_id` and the inputs of each prepared document. */
+  const values: Value[] = [];
+  let valueCount = 0;
+  return {
+    paths,
+    prepare(documents, run) {
+      if (table.isFull) return false;
+      run.spend(steps * documents.length);
+      valueCount = 0;
+      for (let at = 0; at < documents.length; at++) {
+        run.root = documents[at]!;
+        values[valueCount++] = run.weigh(id(run));
+        for (let input = 0; input < inputs.length; input++)
+          values[valueCount++] = run.weigh(inputs[input]!(run));
+      }
+      return true;
+    },
+    commit() {
+      for (let at = 0; at < valueCount;) {
+        const { accumulators } = table.groupOf(values[at++] ?? null);
+        let bytes = 0;
+        for (let input = 0; input < accumulators.length; input++)
+          bytes += accumulators[input]!.add(values[at++]);
+        table.grow(bytes);
+      }
+    },
   };
 }
 

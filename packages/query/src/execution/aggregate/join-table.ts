@@ -1,7 +1,8 @@
 import { ByteSlabs, type DocumentValue, MemberNames } from "@kvs/codec";
 import { compilePath, parsePath } from "../../language/document-path.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
-import { type Stream, type PipelineContext, keyBytes, keyOf } from "./stage.ts";
+import { keyBytes, keyOf } from "../../language/map-key.ts";
+import { type Stream, type PipelineContext } from "./stage.ts";
 
 /**
  * The memory that the table needs for each document beside its bytes, and for each further position under a known key.

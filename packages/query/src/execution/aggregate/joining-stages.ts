@@ -11,7 +11,7 @@ import {
 } from "@kvs/codec";
 import { quote } from "@kvs/env";
 import { idOf } from "../../rows/document-id.ts";
-import { elementsAt } from "../queries.ts";
+import { elementsAt } from "../distinct.ts";
 import { type Evaluation, type Value, isArray } from "../../language/expression/evaluation.ts";
 import { readExpression } from "../../language/expression/expression-compiler.ts";
 import { isUnsteady } from "../../plans/expression-bounds.ts";
@@ -21,6 +21,7 @@ import { type Reservation } from "./pipeline-memory.ts";
 import { PipelineQuery, joinFilter, joinPathOf } from "./pipeline-query.ts";
 import { RANKED_STAGES } from "./ranked-stages.ts";
 import { FUSION_STAGES } from "./score-stages.ts";
+import { keyBytes, keyOf } from "../../language/map-key.ts";
 import {
   type GivenStage,
   JOIN_STAGE,
@@ -32,13 +33,12 @@ import {
   type Stages,
   type Stream,
   givenStages,
-  keyBytes,
-  keyOf,
   mapped,
   visitAll,
   heapBytes,
 } from "./stage.ts";
-import { filterOf, matching, planWithoutIndex, unwindOptions } from "./stream-stages.ts";
+import { filterOf, matching, planWithoutIndex } from "./stream-stages.ts";
+import { unwindOptions } from "./unwind.ts";
 import { metaOf, withMeta } from "../../language/document-meta.ts";
 
 /** Whether a stage reads no input. It is then the first of its pipeline. */

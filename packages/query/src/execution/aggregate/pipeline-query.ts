@@ -3,7 +3,7 @@ import { type AnyDocument, type DocumentValue, bsonTypeOf } from "@kvs/codec";
 import { type Explanation, type SortDirection } from "@kvs/protocol";
 import { planForSource } from "../../indexes/series/sorted-meta.ts";
 import { type DocumentSource } from "../../plans/collection-view.ts";
-import { QueryExecution } from "../query-execution.ts";
+import { type Offer, QueryExecution } from "../query-execution.ts";
 import {
   type Conditions,
   type QueryPlan,
@@ -15,7 +15,6 @@ import { isArray } from "../../language/expression/evaluation.ts";
 import { type Need } from "../../plans/document-search.ts";
 import { comparisonOf, withComparisons } from "../../plans/expression-bounds.ts";
 import { conditionsOf } from "../../plans/field-bounds.ts";
-import { type Sink } from "../../plans/plan-reader.ts";
 import { sortKeyOf } from "../../language/sort/sort-key.ts";
 import { META_READERS } from "../../language/document-meta.ts";
 import { type SortField } from "../../language/sort/sort-spec.ts";
@@ -186,10 +185,10 @@ export class PipelineQuery {
 
   /** One run, which begins when the stream is read. */
   found(): Stream {
-    let sink: Sink | undefined;
+    let offer: Offer | undefined;
     return {
-      [Symbol.asyncIterator]: () => this.#found(sink),
-      offerTo: (offered) => void (sink = offered),
+      [Symbol.asyncIterator]: () => this.#found(offer),
+      offerTo: (offered) => void (offer = offered),
     };
   }
 
@@ -205,14 +204,14 @@ export class PipelineQuery {
     return execution.count().finally(() => this.#note(execution));
   }
 
-  async *#found(sink: Sink | undefined): AsyncGenerator<readonly StoredDocument[]> {
+  async *#found(offer: Offer | undefined): AsyncGenerator<readonly StoredDocument[]> {
     const fromTable = this.#wasted > 0 ? await this.#fromTable() : undefined;
     if (fromTable !== undefined) {
       yield* fromTable;
       return;
     }
     const execution = this.#execute();
-    if (sink !== undefined) execution.offerTo(sink);
+    if (offer !== undefined) execution.offerTo(offer);
     try {
       yield* execution.found(this.need);
     } finally {
@@ -232,7 +231,7 @@ export class PipelineQuery {
   }
 
   #execute(): QueryExecution {
-    const execution = new QueryExecution(this.#currentPlan(), this.#source, false);
+    const execution = new QueryExecution(this.#currentPlan(), this.#source);
     if (this.#explains) execution.prepareExplanation();
     return (this.#latest = this.#within.run.counting(execution));
   }
@@ -323,7 +322,7 @@ export class PipelineQuery {
   async #newTable(keys: readonly JoinKey[]): Promise<JoinTable | "no room"> {
     const within = this.#within;
     const table = new JoinTable(within, keys.map(({ path }) => path).slice(0, TABLE_PATHS_MAX));
-    const all = new QueryExecution(planWithin(within, {}), this.#source, false);
+    const all = new QueryExecution(planWithin(within, {}), this.#source);
     const hasRoom = await table.fill(all.found(), within.join!.call.at);
     this.#report(0, all.meter.documentsExamined);
     return hasRoom ? table : "no room";

@@ -30,6 +30,7 @@ import { PipelineMemory } from "./pipeline-memory.ts";
 import { metaOf, withMeta } from "../../language/document-meta.ts";
 import type { Thresholds } from "../../rows/thresholds.ts";
 import { type Decoding, withMembers } from "../../language/stored-members.ts";
+import { type PathReader } from "../../language/stored/path-reader.ts";
 import { sourceOf } from "../collection-source.ts";
 
 /** Sorts that are under way at once, as in the branches of a `$facet`. Each takes a megabyte even when there is no room. */
@@ -214,7 +215,7 @@ export class PipelineRun extends ManyFields implements Turns {
    */
   read<T>(
     document: StoredDocument,
-    names: MemberNames | undefined,
+    names: MemberNames | PathReader | undefined,
     use: (members: AnyDocument) => Soon<T>,
   ): Soon<T> {
     const meta = metaOf(document);

@@ -117,7 +117,7 @@ export async function compilePipeline(
   if (counted !== undefined) stages[0] = counted;
   const stage: Stage = (input) =>
     stages.reduce(
-      (stream, each, position) => accounted(each(stream), calls[position]!),
+      (stream, each, position) => withAccounting(each(stream), calls[position]!),
       query === undefined || counted !== undefined ? input : query.found(),
     );
   const search = { explaining: () => () => calls[0]?.query };
@@ -255,6 +255,13 @@ function counts([, given]: readonly [string, DocumentValue]): boolean {
   return (
     isDocument(given) && (memberOf(given, "$sum") === 1 || memberOf(given, "$count") !== undefined)
   );
+}
+
+function withAccounting(stream: Stream, call: StageCall): Stream {
+  const counted = accounted(stream, call);
+  const { offerTo } = stream;
+  if (offerTo === undefined) return counted;
+  return { [Symbol.asyncIterator]: () => counted[Symbol.asyncIterator](), offerTo };
 }
 
 /**

@@ -275,7 +275,7 @@ const ONLY_IDS = { paths: ["_id"] };
 
 class StageFilter implements RankedFilter {
   readonly node: RankedFilter["node"];
-  readonly isCollated: boolean;
+  readonly collation: RankedFilter["collation"];
   readonly rowFilter: RankedFilter["rowFilter"];
   readonly isHidden: RankedFilter["isHidden"];
   readonly #plan: QueryPlan;
@@ -285,17 +285,17 @@ class StageFilter implements RankedFilter {
   constructor(plan: QueryPlan, deps: FilterDependencies) {
     const { view, run } = deps;
     this.node = plan.filter;
-    this.isCollated = plan.collation !== undefined;
+    this.collation = plan.collation;
     this.rowFilter = view.rows.noteFilter && rowFilterOf(plan, view.space);
     this.#plan = plan;
     this.#deps = deps;
-    this.#tests = new QueryExecution(plan, run.noSource, false);
+    this.#tests = new QueryExecution(plan, run.noSource);
     const { rule } = deps.source;
     let ruleTests: QueryExecution | undefined;
     this.isHidden =
       rule &&
       (async (document) =>
-        !(await (ruleTests ??= new QueryExecution(rule, run.noSource, false)).matches(document)));
+        !(await (ruleTests ??= new QueryExecution(rule, run.noSource)).matches(document)));
   }
 
   matching(documents: readonly StoredDocument[]): Promise<StoredDocument[]> {
@@ -315,7 +315,7 @@ class StageFilter implements RankedFilter {
     const { source, examined } = this.#deps;
     // This query is part of the search, so it gets no entry of its own in the slow log or the list of operations.
     const unobserved = { ...source, observer: undefined, slowQueries: undefined };
-    const execution = new QueryExecution(this.#plan, unobserved, false);
+    const execution = new QueryExecution(this.#plan, unobserved);
     try {
       yield* execution.found(need === "ids" ? ONLY_IDS : "whole");
     } finally {

@@ -27,6 +27,7 @@ import { type DocumentSource, NO_ID_INDEX } from "../../plans/collection-view.ts
 import { idOf } from "../../rows/document-id.ts";
 import { notById } from "../collection-resolver.ts";
 import type { Reservation } from "./pipeline-memory.ts";
+import { keyBytes, keyOf } from "../../language/map-key.ts";
 import {
   type GivenStage,
   NO_INPUT,
@@ -38,8 +39,6 @@ import {
   type Stream,
   givenStages,
   heapBytes,
-  keyBytes,
-  keyOf,
   mapped,
   visitAll,
 } from "./stage.ts";

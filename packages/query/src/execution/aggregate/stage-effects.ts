@@ -4,7 +4,7 @@ import { isNumber } from "../../language/expression/arithmetic.ts";
 import { type Value, isTruthy } from "../../language/expression/evaluation.ts";
 import { type PathMap } from "./match-conditions.ts";
 import { type GivenStage } from "./stage.ts";
-import { unwindOptions } from "./stream-stages.ts";
+import { unwindOptions } from "./unwind.ts";
 
 /** The effect of a stage that treats each document by itself, and keeps their order. */
 export interface Effect {

@@ -8,16 +8,13 @@ import {
   type AnyDocument,
   Decimal128,
   type DocumentValue,
-  MemberNames,
-  encodeValueKey,
-  compareValues,
   entriesOf,
   isDocument,
   memberOf,
 } from "@kvs/codec";
 import { type Soon, quote } from "@kvs/env";
 import { type Explanation, type FindQuery, type StageExplanation } from "@kvs/protocol";
-import { type Collation, collate } from "../../language/collation/collation.ts";
+import { type Collation } from "../../language/collation/collation.ts";
 import {
   type Conditions,
   type QueryPlan,
@@ -44,7 +41,8 @@ import {
   readExpression,
 } from "../../language/expression/expression-compiler.ts";
 import { Call, describe, errorAt } from "../../language/expression/operator.ts";
-import { type Sink } from "../../plans/plan-reader.ts";
+import { PathReader, type Paths } from "../../language/stored/path-reader.ts";
+import type { Offer } from "../query-execution.ts";
 import { sizeOf } from "../../language/sort/external-sorter.ts";
 import { type SortSpec, byScore, parseSort } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
@@ -61,10 +59,10 @@ import {
 /** Batches of documents. A reader that stops early must end the stream, as `for await` does. */
 export interface Stream extends AsyncIterable<readonly StoredDocument[]> {
   /**
-   * Only the query at the start of a pipeline has this. It lets the next stage take documents straight from their
-   * pages, through the sink. Call it before reading the stream.
+   * Lets the next stage take documents straight from their pages. The query at the start of a pipeline has this, and so do
+   * the stages behind it that are `passingOn`. Call it before reading the stream.
    */
-  readonly offerTo?: (sink: Sink) => void;
+  readonly offerTo?: (offer: Offer) => void;
 }
 
 /**
@@ -147,7 +145,7 @@ export class StageCall extends Call {
   /** Set by a search when it ends: how it has read its index. */
   query: Explanation | undefined;
   readonly #compiler: ExpressionCompiler;
-  #names: MemberNames | "all" | undefined;
+  #reader: PathReader | "all" | undefined;
   /** All constants of a stage share one limit of work. */
   #constants: Evaluation | undefined;
 
@@ -166,11 +164,20 @@ export class StageCall extends Call {
     return this.#compiler.fields;
   }
 
-  /** Calls `use` with the members that the expressions of this stage read. As `PipelineRun.read`. */
+  /** The paths that the expressions of this stage read; `undefined` if they read whole documents. */
+  get paths(): Paths | undefined {
+    return this.#compiler.paths;
+  }
+
+  /** What the expressions of this stage cost for one document with small values. */
+  get steps(): number {
+    return this.#compiler.steps;
+  }
+
+  /** Calls `use` with the part of a document that the expressions of this stage read. As `PipelineRun.read`. */
   read<T>(document: StoredDocument, use: (evaluation: Evaluation) => Soon<T>): Soon<T> {
-    const { fields } = this;
-    const names = (this.#names ??= fields === "all" ? fields : new MemberNames(fields));
-    return this.run.read(document, names === "all" ? undefined : names, (root) =>
+    const reader = (this.#reader ??= this.fields === "all" ? "all" : new PathReader(this.paths!));
+    return this.run.read(document, reader === "all" ? undefined : reader, (root) =>
       use(new Evaluation(root, this.within.scope)),
     );
   }
@@ -438,32 +445,7 @@ export async function visitAll(
 /** The empty input for a pipeline that reads a collection or makes its own documents. */
 export const NO_INPUT: Stream = { async *[Symbol.asyncIterator]() {} };
 
-/** The most bytes that are passed as arguments to one call of `String.fromCharCode`. */
-const CALL_BYTES = 4096;
-
-/** A key for a `Map`, equal exactly for values that compare as equal. */
-export function keyOf(given: DocumentValue, collation: Collation | undefined): string | number {
-  const value = collate(given, collation);
-  if (typeof value === "number") return value;
-  if (typeof value === "string" && !value.startsWith("\0")) return value;
-  if (isNumber(value) && compareValues(toDouble(value), value) === 0) return toDouble(value);
-  const bytes = encodeValueKey(value);
-  let key = "\0";
-  for (let at = 0; at < bytes.length; at += CALL_BYTES)
-    key += Reflect.apply(
-      String.fromCharCode,
-      undefined,
-      bytes.subarray(at, at + CALL_BYTES),
-    ) as string;
-  return key;
-}
-
 /** Estimates the heap memory of a decoded value. */
 export function heapBytes(value: Value): number {
   return value === undefined ? 0 : 32 + sizeOf(value);
-}
-
-/** Estimates the heap memory of a `Map`'s entry with this key. */
-export function keyBytes(key: string | number): number {
-  return typeof key === "string" ? 64 + key.length : 48;
 }

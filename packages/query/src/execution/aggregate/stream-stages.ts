@@ -1,29 +1,27 @@
 /** The stages that filter, change, cut and order documents. */
-import {
-  type AnyDocument,
-  type DocumentValue,
-  MemberNames,
-  MemberWalk,
-  compareBytes,
-  documentOf,
-  encodeDocument,
-  entriesIn,
-  isDocument,
-  isEncodedArray,
-} from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, documentOf, isDocument } from "@kvs/codec";
 import { type Soon } from "@kvs/env";
-import { QueryExecution } from "../query-execution.ts";
+import { type Offer, QueryExecution } from "../query-execution.ts";
 import { type QueryPlan } from "../../plans/query-plan.ts";
 import { parsePath } from "../../language/document-path.ts";
 import { exactLong, isNumber } from "../../language/expression/arithmetic.ts";
-import { Evaluation, type Value, isArray, isTruthy } from "../../language/expression/evaluation.ts";
+import { Evaluation, type Value, isArray } from "../../language/expression/evaluation.ts";
 import { describe } from "../../language/expression/operator.ts";
-import { compileReshape } from "../../language/expression/reshape.ts";
-import { type ExternalSorter } from "../../language/sort/external-sorter.ts";
+import { reshapingOf } from "../../language/expression/reshape.ts";
+import { type ExternalSorter, sizeOf } from "../../language/sort/external-sorter.ts";
 import { type SortKey, sortKeyOf } from "../../language/sort/sort-key.ts";
-import { type SortField, type SortSpec, withScores } from "../../language/sort/sort-spec.ts";
-import { type StoredDocument, wholeBytes } from "../../language/sort/sorted-runs.ts";
-import { EncodedPath } from "./encoded-parts.ts";
+import {
+  type SortField,
+  type SortSpec,
+  isByScore,
+  withScores,
+} from "../../language/sort/sort-spec.ts";
+import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
+import { type FilterNode, type ValueTest } from "../../language/filter/filter-node.ts";
+import { costOf } from "../../language/filter/sliced-filter.ts";
+import { droppingLate } from "../../language/stored/document-sink.ts";
+import { PathReader, type Paths } from "../../language/stored/path-reader.ts";
+import { type DecodedStage, passingOn } from "./passing-on.ts";
 import { refuseNear } from "./geo-near.ts";
 import { type PipelineRun } from "./pipeline-run.ts";
 import {
@@ -32,14 +30,13 @@ import {
   type StageCall,
   type Stages,
   type Stream,
-  expressionOptions,
   heapBytes,
   mapped,
   planWithin,
   visitAll,
   wholeOf,
 } from "./stage.ts";
-import { metaOf, withMeta } from "../../language/document-meta.ts";
+import { unwind } from "./unwind.ts";
 
 /** The stages that yield exactly one document for each input document. */
 const RESHAPES: readonly string[] = [
@@ -81,12 +78,49 @@ export function matching(call: StageCall, filter: AnyDocument): Stage {
   const { run, within } = call;
   const plan = planWithoutIndex(call, filter);
   let stage: Stage | undefined;
-  return async function* (input) {
+  const fitted: Stage = async function* (input) {
     // A change feed may be opened before its collection exists, so the collection's geo rules are looked up at the
     // first run.
     stage ??= filtering(run, (await within.fitFilter?.(plan)) ?? plan);
     yield* stage(input);
   };
+  let cost: number | undefined; // known once `filtering` has indexed the lists
+  const apply: DecodedStage["apply"] = (some, evaluation) =>
+    some.filter((document) => {
+      cost ??= costOf(plan.filter, plan.lists, plan.collation);
+      evaluation.spend(Math.ceil((cost * sizeOf(document)) / DECODED_BYTES_PER_STEP));
+      return plan.matches(document);
+    });
+  const passing = passingOn(call, fitted, { paths: pathsTestedBy(plan.filter), apply });
+  return (input) => {
+    const output = passing(input);
+    output.offerTo?.(DROP_UNMATCHED); // an offer of the next stage replaces this one
+    return output;
+  };
+}
+
+/** Takes a stored document of which a filter has left nothing. */
+const DROP_UNMATCHED: Offer = {
+  documents: { paths: [], prepare: (left) => left.length === 0, commit: () => undefined },
+  onlyDrops: true,
+};
+
+/** A condition takes about one step of an expression for so many bytes of a decoded document. */
+const DECODED_BYTES_PER_STEP = 64;
+
+/** `undefined` if the filter has a test whose work its values do not bound, or that depends on the collection. */
+function pathsTestedBy(node: FilterNode): Paths | undefined {
+  if (node.type === "not") return pathsTestedBy(node.filter);
+  if (node.type === "field") return isGeospatial(node.test) ? undefined : [node.path.split(".")];
+  if (!("filters" in node)) return undefined;
+  const parts = node.filters.map(pathsTestedBy);
+  return parts.every((part) => part !== undefined) ? parts.flat() : undefined;
+}
+
+function isGeospatial(part: FilterNode | ValueTest): boolean {
+  if ("filters" in part) return part.filters.some(isGeospatial);
+  if ("filter" in part) return isGeospatial(part.filter);
+  return "test" in part ? isGeospatial(part.test) : part.type === "geo";
 }
 
 export function planWithoutIndex(call: StageCall, filter: AnyDocument): QueryPlan {
@@ -103,7 +137,7 @@ export function planWithoutIndex(call: StageCall, filter: AnyDocument): QueryPla
 
 /** Keeps the documents that the filter of a plan matches. */
 export function filtering(run: PipelineRun, plan: QueryPlan): Stage {
-  const execution = new QueryExecution(plan, run.noSource, false);
+  const execution = new QueryExecution(plan, run.noSource);
   return async function* (input) {
     // An invalid geo shape or regular expression must raise its error even if the input is empty.
     if (plan.lists.length > 0) await execution.matching([]);
@@ -115,31 +149,23 @@ export function filtering(run: PipelineRun, plan: QueryPlan): Stage {
 }
 
 function reshape(call: StageCall): Stage {
-  const { name, operand, at, within, run } = call;
-  const place = at.slice(0, -name.length - 1);
-  const apply = compileReshape({ [name]: operand }, place, expressionOptions(within));
+  const { at, within, run } = call;
+  const { evaluate, keptPaths } = reshapingOf(call);
+  const { paths, steps } = call;
+  // The decoded members are a plain object, which would move a name such as "7" to the front.
+  const keepsOrder = keptPaths?.every(([name]) => !/^\d/u.test(name!)) === true;
+  const reader = paths && keepsOrder ? new PathReader([...paths, ...keptPaths]) : undefined;
   const change = (root: AnyDocument): Soon<StoredDocument> =>
-    run.encode(apply(root, within.scope), at);
-  const names = name === "$project" ? namesKeptBy(operand) : undefined;
-  return (input) => mapped(input, run, (document) => run.read(document, names, change));
-}
-
-/**
- * If a valid `$project` only includes fields and adds `$meta`, returns the members that have to be decoded for it.
- * Returns `undefined` for any other projection.
- */
-function namesKeptBy(projection: DocumentValue): MemberNames | undefined {
-  const names = new Set<string>();
-  for (const [path, value] of entriesIn(projection)) {
-    const isFlag = typeof value === "boolean" || isNumber(value);
-    const isKept = isFlag ? isTruthy(value) : entriesIn(value)[0]?.[0] === "$meta";
-    if (isFlag && !isKept && path === "_id") continue;
-    if (!isKept) return undefined;
-    // The decoded members are a plain object, which would move a name such as "7" to the front.
-    if (/^\d/u.test(path)) return undefined;
-    names.add(path.split(".", 1)[0]!);
-  }
-  return names.size === 0 ? undefined : new MemberNames(names.add("_id"));
+    run.encode(evaluate(new Evaluation(root, within.scope))!, at);
+  const apply: DecodedStage["apply"] = (some, evaluation) =>
+    some.map((document) => {
+      evaluation.root = document;
+      evaluation.spend(steps);
+      return evaluate(evaluation) as AnyDocument;
+    });
+  const stage: Stage = (input) =>
+    mapped(input, run, (document) => run.read(document, reader, change));
+  return passingOn(call, stage, { paths, apply });
 }
 
 export function cutting(skip: number, limit: number): Stage {
@@ -160,6 +186,8 @@ export interface Sorting {
   readonly keyOf: (document: StoredDocument) => Soon<SortKey>;
   /** How many of the first documents are wanted. */
   readonly limit?: number;
+  /** True if the keys are those of `sortKeyOf`. Documents beyond the limit can then be dropped in their pages. */
+  readonly isByFields?: boolean;
 }
 
 /** The documents in order, from the disk if they do not fit in memory. Equal ones keep their order. */
@@ -167,6 +195,8 @@ export async function* sorted(input: Stream, run: PipelineRun, sorting: Sorting)
   let sorter: ExternalSorter | undefined;
   const add = (document: StoredDocument, key: SortKey): Promise<void> | undefined =>
     (sorter ??= run.beginSort(sorting.sort, sorting.limit)).add(document, key);
+  if (sorting.isByFields === true && sorting.limit! < Infinity)
+    input.offerTo?.({ documents: droppingLate(sorting.sort, () => sorter), onlyDrops: true });
   try {
     await visitAll(input, run, (document) => {
       const key = sorting.keyOf(document);
@@ -185,7 +215,8 @@ export function sortedBy(call: StageCall, order: SortSpec): Stage {
       withScores(sortKeyOf(root as AnyDocument, order), order, document),
     );
   const limit = wantedBy(call.following);
-  return (input) => sorted(input, call.run, { sort: order, keyOf, limit });
+  return (input) =>
+    sorted(input, call.run, { sort: order, keyOf, limit, isByFields: !order.some(isByScore) });
 }
 
 function sort(call: StageCall): Stage {
@@ -221,69 +252,6 @@ export function sampleSize(call: StageCall): number {
     `the size is ${describe(size)}; give 1 or more`,
     isNumber(size) ? 28_747 : 28_746,
   );
-}
-
-/** The operand of `$unwind` in its long form. */
-export function unwindOptions(operand: DocumentValue): AnyDocument {
-  return isDocument(operand) ? operand : { path: operand };
-}
-
-function unwind(call: StageCall): Stage {
-  const members =
-    typeof call.operand === "string"
-      ? new Map([["path", call.operand]])
-      : call.members(["path"], ["includeArrayIndex", "preserveNullAndEmptyArrays"]);
-  const [path, index, preserves = false] = [
-    "path",
-    "includeArrayIndex",
-    "preserveNullAndEmptyArrays",
-  ].map((name) => members.get(name));
-  if (typeof path !== "string" || !path.startsWith("$"))
-    throw call.malformed(
-      'the path does not begin with $; write it as "$field"',
-      typeof path === "string" ? 28_818 : 28_808,
-    );
-  if (typeof preserves !== "boolean")
-    throw call.malformed("preserveNullAndEmptyArrays is no boolean; give true or false", 28_809);
-  const field = new EncodedPath(call.outputPath(path.slice(1), "the path"));
-  const indexField =
-    index === undefined
-      ? undefined
-      : new EncodedPath(call.outputPath(index, "includeArrayIndex", 28_810));
-  const indexed = ([data, position]: Unwound): Soon<StoredDocument> =>
-    indexField === undefined
-      ? { id: undefined, data }
-      : call.run.checked(indexField.setterFor(data)(encodeDocument(position)), call.at);
-  async function* elements(input: Stream): AsyncIterable<Iterable<Unwound>> {
-    for await (const some of input) yield unwound(some, field, preserves === true);
-  }
-  return (input) => mapped(elements(input), call.run, indexed);
-}
-
-/** A copy of a document in which one element replaces the array, and the index of that element. */
-type Unwound = readonly [document: Uint8Array, position: bigint | null];
-
-const NULL = encodeDocument(null);
-
-function* unwound(
-  some: readonly StoredDocument[],
-  field: EncodedPath,
-  preserves: boolean,
-): Iterable<Unwound> {
-  for (const stored of some) {
-    const document = wholeBytes(stored);
-    const carryingMeta = (each: Unwound): Unwound => withMeta(each, metaOf(stored));
-    const value = field.valueIn(document) ?? NULL;
-    if (!isEncodedArray(value)) {
-      if (preserves || compareBytes(value, NULL) !== 0) yield carryingMeta([document, null]);
-      continue;
-    }
-    const walk = new MemberWalk(value);
-    if (walk.count === 0 && preserves) yield carryingMeta([field.removedFrom(document), null]);
-    const withElement = field.setterFor(document);
-    for (let position = 0n; walk.find() === "found"; position++)
-      yield carryingMeta([withElement(value.subarray(walk.from, walk.to)), position]);
-  }
 }
 
 /** The values of `$$KEEP`, `$$PRUNE` and `$$DESCEND`. */

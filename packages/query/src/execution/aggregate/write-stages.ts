@@ -185,8 +185,7 @@ class Merge implements Writer {
         filter.size === 1 && filter.has("_id")
           ? planWithin({ ...call.within, collation: undefined }, { filter, limit: 1 })
           : planWithin(call.within, { filter, limit: 1, collation: { locale: "simple" } });
-      for await (const found of new QueryExecution(plan, target.source, false).found())
-        [stored] = found;
+      for await (const found of new QueryExecution(plan, target.source).found()) [stored] = found;
     }
     if (stored !== undefined) return this.#replacement(stored, result);
     if (this.#whenNotMatched === "fail")

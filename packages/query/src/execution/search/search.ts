@@ -39,19 +39,19 @@ import { type Results, contextOf, openAggregation } from "../aggregate/aggregate
 import type { PipelineRun } from "../aggregate/pipeline-run.ts";
 import { compilePipeline } from "../aggregate/pipeline.ts";
 import { RankedStage } from "../aggregate/ranked-stages.ts";
+import { keyBytes, keyOf } from "../../language/map-key.ts";
 import {
   type GivenStage,
   NO_INPUT,
   type PipelineContext,
   StageCall,
   type Stream,
-  keyBytes,
-  keyOf,
   mapped,
   planWithin,
   visitAll,
 } from "../aggregate/stage.ts";
-import { elementsAt, objectWith } from "../queries.ts";
+import { elementsAt } from "../distinct.ts";
+import { objectWith } from "../queries.ts";
 import { type Given, PLACE, SearchPlan, completionStage, stageOf } from "./search-plan.ts";
 
 /** The documents that `SearchAnswers` describes. */

@@ -9,7 +9,12 @@ import {
   writeUtf8Key,
   writeValueKey,
 } from "@kvs/codec";
-import { MISSING, numberAt, offsetOfPath, textStart } from "../../plans/byte-filter.ts";
+import {
+  MISSING,
+  numberAt,
+  offsetOfPath,
+  textStart,
+} from "../../language/stored/encoded-values.ts";
 import type { Index, IndexLayout } from "../index-kind.ts";
 import { invertFrom, writeFieldKey } from "../index-rows.ts";
 

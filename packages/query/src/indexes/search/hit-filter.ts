@@ -33,7 +33,7 @@ const VALUES_MAX = 1000;
  * Clauses that every document of the filter matches. Ranges are left out: a wide one takes longer to look up than ten
  * documents take to read.
  */
-export function clausesOf({ node, isCollated }: RankedFilter, { root, paths }: Mappings): Query[] {
+export function clausesOf({ node, collation }: RankedFilter, { root, paths }: Mappings): Query[] {
   const within = (part: FilterNode): Query[] => {
     if (part.type === "and") return part.filters.flatMap(within);
     // A dynamic mapping leaves some arrays out, and a filter takes digits for a position in an array.
@@ -42,7 +42,7 @@ export function clausesOf({ node, isCollated }: RankedFilter, { root, paths }: M
     const values = equalValues(part.test);
     // Null also stands for a missing field.
     const isHeld = (value: DocumentValue): boolean =>
-      value !== null && holds(mapping, value) && !(isCollated && typeof value === "string");
+      value !== null && holds(mapping, value) && !(collation && typeof value === "string");
     return values?.every(isHeld) === true ? [equalsQuery(part.path, mapping, values)] : [];
   };
   return within(node).slice(0, CLAUSES_MAX);

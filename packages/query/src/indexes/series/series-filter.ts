@@ -16,7 +16,7 @@ import type { Collation } from "../../language/collation/collation.ts";
 import { compileUnindexed } from "../../language/filter/compile-filter.ts";
 import type { ComparisonOperator, FilterNode } from "../../language/filter/filter-node.ts";
 import { AT_ONCE_WORK_MAX, costOf } from "../../language/filter/sliced-filter.ts";
-import { MAYBE, NO, YES } from "../../plans/byte-filter.ts";
+import { MAYBE, NO, YES } from "../../language/stored/stored-comparison.ts";
 import { comparisonOf } from "../../plans/expression-bounds.ts";
 import { conditionsOf } from "../../plans/field-bounds.ts";
 import type { LabelCondition } from "./directory-rows.ts";

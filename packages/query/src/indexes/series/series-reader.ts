@@ -18,7 +18,8 @@ import type { EntryBatch, KeyInterval } from "@kvs/txn";
 import { fieldsOf } from "../../language/filter/filter-node.ts";
 import { bytesOfAll } from "../../language/sort/sorted-runs.ts";
 import type { DocumentReader } from "../../plans/access-path.ts";
-import { type ByteTest, MAYBE, NO, YES, byteTestFor } from "../../plans/byte-filter.ts";
+import { MAYBE, NO, YES } from "../../language/stored/stored-comparison.ts";
+import { type StoredTest, storedTestFor } from "../../language/stored/stored-filter.ts";
 import { conditionsOf } from "../../plans/field-bounds.ts";
 import type { PlanReaderDependencies, Step } from "../../plans/plan-reader.ts";
 import type { PlannedQuery } from "../../plans/plan-search.ts";
@@ -63,8 +64,6 @@ export interface SeriesReaderDependencies extends PlanReaderDependencies {
 
 /** Rows of the first batch of a scan. A query with a limit mostly needs no more. */
 const FIRST_ROWS = 8;
-/** A longer point is tested in a way that can pause. */
-const BYTE_TEST_BYTES_MAX = 1024;
 
 type Steps = AsyncGenerator<Step, void, undefined>;
 
@@ -80,7 +79,7 @@ export class SeriesReader implements DocumentReader {
   readonly #deps: SeriesReaderDependencies;
   readonly #thresholds: Thresholds;
   readonly #steps: Steps;
-  readonly #test: ByteTest | undefined;
+  readonly #test: StoredTest | undefined;
   /** The top-level fields that the query reads; `undefined` for all. */
   readonly #fields: ReadonlySet<string> | undefined;
   #cutoff: Cutoff | undefined;
@@ -98,7 +97,7 @@ export class SeriesReader implements DocumentReader {
     this.#test =
       conditionsOf(query.filter).length === 0
         ? () => YES
-        : byteTestFor(query, deps.view.rows.shortcuts);
+        : storedTestFor(query, deps.view.rows.shortcuts, deps.sortSpace.budget);
     this.#fields = neededFields(query);
     const isLimited = order.isByTime && query.wanted <= CUTOFF_POINTS_MAX;
     // The sort is stable, so only a second field can make a match at the cutoff win.
@@ -339,7 +338,7 @@ export class SeriesReader implements DocumentReader {
         this.counted++;
       } else {
         this.#cutoff?.note(timeMs);
-        if (kept.length > 0 || sink?.(bytes, 0) !== true) kept.push(bytes);
+        if (kept.length > 0 || sink?.take?.(bytes, 0, bytes.length) !== true) kept.push(bytes);
       }
     }
     return this.#stepOf(kept, isDecided);
@@ -347,7 +346,7 @@ export class SeriesReader implements DocumentReader {
 
   #answerFor(point: Uint8Array, timeMs: number): number {
     if (this.#cutoff?.excludes(timeMs, timeMs) === true) return NO;
-    return point.length <= BYTE_TEST_BYTES_MAX ? (this.#test?.(point, 0) ?? MAYBE) : MAYBE;
+    return this.#test?.(point, 0, point.length) ?? MAYBE;
   }
 
   /** The appended points in the range of time and the named series, some at a time. */

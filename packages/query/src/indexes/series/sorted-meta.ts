@@ -38,8 +38,7 @@ export function planForSeries(plan: QueryPlan, series: Series): QueryPlan {
   if (!series.hasDirectory) return plan;
   const filter = sortedFilter(plan.filter, (path) => isInMeta(series, path));
   if (filter === plan.filter) return plan;
-  const { matches, lists } = compileUnindexed(filter, plan.collation, plan.scope);
-  return { ...plan, filter, matches, lists };
+  return { ...plan, filter, ...compileUnindexed(filter, plan.collation, plan.scope) };
 }
 
 function sortedFilter(node: FilterNode, isSorted: (path: string) => boolean): FilterNode {

@@ -11,10 +11,11 @@ import {
   encodeUtf8,
   encodedValueEnd,
 } from "@kvs/codec";
+import type { Collation } from "../../language/collation/collation.ts";
 import type { DocumentPath } from "../../language/document-path.ts";
 import type { FilterNode } from "../../language/filter/filter-node.ts";
-import { type ByteTest, compileByteFilter } from "../../plans/byte-filter.ts";
-import { memberAt } from "./vector-reader.ts";
+import { memberAt } from "../../language/stored/encoded-values.ts";
+import { type StoredTest, compileStoredFilter } from "../../language/stored/stored-filter.ts";
 
 /** Longer values are not stored: they would crowd the vectors out of the cache. The search then reads the document. */
 const VALUES_BYTES_MAX = 512;
@@ -46,10 +47,10 @@ export class FilterValues {
   }
 
   /** A test of stored values that answers `NO` only for documents which the filter rejects. */
-  testFor(filter: FilterNode, isCollated: boolean): ByteTest | undefined {
+  testFor(filter: FilterNode, collation: Collation | undefined): StoredTest | undefined {
     const filters = conjunctsOf(filter).filter((node) => this.#covers(node));
     if (filters.length === 0) return undefined;
-    return compileByteFilter({ type: "and", filters }, isCollated);
+    return compileStoredFilter({ filter: { type: "and", filters }, collation });
   }
 
   /** @returns Whether it fits. */

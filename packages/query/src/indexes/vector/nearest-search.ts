@@ -18,7 +18,8 @@
 import { compareBytes, encodeValueKey } from "@kvs/codec";
 import type { QuantizedQuery } from "@kvs/vector";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
-import { type ByteTest, NO } from "../../plans/byte-filter.ts";
+import { NO } from "../../language/stored/stored-comparison.ts";
+import { type StoredTest } from "../../language/stored/stored-filter.ts";
 import { idOf } from "../../rows/document-id.ts";
 import type { PackedView } from "../packed/packed-view.ts";
 import type { RankedContext, RankedFilter } from "../ranked-search.ts";
@@ -90,7 +91,7 @@ export class NearestSearch {
   #firstBorrowed = 0;
   /** The negated upper bounds of the `limit` nearest candidates. Absent if candidates may be rejected. */
   #upperBounds: MinHeap | undefined;
-  #storedTest: ByteTest | undefined;
+  #storedTest: StoredTest | undefined;
   #rejectedCount = 0;
   #documentCount = 0;
 
@@ -119,7 +120,7 @@ export class NearestSearch {
       await this.#searchLists(Infinity);
       return;
     }
-    this.#storedTest = index.settings.filterValues.testFor(filter.node, filter.isCollated);
+    this.#storedTest = index.settings.filterValues.testFor(filter.node, filter.collation);
     const rows = await filter.estimateRows();
     // For each match, the lists have so many vectors that do not match.
     const rejections = (this.#query.limit * this.#layout.vectorCount) / Math.max(rows, 1);
@@ -265,10 +266,9 @@ export class NearestSearch {
     const labels = list.labels!;
     if (--list.candidateCount === 0) list.labels = undefined;
     const valuesAt = labels.startOf(2 * at + 1);
+    const valuesEnd = labels.startOf(2 * at + 2);
     const isRejected =
-      (this.#storedTest !== undefined &&
-        valuesAt < labels.startOf(2 * at + 2) &&
-        this.#storedTest(labels.bytes, valuesAt) === NO) ||
+      (valuesAt < valuesEnd && this.#storedTest?.(labels.bytes, valuesAt, valuesEnd) === NO) ||
       this.#isOutdated(listCount, labels, at);
     if (!isRejected) return this.#readCandidate(labels.idKeyAt(at).slice(), listCount);
     this.#rejectedCount++;

@@ -11,14 +11,13 @@ import {
   WIDTH_OF,
   decodeExactAt,
   encodeUtf8,
-  encodedValueEnd,
-  hasBytesAt,
   readLength,
   tokenEnd,
 } from "@kvs/codec";
 import { isNumber, toDouble } from "../../language/expression/arithmetic.ts";
 import { VECTOR_SUBTYPE, VectorType } from "../../language/expression/vectors.ts";
 import { showValue } from "../../language/show-value.ts";
+import { memberAt } from "../../language/stored/encoded-values.ts";
 import type { VectorField } from "./vector-definition.ts";
 
 /** The square of a longer vector, and so its distances, would not fit a float of 32 bits. */
@@ -152,18 +151,6 @@ function elementCountOf(bytes: Uint8Array): number | undefined {
   if (unusedBits !== 0) return undefined;
   if (type === VectorType.INT8) return size;
   return type === VectorType.FLOAT32 && size % 4 === 0 ? size / 4 : undefined;
-}
-
-/** Where the value of a member of the object at `from` begins; -1 if there is none. Unlike `MemberWalk`, it does not pass over that value. */
-export function memberAt(bytes: Uint8Array, from: number, name: Uint8Array): number {
-  let at = tokenEnd(bytes, from);
-  for (let left = readLength(bytes, from); left > 0; left--) {
-    const valueAt = tokenEnd(bytes, at);
-    if (readLength(bytes, at) === name.length && hasBytesAt(bytes, valueAt - name.length, name))
-      return valueAt;
-    at = encodedValueEnd(bytes, valueAt);
-  }
-  return -1;
 }
 
 /** `undefined` for an array, an object or a long value. */

@@ -74,9 +74,10 @@ function dated(
     );
     call.compiler.addSteps(DATE_STEPS);
     return (run) => {
-      const given = new Map(named.map(([name, argument]) => [name, argument(run)]));
+      const given = new Map<string, Value>();
+      for (const [name, argument] of named) given.set(name, argument(run));
       if (given.get("unit") !== "week") for (const name of weekly) given.delete(name);
-      if ([...given.values()].some(isNullish)) return null;
+      for (const value of given.values()) if (isNullish(value)) return null;
       return apply(
         given,
         given.has("timezone") ? zoneOf(given.get("timezone"), call, run) : UTC,

@@ -49,7 +49,9 @@ const WRITERS: Readonly<Record<string, Writer>> = {
 /** The first specifier of a format that is unknown. */
 export function unknownSpecifier(format: string, use: "write" | "read"): string | undefined {
   const known = use === "write" ? WRITERS : READERS;
-  return format.match(/%.?/gs)?.find((specifier) => !Object.hasOwn(known, specifier.slice(1)));
+  for (let at = format.indexOf("%"); at >= 0; at = format.indexOf("%", at + 2))
+    if (!Object.hasOwn(known, format.charAt(at + 1))) return format.slice(at, at + 2);
+  return undefined;
 }
 
 /**
@@ -58,17 +60,20 @@ export function unknownSpecifier(format: string, use: "write" | "read"): string 
  */
 export function formatDate(utcMs: number, format: string, offsetMs: number): string | undefined {
   const local = toDate(utcMs + offsetMs);
-  let isWritten = true;
-  const text = format.replaceAll(/%(.)/g, (_, letter: string) => {
-    const part = WRITERS[letter]!(local, offsetMs);
-    isWritten &&= part !== undefined;
-    return part ?? "";
-  });
-  return isWritten ? text : undefined;
+  let text = "";
+  let from = 0;
+  for (let at = format.indexOf("%"); at >= 0; at = format.indexOf("%", from)) {
+    const part = WRITERS[format.charAt(at + 1)]!(local, offsetMs);
+    if (part === undefined) return undefined;
+    text += format.slice(from, at) + part;
+    from = at + 2;
+  }
+  return text + format.slice(from);
 }
 
 function padded(value: number, digits: number): string {
-  return String(value).padStart(digits, "0");
+  const text = String(value);
+  return text.length >= digits ? text : "0000".slice(text.length, digits) + text;
 }
 
 function fourDigits(year: number): string | undefined {

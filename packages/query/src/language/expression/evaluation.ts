@@ -49,7 +49,8 @@ const STEP_ELEMENTS = 4;
 export const DECIMAL_STEPS = 128;
 
 export class Evaluation {
-  readonly root: DocumentValue;
+  /** The document. A `DocumentSink` changes it, so that several documents share one limit of work. */
+  root: DocumentValue;
   readonly scope: ExpressionScope;
   /** The values of the variables that the expression binds, by the numbers that the compiler gave them. */
   readonly slots: Value[] = [];

@@ -2,11 +2,12 @@
 import {
   DOCUMENT_DEPTH_MAX,
   Decimal128,
+  DocumentBuilder,
+  type DocumentObject,
   type DocumentValue,
   MinKey,
   compareStrings,
   compareValues,
-  documentOf,
   entriesOf,
   isDocument,
   memberOf,
@@ -65,6 +66,16 @@ export class ExpressionCompiler implements Compiler {
   /** The top-level members that the expressions so far read. */
   get fields(): ReadonlySet<string> | "all" {
     return this.#fields;
+  }
+
+  /** The paths that the expressions so far read; `undefined` if one reads the whole document. */
+  get paths(): (readonly string[])[] | undefined {
+    return this.#fields === "all" ? undefined : [...this.#paths.values()];
+  }
+
+  /** What one evaluation of all expressions so far costs on small values. */
+  get steps(): number {
+    return this.#steps;
   }
 
   /** @param expression A part of what `readExpression` gave, which bounds the recursion. */
@@ -159,12 +170,13 @@ export class ExpressionCompiler implements Compiler {
     });
     this.#steps += 2 * members.length;
     return (run) => {
-      const present: [string, DocumentValue][] = [];
-      for (const [name, member] of members) {
-        const value = member(run);
-        if (value !== undefined) present.push([name, value]);
+      const builder = new DocumentBuilder();
+      for (let position = 0; position < members.length; position++) {
+        const member = members[position]!;
+        const value = member[1](run);
+        if (value !== undefined) builder.add(member[0], value);
       }
-      return documentOf(present);
+      return builder.document;
     };
   }
 
@@ -192,7 +204,9 @@ export class ExpressionCompiler implements Compiler {
   }
 
   #field(names: readonly string[]): Evaluator {
-    const evaluator: Evaluator = (run) => follow(run.root, names, 0, run);
+    const evaluator: Evaluator = names.some((name) => name in Object.prototype)
+      ? (run) => follow(run.root, names, 0, run)
+      : (run) => followUninherited(run.root, names, run);
     if (names.length === 0) this.#fields = "all";
     else if (this.#fields !== "all") this.#fields.add(names[0]!);
     if (names.length > 0) this.#paths.set(evaluator, names);
@@ -239,6 +253,16 @@ function follow(start: Value, names: readonly string[], from: number, run: Evalu
     if (isArray(value)) return followInElements(value, names, at, run);
     if (value === undefined || !isDocument(value)) return undefined;
     value = memberOf(value, names[at]!);
+  }
+  return value;
+}
+
+/** As `follow`, for names that no object inherits, so that plain objects can be read directly. */
+function followUninherited(start: Value, names: readonly string[], run: Evaluation): Value {
+  let value = start;
+  for (let at = 0; at < names.length; at++) {
+    if (value?.constructor !== Object) return follow(value, names, at, run);
+    value = (value as DocumentObject)[names[at]!];
   }
   return value;
 }

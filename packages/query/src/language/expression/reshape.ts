@@ -1,6 +1,7 @@
 /** The stages of a pipeline that turn one document into another. */
-import { type DocumentValue, documentOf, entriesOf, isDocument } from "@kvs/codec";
+import { DocumentBuilder, type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
 import { closestName, quote } from "@kvs/env";
+import { NO_MEMBER } from "../stored/path-reader.ts";
 import { isNumber } from "./arithmetic.ts";
 import {
   Evaluation,
@@ -56,13 +57,25 @@ export function compileReshape(
       40_324,
     );
   }
-  const evaluate = compile(
+  const { evaluate } = compile(
     new Call(name, operand, `${at}.${name}`, new ExpressionCompiler(options)),
   );
   return (document, scope) => evaluate(new Evaluation(document, scope))!;
 }
 
-const STAGES: ReadonlyMap<string, (call: Call) => Evaluator> = new Map([
+/** A compiled stage. */
+export interface Reshaping {
+  readonly evaluate: Evaluator;
+  /** The paths that it copies from the old document; `undefined` if it copies all that it does not name. */
+  readonly keptPaths: (readonly string[])[] | undefined;
+}
+
+/** As `compileReshape`, for a call that names one of these stages. */
+export function reshapingOf(call: Call): Reshaping {
+  return STAGES.get(call.name)!(call);
+}
+
+const STAGES: ReadonlyMap<string, (call: Call) => Reshaping> = new Map([
   ["$set", addFields],
   ["$addFields", addFields],
   ["$unset", unset],
@@ -84,7 +97,7 @@ class Shape {
 /** What becomes of the members that a stage does not name. */
 type Others = "kept" | "dropped";
 
-function addFields(call: Call): Evaluator {
+function addFields(call: Call): Reshaping {
   const shape = new Shape();
   for (const { names, value, at } of leavesOf(call, call.operand, [])) {
     add(shape, names, call.compiler.bind([], value, at), call);
@@ -92,7 +105,7 @@ function addFields(call: Call): Evaluator {
   return applying(shape, "kept");
 }
 
-function unset(call: Call): Evaluator {
+function unset(call: Call): Reshaping {
   const paths = isArray(call.operand) ? call.operand : [call.operand];
   if (paths.length === 0 || !paths.every((path) => typeof path === "string")) {
     throw call.malformed(
@@ -105,7 +118,7 @@ function unset(call: Call): Evaluator {
   return applying(shape, "kept");
 }
 
-function project(call: Call): Evaluator {
+function project(call: Call): Reshaping {
   const shape = new Shape();
   const kinds = new Set<Others>();
   for (const { names, value, at } of leavesOf(call, call.operand, [])) {
@@ -153,12 +166,13 @@ function isMeta(value: DocumentValue): boolean {
   return isDocument(value) && entriesOf(value)[0]?.[0] === "$meta";
 }
 
-function replaceRoot(call: Call, root: Evaluator): Evaluator {
-  return (run) => {
+function replaceRoot(call: Call, root: Evaluator): Reshaping {
+  const evaluate: Evaluator = (run) => {
     const value = root(run);
     if (value === undefined || !isDocument(value)) throw call.needs("an object", value, 40_228);
     return run.weigh(value);
   };
+  return { evaluate, keptPaths: [] };
 }
 
 interface Leaf {
@@ -226,8 +240,19 @@ function overlap({ name, at }: Call, names: readonly string[], isOuter: boolean)
   );
 }
 
-function applying(shape: Shape, others: Others): Evaluator {
-  return (run) => applyToValue(shape, others, run.root, run);
+function applying(shape: Shape, others: Others): Reshaping {
+  return {
+    evaluate: (run) => applyToValue(shape, others, run.root, run),
+    keptPaths: others === "kept" ? undefined : includedPaths(shape),
+  };
+}
+
+/** A nested shape depends on the arrays and objects at its path, even if it includes none of their members. */
+function includedPaths(shape: Shape): string[][] {
+  return [...shape.members].flatMap(([name, rule]) => {
+    if (!(rule instanceof Shape)) return rule === true ? [[name]] : [];
+    return [[NO_MEMBER], ...includedPaths(rule)].map((rest) => [name].concat(rest));
+  });
 }
 
 /** Recursion ends: the depth of documents is bounded, and so is that of the results of earlier stages. */
@@ -263,7 +288,7 @@ function applyToMembers(
       members.set(name, applyToValue(rule, others, members.get(name), run));
     else if (typeof rule === "function") members.set(name, run.weigh(rule(run)));
   }
-  return documentOf(
-    [...members].filter((entry): entry is [string, DocumentValue] => entry[1] !== undefined),
-  );
+  const builder = new DocumentBuilder();
+  for (const [name, value] of members) if (value !== undefined) builder.add(name, value);
+  return builder.document;
 }

@@ -48,6 +48,8 @@ export interface UnindexedFilter {
   readonly matches: DocumentQuestion;
   /** Those of `$in` and `$nin`, a list of one for each other regular expression, and large regions. */
   readonly lists: Preparation[];
+  /** The list of each `$in` and regular expression, which `compileStoredFilter` shares. */
+  readonly memberships: ReadonlyMap<ValueTest, Membership>;
 }
 
 /** As `compileFilter`, and leaves the indexing of lists to the caller, who may take several turns for it. */
@@ -57,7 +59,9 @@ export function compileUnindexed(
   scope: ExpressionScope = TIMELESS,
 ): UnindexedFilter {
   const lists: Preparation[] = [];
-  return { matches: compileNode(node, { lists, collation, scope }), lists };
+  const memberships = new Map<ValueTest, Membership>();
+  const matches = compileNode(node, { lists, memberships, collation, scope });
+  return { matches, lists, memberships };
 }
 
 /** The scope of a filter that must always give the same answer, such as that of a partial index. */
@@ -71,6 +75,7 @@ export const TIMELESS: ExpressionScope = {
 export interface Compilation {
   /** Takes the lists that are still to be indexed. */
   readonly lists: Preparation[];
+  readonly memberships?: Map<ValueTest, Membership>;
   readonly collation: Collation | undefined;
   readonly scope: ExpressionScope;
 }
@@ -120,14 +125,11 @@ export function compileTest(test: ValueTest, within: Compilation): ValueQuestion
   switch (test.type) {
     case "compare":
       return compileComparison(test, collation);
-    case "in": {
-      const list = new Membership(test, collation);
-      lists.push(list);
-      return list.has;
-    }
+    case "in":
+      return addMembership(test, new Membership(test, collation), within).has;
     case "regex": {
-      const list = new Membership({ type: "in", values: [], expressions: [test] });
-      lists.push(list);
+      const only = new Membership({ type: "in", values: [], expressions: [test] });
+      const list = addMembership(test, only, within);
       return (value) =>
         typeof value === "string"
           ? list.expressions[0]!.test(value)
@@ -154,6 +156,13 @@ export function compileTest(test: ValueTest, within: Compilation): ValueQuestion
     default:
       return unreachable(test, "kind of test");
   }
+}
+
+/** Adds the list of a test to those of its filter, and returns it. */
+function addMembership(test: ValueTest, list: Membership, within: Compilation): Membership {
+  within.lists.push(list);
+  within.memberships?.set(test, list);
+  return list;
 }
 
 function elemMatchValues(question: ValueQuestion): ValueQuestion {

@@ -1,5 +1,12 @@
-import { ByteSlabs, type DocumentValue, ListedObject, type Turns, chunksOf } from "@kvs/codec";
-import { type Environment, type KvsError, ManyFields } from "@kvs/env";
+import {
+  ByteSlabs,
+  type DocumentValue,
+  ListedObject,
+  type Turns,
+  chunksOf,
+  isDate,
+} from "@kvs/codec";
+import { type Environment, type KvsError, ManyFields, type TurnBudget } from "@kvs/env";
 import { type MemoryLimits, type OwnedQuota } from "@kvs/protocol";
 import { type TemporaryFile } from "@kvs/txn";
 import { DecodingMemory } from "../decoding-memory.ts";
@@ -7,7 +14,7 @@ import { queryError } from "../query-error.ts";
 import { CountedMemory, type QueryMemory } from "../query-memory.ts";
 import { type SortPlace, placeComparator } from "./document-sorter.ts";
 import { RUN_ITEMS, sortInTurns } from "./sort-in-turns.ts";
-import { type SortKey } from "./sort-key.ts";
+import { type SortKey, compareSortKeys } from "./sort-key.ts";
 import { type SortSpec } from "./sort-spec.ts";
 import {
   type EntrySource,
@@ -19,7 +26,6 @@ import {
 } from "./sorted-runs.ts";
 import { type Comparator, TopK } from "./top-k.ts";
 import { type FilterMemory } from "../filter-memory.ts";
-import { metaOf, withMeta } from "../document-meta.ts";
 
 /** What sorts may use. */
 export interface SortSpace {
@@ -29,6 +35,8 @@ export interface SortSpace {
   readonly decoding?: DecodingMemory | undefined;
   /** Bounds compiled filters; absent where the process has no limit of memory. */
   readonly filters?: FilterMemory | undefined;
+  /** Tells work that cannot pause when the turn is spent. */
+  readonly budget?: TurnBudget | undefined;
   /** Where what has no room in memory goes; without it, a larger sort is refused. */
   readonly temporaryFile: (() => Promise<TemporaryFile>) | undefined;
   /** Gives back what a walk holds that was left in its middle, without a word. */
@@ -75,9 +83,6 @@ const RUNS_MAX = 128;
  */
 const ENTRY_BYTES = 360;
 
-/** What a small document takes decoded, for each byte of it encoded. */
-const DECODED_RATIO = 10;
-
 export interface ExternalSorterOptions {
   readonly sort: SortSpec;
   readonly skip: number;
@@ -115,6 +120,8 @@ export class ExternalSorter extends ManyFields {
   readonly #stepBytes: number;
   readonly #slabs = new ByteSlabs();
   #first: TopK<HeldEntry> | undefined;
+  /** The latest entries of `#first`, whose documents all lie in one buffer of their source. */
+  readonly #uncopied: HeldEntry[] = [];
   #all: HeldEntry[] = [];
   #runs: SortedRuns | undefined;
   /** Whatever comes after it is not among those that are asked for. */
@@ -144,6 +151,17 @@ export class ExternalSorter extends ManyFields {
     this.#takenBytes = this.#stepBytes;
   }
 
+  /** Whether it holds as many documents as are asked for, so that `isTooLate` may be true. */
+  get isFull(): boolean {
+    return (this.#first?.last ?? this.#cutoff) !== undefined;
+  }
+
+  /** Whether a document with this key would not be among those that are asked for. */
+  isTooLate(key: SortKey): boolean {
+    const last = this.#first?.last ?? this.#cutoff;
+    return last !== undefined && compareSortKeys(key, last.key, this.#options.sort) >= 0;
+  }
+
   /**
    * Takes one document; its bytes stay as they are.
    *
@@ -151,21 +169,27 @@ export class ExternalSorter extends ManyFields {
    * @throws {KvsError} `QUERY_SORT_TOO_LARGE`; errors of the disk.
    */
   add(document: StoredDocument, key: SortKey): Promise<void> | undefined {
-    const decodedBytes = document.whole === undefined ? 0 : document.data.length * DECODED_RATIO;
     const keyBytes = sizeOf(key);
     this.#keyBytes = Math.max(this.#keyBytes, keyBytes);
-    const bytes = document.data.length + decodedBytes + ENTRY_BYTES + keyBytes;
-    const entry = { key, first: key[0], sequence: this.#sequence++, document, bytes };
+    const bytes = document.data.length + ENTRY_BYTES + keyBytes;
+    const entry = {
+      key,
+      first: key[0],
+      sequence: this.#sequence++,
+      document,
+      bytes,
+      isDropped: false,
+    };
     if (this.#cutoff !== undefined && this.#compare(entry, this.#cutoff) > 0) return undefined;
     if (this.#first === undefined) {
       if (this.#options.isSelective) entry.document = this.#copyOf(document);
       this.#all.push(entry);
     } else {
       const last = this.#first.push(entry);
-      if (last !== entry) entry.document = { id: document.id, data: document.data.slice() };
+      if (last !== undefined) last.isDropped = true;
+      if (last !== entry) this.#copyLater(entry);
       this.#heldBytes -= last?.bytes ?? 0;
     }
-    withMeta(entry.document, metaOf(document));
     this.#heldBytes += bytes;
     return this.#reserveMemory() ? undefined : this.#spill();
   }
@@ -207,6 +231,7 @@ export class ExternalSorter extends ManyFields {
   async close(): Promise<void> {
     this.#all = [];
     this.#first = undefined;
+    this.#uncopied.length = 0;
     this.#options.space.memory.give(this.#takenBytes);
     this.#takenBytes = 0;
     this.#chargeFile(0);
@@ -223,6 +248,25 @@ export class ExternalSorter extends ManyFields {
 
   #copyOf(document: StoredDocument): StoredDocument {
     return { ...document, data: this.#slabs.copy(document.data, 0, document.data.length) };
+  }
+
+  /**
+   * A kept document must not hold on to the memory of its neighbors. It is copied once the documents come from other
+   * memory, because most are dropped before that if they arrive in the opposite order, as the newest of a collection do.
+   */
+  #copyLater(entry: HeldEntry): void {
+    const first = this.#uncopied[0]?.document.data.buffer;
+    if (first !== entry.document.data.buffer || this.#uncopied.length >= UNCOPIED_MAX)
+      this.#copyKept();
+    this.#uncopied.push(entry);
+  }
+
+  #copyKept(): void {
+    for (const entry of this.#uncopied) {
+      const { document } = entry;
+      if (!entry.isDropped) entry.document = { ...document, data: document.data.slice() };
+    }
+    this.#uncopied.length = 0;
   }
 
   #reserveMemory(): boolean {
@@ -303,6 +347,7 @@ export class ExternalSorter extends ManyFields {
   }
 
   async #takeSorted(): Promise<SortEntry[]> {
+    this.#copyKept();
     const held = this.#first?.toArray() ?? this.#all;
     this.#all = [];
     this.#first = this.#newFirst();
@@ -319,8 +364,14 @@ const BATCH_DOCUMENTS = 256;
 const BATCH_BYTES: number = 256 << 10;
 
 interface HeldEntry extends SortEntry {
+  document: StoredDocument;
   readonly bytes: number;
+  /** True once a sort with a limit has given it up for an earlier one. */
+  isDropped: boolean;
 }
+
+/** Dropped entries are not counted as memory, so few of them may wait. */
+const UNCOPIED_MAX = 512;
 
 /** About what a value takes on the heap, numbers and short texts left out: they are in `ENTRY_BYTES`. */
 export function sizeOf(value: DocumentValue | SortKey): number {
@@ -328,6 +379,7 @@ export function sizeOf(value: DocumentValue | SortKey): number {
   if (typeof value !== "object" || value === null) return 0;
   if (value instanceof Uint8Array) return 100 + value.length;
   if (Array.isArray(value)) return 56 + sizeOfAll(value);
+  if (isDate(value)) return 56;
   const lists = ListedObject.listsOf(value);
   if (lists !== undefined)
     return 64 * lists.names.length + sizeOfAll(lists.names) + sizeOfAll(lists.values);

@@ -10,7 +10,7 @@ import { type Soon } from "@kvs/env";
 import { type Collation, collate } from "../collation/collation.ts";
 import { indexOfName, readMember } from "../document-path.ts";
 import { ElementStack, PAUSE_WORK } from "../element-stack.ts";
-import { isArray, isObject } from "../filter/value-kind.ts";
+import { isArray, isDate, isObject } from "../filter/value-kind.ts";
 import { queryError } from "../query-error.ts";
 import { type SortSpec } from "./sort-spec.ts";
 
@@ -93,6 +93,7 @@ export function compareSortValues(
     if (left === right) return 0;
   }
   if (typeof left === "string" && typeof right === "string") return compareStrings(left, right);
+  if (isDate(left) && isDate(right)) return left.getTime() - right.getTime();
   if (left === undefined || right === undefined) {
     return besideEmptyArray(left) - besideEmptyArray(right);
   }

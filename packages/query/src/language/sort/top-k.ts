@@ -31,6 +31,11 @@ export class TopK<T> {
     return this.#heap.length;
   }
 
+  /** The last of the kept items, once there are `count` of them. */
+  get last(): T | undefined {
+    return this.#heap.length === this.#count ? this.#heap[0] : undefined;
+  }
+
   /** Offers an item. @returns What is not among the first: `item`, an earlier one, or nothing. */
   push(item: T): T | undefined {
     const heap = this.#heap;

@@ -1,4 +1,4 @@
-import { type RegexTest } from "../language/filter/filter-node.ts";
+import { type RegexTest } from "./filter-node.ts";
 
 /** An anchor, then characters that stand for themselves. */
 const LITERAL = /^(?:\^|\\A)((?:[^\\^$.|?*+()[\]{}]|\\[ -/:-@[-`{-~])*)(.{0,2})/su;

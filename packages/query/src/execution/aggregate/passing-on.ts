@@ -1,0 +1,46 @@
+import { type AnyDocument } from "@kvs/codec";
+import { type Evaluation } from "../../language/expression/evaluation.ts";
+import { type DocumentSink } from "../../language/stored/document-sink.ts";
+import { type Paths } from "../../language/stored/path-reader.ts";
+import { type Stage, type StageCall } from "./stage.ts";
+
+/** What a stage does to decoded documents, which have only the paths that the pipeline reads. */
+export interface DecodedStage {
+  /** The paths that the stage itself reads. `undefined` if it needs whole documents. */
+  readonly paths: Paths | undefined;
+  /** Returns the output for these documents, without changing them. It pays for its work through `run`. */
+  readonly apply: (documents: readonly AnyDocument[], run: Evaluation) => readonly AnyDocument[];
+}
+
+/**
+ * Lets a stage pass the offer of a later stage on to its own input. Documents then go from their
+ * pages through all these stages to the stage that groups or drops them, and none is encoded on the way.
+ */
+export function passingOn(call: StageCall, stage: Stage, { paths, apply }: DecodedStage): Stage {
+  if (paths === undefined) return stage;
+  const before = (next: DocumentSink): DocumentSink => {
+    let count = 0;
+    return {
+      paths: [...paths, ...next.paths],
+      prepare(documents, run) {
+        const output = apply(documents, run);
+        count = output.length;
+        return next.prepare(output, run);
+      },
+      commit() {
+        call.report.documentsReturned += count;
+        next.commit();
+      },
+    };
+  };
+  return (input) => {
+    const output = stage(input);
+    const { offerTo } = input;
+    if (offerTo === undefined) return output;
+    return {
+      [Symbol.asyncIterator]: () => output[Symbol.asyncIterator](),
+      offerTo: ({ documents, onlyDrops }) =>
+        documents && offerTo({ documents: before(documents), onlyDrops }),
+    };
+  };
+}

@@ -1,0 +1,72 @@
+import { type AnyDocument } from "@kvs/codec";
+import { type TurnBudget } from "@kvs/env";
+import { type Evaluation, type ExpressionScope } from "../expression/evaluation.ts";
+import { type ExternalSorter, sizeOf } from "../sort/external-sorter.ts";
+import { sortKeyOf } from "../sort/sort-key.ts";
+import { type SortSpec } from "../sort/sort-spec.ts";
+import { PathReader, type Paths } from "./path-reader.ts";
+import { TrialEvaluation, WorkLimit } from "./work-limit.ts";
+
+/**
+ * Consumes the matches of a query while they are read, so that they are never copied or encoded.
+ * It may decline any document, which then reaches it as an ordinary result of the query.
+ *
+ * A stage that changes documents passes them on to the sink of the next stage. One stored document
+ * may become several on the way, and all of them are taken or none.
+ */
+export interface DocumentSink {
+  /** The documents that it is given may lack everything else. */
+  readonly paths: Paths;
+  /**
+   * Does all that may fail or decline, and has no effect. Expressions use `run`, after setting its
+   * `root`. An error declines too.
+   *
+   * @param documents They must not be changed.
+   */
+  prepare(documents: readonly AnyDocument[], run: Evaluation): boolean;
+  /** Takes the documents that `prepare` has just accepted. */
+  commit(): void;
+}
+
+/** Returns a function that offers the stored document in [from, to) to a sink, and returns whether it was taken. */
+export function feeding(
+  sink: DocumentSink,
+  scope: ExpressionScope,
+  budget: TurnBudget | undefined,
+): (bytes: Uint8Array, from: number, to: number) => boolean {
+  const work = new WorkLimit(budget);
+  const reader = new PathReader(sink.paths);
+  const run = new TrialEvaluation(scope, work);
+  const only: AnyDocument[] = [{}];
+  return (bytes, from, to) => {
+    if (run.hasFailed || !work.begin() || !work.spendOnWalk(to - from)) return false;
+    const document = reader.readInPlace(bytes, from, to);
+    if (!work.spend(reader.decodedBytes) || document === undefined) return false;
+    only[0] = document;
+    try {
+      if (!sink.prepare(only, run)) return false;
+    } catch (error) {
+      run.noteError(error);
+      return false;
+    }
+    sink.commit();
+    return true;
+  };
+}
+
+/** A sink that takes the documents which a sort with a limit would drop. */
+export function droppingLate(
+  sort: SortSpec,
+  sorter: () => ExternalSorter | undefined,
+): DocumentSink {
+  return {
+    paths: sort.map(({ path }) => path.names),
+    prepare: (documents, run) =>
+      documents.every((document) => {
+        // `$unwind` may have made many copies, and a collation key takes much longer than decoding its string.
+        if (documents.length > 1 || sort[0]!.collation !== undefined) run.spend(sizeOf(document));
+        return sorter()?.isTooLate(sortKeyOf(document, sort)) === true;
+      }),
+    commit: () => undefined,
+  };
+}

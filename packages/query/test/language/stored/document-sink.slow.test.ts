@@ -1,0 +1,186 @@
+/** Compares queries that evaluate stored bytes with the same queries on decoded documents. */
+import { Decimal128, Double, ObjectId } from "@kvs/codec";
+import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
+import { ExecutorCollection, hostedExecutor } from "@kvs/protocol";
+import { InstantWorld } from "@kvs/sim";
+import { expect, test, vi } from "vitest";
+import { repeats, seeds } from "../../../../../tools/toolchain/seeds.ts";
+import { PipelineRun } from "../../../src/execution/aggregate/pipeline-run.ts";
+import { openDatabase } from "../../../src/index.ts";
+import { ExternalSorter } from "../../../src/language/sort/external-sorter.ts";
+import { newStorage } from "../../fixture.ts";
+
+type Things = ExecutorCollection<object, unknown>;
+
+const EXACT = { exact: true };
+/** Some are equal although their bytes differ. */
+const SCALARS: readonly unknown[] = [
+  [undefined, null, 0, -0, 1, 1n, 2, new Double(1), Decimal128.fromString("1.0"), 0.5, Number.NaN],
+  ["", "\0", "a", "A", "ab", true, new Date(5), new ObjectId(new Uint8Array(12))],
+].flat();
+const PATHS = ["a", "b", "a.x", "a.y", "b.x", "a.x.y", "a.0", "a.0.x", "_id", "constructor", "7"];
+
+function drawValue(random: Random, depth: number): unknown {
+  if (depth === 0 || random.chance(0.4)) return pick(random, SCALARS);
+  const inner = (): unknown => drawValue(random, depth - 1);
+  if (random.chance(0.5)) return Array.from({ length: random.below(4) }, () => inner() ?? null);
+  const names = random.chance(0.2) ? ["y", "0", "x"] : ["x", "y"];
+  return new Map(
+    names.map((name) => [name, inner()] as const).filter(([, each]) => each !== undefined),
+  );
+}
+
+function drawDocuments(random: Random): object[] {
+  return Array.from({ length: 150 }, (_, n) => ({
+    _id: random.chance(0.05) ? `id ${n}` : n,
+    a: drawValue(random, 3),
+    padding: "x".repeat(random.chance(0.03) ? pick(random, [1500, 40_000]) : 100),
+    b: drawValue(random, 2),
+    ...(random.chance(0.1) && { constructor: 1, 7: drawValue(random, 1) }),
+  }));
+}
+
+function drawFilter(random: Random): object {
+  const path = (): string => pick(random, PATHS);
+  const value = (): unknown => drawValue(random, 1) ?? null;
+  return pick<() => object>(random, [
+    () => ({ [path()]: { [pick(random, ["$eq", "$ne", "$gt", "$lte"])]: value() } }),
+    () => ({ [path()]: { $exists: random.chance(0.5) } }),
+    () => ({ [path()]: { $elemMatch: { x: { $gte: 1 } } } }),
+    () => ({ [path()]: { $not: /^a/i } }),
+    () => ({ $expr: { $gte: [`$${path()}`, `$${path()}`] } }),
+    () => ({ $or: [drawFilter(random), drawFilter(random)] }),
+  ])();
+}
+
+function drawPipeline(random: Random): object[] {
+  const path = (): string => pick(random, PATHS);
+  const field = (): string => `$${path()}`;
+  const expression = (): unknown =>
+    pick<unknown>(random, [field(), { p: field(), q: field() }, { $type: field() }, [field()]]);
+  const passing = (): object =>
+    pick<object>(random, [
+      { $unwind: { path: field(), preserveNullAndEmptyArrays: random.chance(0.5) } },
+      { $match: drawFilter(random) },
+      { $set: { [pick(random, ["a", "b.x", "a.y"])]: { $ifNull: [expression(), "$$REMOVE"] } } },
+      { $project: { [path()]: 1, [pick(random, ["c", "b.y"])]: { $type: field() } } },
+      { $unset: path() },
+      { $replaceWith: { a: field(), b: field() } },
+    ]);
+  const inputs = { sum: { $sum: field() }, all: { $push: expression() }, last: { $last: field() } };
+  const ending = pick<object[]>(random, [
+    [{ $group: { _id: expression(), ...inputs } }],
+    [{ $group: { _id: null, ratio: { $max: { $divide: [1, field()] } } } }],
+    [{ $count: "n" }],
+    [{ $sort: { [path()]: pick(random, [1, -1]) } }, { $limit: 1 + random.below(5) }],
+    [{ $match: drawFilter(random) }],
+  ]);
+  return [...Array.from({ length: random.below(4) }, passing), ...ending];
+}
+
+function drawRequest(random: Random): (things: Things) => Promise<unknown> {
+  const filter = random.chance(0.5) ? {} : drawFilter(random);
+  const path = pick(random, PATHS);
+  const sort = { [path]: pick(random, [1, -1] as const), b: 1 as const };
+  const collation = random.chance(0.2) ? { collation: { locale: "en", strength: 2 } } : {};
+  const query = { filter, sort, skip: random.below(3), limit: 4, ...collation };
+  const pipeline = drawPipeline(random);
+  return pick<(things: Things) => Promise<unknown>>(random, [
+    (things) => things.find(query, EXACT).toArray(),
+    (things) => things.distinct(path, filter),
+    ...Array.from(
+      { length: 4 },
+      () => (things: Things) => things.aggregate(pipeline, EXACT).toArray(),
+    ),
+  ]);
+}
+
+function withThings<T>(
+  documents: readonly object[],
+  isDecoded: boolean,
+  body: (things: Things) => Promise<T>,
+): Promise<T> {
+  return new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (environment) => {
+    const shortcutsOff = isDecoded ? (["short-document"] as const) : [];
+    const database = await openDatabase({ ...environment, shortcutsOff }, "data", {
+      memoryBytes: 8 << 20,
+    });
+    const things: Things = new ExecutorCollection(hostedExecutor(database), "things");
+    await things.insertMany(documents);
+    return body(things);
+  });
+}
+
+test.each(seeds(1))(
+  "sorts, distinct and pipelines give the same answers on stored bytes as on decoded documents, seed %i",
+  async (seed) => {
+    const random = createRandom(seed);
+    const documents = drawDocuments(random);
+    const requests = Array.from({ length: repeats(200) }, () => drawRequest(random));
+    const answersOf = async (things: Things): Promise<unknown[]> => {
+      const answers = [];
+      for (const request of requests)
+        answers.push(
+          await request(things).catch((error) => (isKvsError(error) ? error.code : error)),
+        );
+      return answers;
+    };
+
+    const found = await withThings(documents, false, answersOf);
+    const expected = await withThings(documents, true, answersOf);
+
+    for (const [at, answer] of found.entries())
+      expect(answer, `request ${at}`).toStrictEqual(expected[at]);
+    const resultCount = expected.filter(
+      (answer) => Array.isArray(answer) && answer.length > 0,
+    ).length;
+    expect(resultCount).toBeGreaterThan(requests.length / 2);
+  },
+);
+
+const ORDERS = Array.from({ length: 1000 }, (_, n) => ({
+  _id: n,
+  total: (n * 389) % 1000,
+  items: [1, 2].map((count) => ({ sku: `sku ${n % 3}`, count })),
+}));
+
+test("a $group behind $unwind, $set and $match reads no document outside its page, and explain counts them all", () =>
+  withThings(ORDERS, false, async (things) => {
+    const pipeline = [
+      { $unwind: "$items" },
+      { $set: { double: { $multiply: ["$items.count", 2] } } },
+      { $match: { double: 4 } },
+      { $group: { _id: "$items.sku", sum: { $sum: "$double" } } },
+    ];
+    using read = vi.spyOn(PipelineRun.prototype, "read");
+
+    const groups = await things.aggregate(pipeline).toArray();
+    const { stages } = await things.aggregate(pipeline).explain();
+
+    expect(read).not.toHaveBeenCalled();
+    expect(groups).toMatchObject([{ sum: 1336 }, { sum: 1332 }, { sum: 1332 }]);
+    expect(stages.map((stage) => stage.documentsReturned)).toEqual([2000, 2000, 1000, 3]);
+  }));
+
+test("a sort with a limit is given few of the documents that come too late", () =>
+  withThings(ORDERS, false, async (things) => {
+    using add = vi.spyOn(ExternalSorter.prototype, "add");
+
+    const found = await things.find({ sort: { total: -1 }, limit: 2 }).toArray();
+
+    expect(found).toMatchObject([{ total: 999 }, { total: 998 }]);
+    expect(add.mock.calls.length).toBeLessThan(ORDERS.length / 5);
+  }));
+
+test("$sampleRate and $rand draw once for each document", () =>
+  withThings(ORDERS, false, async (things) => {
+    const half = { $lt: [{ $rand: {} }, 0.5] };
+    const pipeline = [{ $set: { isKept: half } }, { $match: { isKept: true } }];
+
+    const counts = [
+      (await things.find({ filter: { $expr: half } }).toArray()).length,
+      (await things.aggregate(pipeline).toArray()).length,
+    ];
+
+    for (const count of counts) expect(Math.abs(count - 500)).toBeLessThan(80);
+  }));
