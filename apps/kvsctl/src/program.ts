@@ -211,8 +211,9 @@ function addStoreCommands(program: Command): void {
   program
     .command("compact")
     .description("release unused disk space while the server runs")
-    .action(async (_flags, command: Command) =>
-      (await load.compact()).compact(invocationOf(command)),
+    .option("--convert", "also convert to data format 24, which earlier releases cannot open")
+    .action(async (flags: { convert?: boolean }, command: Command) =>
+      (await load.compact()).compact(invocationOf(command), flags),
     );
   program
     .command("checkpoint")

@@ -246,6 +246,7 @@ export {
   type ApiKeyChange,
   type ApiKeyDescription,
   type CallerLimits,
+  type CompactOptions,
   type CompactionResult,
   type IndexFinding,
   type RowDifference,

@@ -19,6 +19,7 @@ export { type KvsErrorCode } from "./error-code.ts";
 export { isKvsError } from "./is-kvs-error.ts";
 export { defineDatabase } from "@kvs/protocol";
 export type {
+  CompactOptions,
   CompactionResult,
   IndexFinding,
   RowDifference,

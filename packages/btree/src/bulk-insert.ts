@@ -30,6 +30,8 @@ const NEW_LEAVES_MAX = 16;
 const FRAMES_DIVISOR = 4;
 /** How full a leaf is made. The rest is room for new versions. */
 const FULL_BYTES: number = BODY_BYTES - (BODY_BYTES >>> 3);
+/** A leaf with less than this share of its goal takes any row that fits. Otherwise long rows would leave a third of it empty. */
+const SPARSE_SHARE = 6 / 7;
 
 /**
  * Inserts many rows that belong to one leaf in one mini-transaction. It merges them with the rows of the leaf, writes the
@@ -210,7 +212,11 @@ export class BulkInsert extends ManyFields {
     const order = this.#order;
     let bytes = entriesOffset(prefix) - entriesOffset(0) + stage.rowBytes(order[from]!, prefix);
     let to = from + 1;
-    while (to < this.#count && (bytes += stage.rowBytes(order[to]!, prefix)) <= limitBytes) to++;
+    for (; to < this.#count; to++) {
+      const roomBytes = bytes < limitBytes * SPARSE_SHARE ? BODY_BYTES : limitBytes;
+      bytes += stage.rowBytes(order[to]!, prefix);
+      if (bytes > roomBytes) break;
+    }
     return to;
   }
 

@@ -5,6 +5,7 @@ import { OverflowReader, RunList } from "./overflow-reader.ts";
 import { readOverflow } from "./overflow-value.ts";
 import { type Position, checkPage, comparePositions, positionsOf } from "./page-check.ts";
 import { type PageReader } from "./page-writer.ts";
+import { isSharedPage } from "./shared-pages.ts";
 import {
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
@@ -21,6 +22,7 @@ import {
   usedBytes,
 } from "./tree-page.ts";
 import { type TreeState } from "./tree-state.ts";
+import { type ValueTail } from "./value-tail.ts";
 
 /**
  * Runs a piece of synchronous code again and again until no page is missing any more: `attempt` of
@@ -54,7 +56,7 @@ export interface TreeReport {
   readonly findings: readonly TreeFinding[];
   /** Every leaf and interior page, each parent before its children. */
   readonly pages: readonly PageId[];
-  /** Every extent of overflow pages that a row owns. */
+  /** Every extent of overflow pages that a row owns, and every shared page, once. */
   readonly runs: readonly Extent<PageId>[];
   readonly rows: number;
   readonly leaves: number;
@@ -101,6 +103,8 @@ class TreeCheck {
   readonly #extents: Extent<PageId>[] = [];
   /** By level: the page visited last, and the one that it says comes next. */
   readonly #last = new Map<number, { readonly id: PageId; readonly next: PageId }>();
+  /** The shared pages with pieces that no row has named so far: how many are left, and which were named. */
+  readonly #sharedPages = new Map<PageId, { left: number; readonly named: number[] }>();
   #rows = 0;
   #leaves = 0;
   #levels = 0;
@@ -125,6 +129,9 @@ class TreeCheck {
     }
     for (const { id, next } of this.#last.values()) {
       if (next !== NO_PAGE) this.#find("next", id, `the last of its level links to ${next}`);
+    }
+    for (const [id, { left }] of this.#sharedPages) {
+      this.#find("value", id, `${left} of its pieces belong to no row`);
     }
     const isStill =
       structureVersion === this.#tree.structureVersion &&
@@ -264,6 +271,8 @@ class TreeCheck {
         const extents = await this.#attempt(() => list.read());
         this.#reachExtents(id, extents.slice(value.freedRuns));
         if (value.listedRuns > 0) this.#reachExtents(id, value.runs);
+        if (value.tail !== undefined && value.tail.page !== NO_PAGE)
+          await this.#reachPiece(id, value.tail);
         if ((info & INFO_TOMBSTONE) !== 0) continue;
         const reader = new OverflowReader(this.#pages, value, undefined);
         await this.#attempt(() => reader.readStored());
@@ -272,6 +281,31 @@ class TreeCheck {
         this.#find("value", id, `entry ${slot}: ${error.message}`);
       }
     }
+  }
+
+  /** Notes that a row names a piece. Reading the value shows whether the piece exists. */
+  async #reachPiece(owner: PageId, { page: id, pieceId }: ValueTail): Promise<void> {
+    const pieces = this.#sharedPages.get(id) ?? { left: 0, named: [] };
+    if (pieces.named.length === 0) {
+      if (this.#seen.has(id)) return this.#find("value", owner, `it shares a piece of page ${id}`);
+      this.#reachExtents(owner, [{ first: id, count: 1 }]);
+      pieces.left = await this.#countPieces(id);
+      this.#sharedPages.set(id, pieces);
+    }
+    if (pieces.named.includes(pieceId)) {
+      return this.#find("value", owner, `it shares a piece of page ${id}`);
+    }
+    pieces.named.push(pieceId);
+    if (--pieces.left <= 0) this.#sharedPages.delete(id);
+  }
+
+  /** Checks a shared page. Returns its number of pieces, or 0 if it is not sound. */
+  async #countPieces(id: PageId): Promise<number> {
+    const page = await this.#read(id);
+    if (page === undefined) return 0;
+    const faults = isSharedPage(page) ? checkPage(page) : ["it is not a shared page"];
+    for (const fault of faults) this.#find("page", id, fault);
+    return faults.length === 0 ? entryCount(page) : 0;
   }
 
   #reachExtents(owner: PageId, extents: readonly Extent<PageId>[]): void {

@@ -4,6 +4,7 @@ import { type Attempt } from "./check.ts";
 import { readOverflow } from "./overflow-value.ts";
 import { checkPage, positionAt } from "./page-check.ts";
 import { type PageReader } from "./page-writer.ts";
+import { isSharedPage } from "./shared-pages.ts";
 import {
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
@@ -114,7 +115,7 @@ function headLine(page: PageView): string {
     page.base + PREFIX_OFFSET + prefixLength(page),
   );
   const parts = [
-    `tree ${treeIdOf(page)}`,
+    isSharedPage(page) ? "shared by long values" : `tree ${treeIdOf(page)}`,
     `${entryCount(page)} entries`,
     `prefix ${bytesText(prefix)}`,
     `${freeBytes(page)} bytes free`,
@@ -141,12 +142,16 @@ function valueText(page: PageView, slot: number): string {
   const from = cellValueAt(page, slot);
   const to = from + cellValueLength(page, slot);
   if ((info & INFO_OVERFLOW) !== 0) {
-    const { length, plainLength, runs, listedRuns } = readOverflow(page.u8, from, to);
+    const { length, plainLength, runs, listedRuns, tail } = readOverflow(page.u8, from, to);
     const places = runs.map(({ first, count }) => `${first}+${count}`).join(" ");
     const state = (info & INFO_TOMBSTONE) === 0 ? "" : ", being given back";
     const list = listedRuns === 0 ? "" : `, a list of ${listedRuns} runs`;
     const value = plainLength === 0 ? "" : `, compressed from ${plainLength}`;
-    return `${length} bytes${value} in pages ${places}${list}${state}`;
+    const parts = runs.length === 0 ? [] : [`pages ${places}`];
+    if (tail !== undefined) parts.push(`the cell (${tail.inline.length} bytes)`);
+    if (tail !== undefined && tail.page !== 0)
+      parts.push(`piece ${tail.pieceId} of page ${tail.page}`);
+    return `${length} bytes${value} in ${parts.join(", ")}${list}${state}`;
   }
   if ((info & INFO_TOMBSTONE) !== 0) return "deleted";
   return bytesText(page.u8.subarray(from, to));

@@ -1,6 +1,7 @@
-import { crc32 } from "@kvs/codec";
+import { copyBytes, crc32 } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import {
+  NO_PAGE,
   PAGE_HEADER_BYTES,
   PAGE_OVERFLOW,
   type PageId,
@@ -13,13 +14,18 @@ import {
   LIST_HEAD_BYTES,
   OVERFLOW_PAGE_BYTES,
   type OverflowValue,
+  bytesInPages,
   countPages,
   listBytes,
   overflowPages,
+  pieceLengthOf,
   readExtents,
 } from "./overflow-value.ts";
 import { type ValuePacking, unpackValue } from "./overflow-packing.ts";
 import { type PageReader } from "./page-writer.ts";
+import { requirePiece } from "./shared-pages.ts";
+import { cellValueAt, cellValueLength } from "./tree-page.ts";
+import { type ValueTail } from "./value-tail.ts";
 
 /** Reads a long value, page by page; it survives page misses, each of which asks for the rest of its extent. */
 export class OverflowReader {
@@ -68,12 +74,27 @@ export class OverflowReader {
       this.#pages,
       extents,
       this.#room ?? new Uint8Array(this.#value.length),
+      bytesInPages(this.#value),
     );
     const bytes = this.#bytes.read();
+    if (this.#value.tail !== undefined) this.#copyTail(this.#value.tail, bytes);
     if (crc32(bytes) !== this.#value.checksum) {
       throw damagedValue("a checksum that does not match", { length: bytes.length });
     }
     return bytes;
+  }
+
+  #copyTail(tail: ValueTail, target: Uint8Array): void {
+    target.set(tail.inline, bytesInPages(this.#value));
+    if (tail.page === NO_PAGE) return;
+    const view = new PageView();
+    this.#pages.fetch(tail.page, view);
+    const slot = requirePiece(view, tail);
+    const length = pieceLengthOf(this.#value);
+    if (cellValueLength(view, slot) !== length) {
+      throw damagedValue("a piece of the wrong length", { page: tail.page });
+    }
+    copyBytes(target, target.length - length, view.u8, cellValueAt(view, slot), length);
   }
 }
 
@@ -124,12 +145,20 @@ class ExtentBytes {
   readonly #pages: PageReader;
   readonly #extents: readonly Extent<PageId>[];
   readonly #target: Uint8Array;
+  readonly #length: number;
   readonly #view = new PageView();
   #extent = 0;
   #page = 0;
   #done = 0;
 
-  constructor(pages: PageReader, extents: readonly Extent<PageId>[], target: Uint8Array) {
+  /** @param length How many bytes of the target the extents hold. */
+  constructor(
+    pages: PageReader,
+    extents: readonly Extent<PageId>[],
+    target: Uint8Array,
+    length: number = target.length,
+  ) {
+    this.#length = length;
     this.#pages = pages;
     this.#extents = extents;
     this.#target = target;
@@ -141,7 +170,7 @@ class ExtentBytes {
       for (; this.#page < extent.count; this.#page++)
         this.#copy((extent.first + this.#page) as PageId, extent.count - this.#page);
     }
-    assert(this.#done === this.#target.length, "the extents hold exactly the bytes");
+    assert(this.#done === this.#length, "the extents hold exactly the bytes");
     return this.#target;
   }
 
@@ -151,7 +180,7 @@ class ExtentBytes {
       throw damagedValue(`page ${id} is of another type`, { page: id });
     }
     const from = this.#view.base + PAGE_HEADER_BYTES;
-    const count = Math.min(OVERFLOW_PAGE_BYTES, this.#target.length - this.#done);
+    const count = Math.min(OVERFLOW_PAGE_BYTES, this.#length - this.#done);
     this.#target.set(this.#view.u8.subarray(from, from + count), this.#done);
     this.#done += count;
   }

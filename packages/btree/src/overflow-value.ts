@@ -1,6 +1,7 @@
-import { type ByteWriter } from "@kvs/codec";
+import { type ByteWriter, copyBytes, readU32 } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import {
+  NO_PAGE,
   PAGE_BYTES,
   PAGE_HEADER_BYTES,
   type PageId,
@@ -18,17 +19,19 @@ import {
   cellValueAt,
   cellValueLength,
 } from "./tree-page.ts";
+import { HALF_PIECE_BYTES, type ValueTail, pieceBytesOf } from "./value-tail.ts";
 
 /**
  * A value that is too long for a leaf lies in overflow pages: extents of pages whose bodies, one after
  * the other, are the value. The leaf's cell holds their descriptor:
  *
  *   offset  size  field        integers are little-endian
- *        0     4  length       bytes in the pages; bit 31: they are the value compressed
+ *        0     4  length       stored bytes; bit 31: they are the value compressed; bit 30: it has a tail
  *        4     4  checksum     CRC-32 of these bytes: pages of two values cannot be mixed up
  *        8     2  freedRuns    how many of the value's extents are given back already
  *       10     2  listedRuns   0: the extents here are the value's; else how many extents the list names
- *       12     4  plainLength  of the value, if it is compressed; else the extents begin here
+ *       12     4  plainLength  of the value; present only if it is compressed
+ *        …   7+m  tail         present only with bit 30: shared page (4), piece id (1), m (2), m inline bytes
  *        …    6n  runs         first page (4), count (2); in the value's order
  *
  * In a fragmented file a value may have more extents than a cell can name. They are listed then in
@@ -40,12 +43,13 @@ import {
  * extents that are gone (row-removal.ts).
  *
  * The pages hold nothing of the descriptor, so that they can be found, read and freed without being
- * read first. The last page is padded with zeros.
+ * read first. The last page is padded with zeros. A value with a tail (value-tail.ts) has only full
+ * pages, or none.
  *
  * Format: docs/formats/btree-page.md.
  */
 export interface OverflowValue {
-  /** Bytes in the pages. */
+  /** Stored bytes, in the pages and the tail. */
   readonly length: number;
   /** Of the value, if its pages hold it compressed; else 0. */
   readonly plainLength: number;
@@ -54,12 +58,14 @@ export interface OverflowValue {
   readonly runs: readonly Extent<PageId>[];
   readonly listedRuns: number;
   readonly freedRuns: number;
+  /** Where the bytes after the last full page are, unless they have a page of their own. */
+  readonly tail?: ValueTail | undefined;
 }
 
 /** Bytes of a value in one overflow page. */
 export const OVERFLOW_PAGE_BYTES: number = PAGE_BYTES - PAGE_HEADER_BYTES;
 /** Bytes of an extent in a descriptor or list. */
-const EXTENT_BYTES = 6;
+export const EXTENT_BYTES = 6;
 /** Bytes before the extents of a list: its checksum. */
 export const LIST_HEAD_BYTES = 4;
 /** Pages of the longest extent that can be named. */
@@ -67,10 +73,16 @@ export const EXTENT_PAGES_MAX = 0xffff;
 /** The longest value of a tree, 64 MiB: even page by page, its extents are fewer than 2^16. */
 export const TREE_VALUE_BYTES_MAX: number = 64 << 20;
 
-const FIXED_BYTES = 12;
+/** Bytes that every descriptor begins with. */
+export const FIXED_BYTES = 12;
 /** Bytes before the extents, if the value is compressed. */
 const FIXED_PACKED_BYTES = 16;
-const PACKED_FLAG = 0x8000_0000;
+export const PACKED_FLAG = 0x8000_0000;
+export const TAIL_FLAG = 0x4000_0000;
+/** Bytes of a tail's fields, before its inline bytes. */
+export const TAIL_HEAD_BYTES = 7;
+/** Values with so many full pages have no tail: the unused part of their last page is at most an eighth of them. */
+const UNTAILED_PAGES_MIN = 8;
 const KEY_IN_CELL_MAX = TREE_KEY_BYTES_MAX - HEAD_BYTES;
 /** Extents that fit a cell beside the longest key. */
 export const DIRECT_EXTENTS_MAX: number = Math.floor(
@@ -80,6 +92,32 @@ export const DIRECT_EXTENTS_MAX: number = Math.floor(
 /** Whether a value of this length, under a key of that length, gets pages of its own. */
 export function isLongValue(keyBytes: number, valueBytes: number): boolean {
   return LEAF_REST_OFFSET + keyBytes + valueBytes > INLINE_CELL_BYTES_MAX;
+}
+
+/**
+ * Decides whether a long value gets a tail, on data of format 24 or later.
+ *
+ * @param length The stored bytes of the value.
+ * @returns The length of the tail's piece, which may be 0; `undefined` for no tail.
+ */
+export function planPiece(keyBytes: number, length: number): number | undefined {
+  const fullPages = Math.floor(length / OVERFLOW_PAGE_BYTES);
+  const tailBytes = length % OVERFLOW_PAGE_BYTES;
+  if (tailBytes === 0 || fullPages >= UNTAILED_PAGES_MIN) return undefined;
+  // Each page may be an extent of its own, now or after a move.
+  const descriptorBytes = FIXED_PACKED_BYTES + TAIL_HEAD_BYTES + fullPages * EXTENT_BYTES;
+  const cellRoom = LEAF_CELL_BYTES_MAX - LEAF_REST_OFFSET - keyBytes - descriptorBytes;
+  return pieceBytesOf(tailBytes, cellRoom);
+}
+
+/** The length of the value's piece in a shared page; 0 if it has none. */
+export function pieceLengthOf({ length, tail }: OverflowValue): number {
+  return tail === undefined ? 0 : (length % OVERFLOW_PAGE_BYTES) - tail.inline.length;
+}
+
+/** The value's bytes in overflow pages. */
+export function bytesInPages({ length, tail }: OverflowValue): number {
+  return tail === undefined ? length : length - (length % OVERFLOW_PAGE_BYTES);
 }
 
 /** Pages that this many bytes take. */
@@ -93,32 +131,72 @@ export function listBytes(extents: number): number {
 }
 
 /**
- * Reads a descriptor.
+ * Reads a descriptor. The result does not refer to `bytes`.
  *
  * @throws {KvsError} `BTREE_DAMAGED_VALUE` if it is none.
  */
 export function readOverflow(bytes: Uint8Array, from: number, to: number): OverflowValue {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const isPacked = to - from > FIXED_BYTES && view.getUint32(from, true) >= PACKED_FLAG;
-  const fixedBytes = isPacked ? FIXED_PACKED_BYTES : FIXED_BYTES;
-  const extentBytes = to - from - fixedBytes;
-  if (extentBytes < EXTENT_BYTES || extentBytes % EXTENT_BYTES !== 0)
-    throw damagedValue("a bad descriptor");
+  if (to - from < FIXED_BYTES + EXTENT_BYTES) throw damagedValue("a bad descriptor");
+  const flagged = readU32(bytes, from);
+  const isPacked = flagged >= PACKED_FLAG;
+  const fixedEnd = from + (isPacked ? FIXED_PACKED_BYTES : FIXED_BYTES);
+  const tail = (flagged & TAIL_FLAG) === 0 ? undefined : readTail(bytes, fixedEnd, to);
+  const extentsAt = tail === undefined ? fixedEnd : fixedEnd + TAIL_HEAD_BYTES + tail.inline.length;
+  if ((to - extentsAt) % EXTENT_BYTES !== 0) throw damagedValue("a bad descriptor");
   const value: OverflowValue = {
-    length: view.getUint32(from, true) % PACKED_FLAG,
-    plainLength: isPacked ? view.getUint32(from + FIXED_BYTES, true) : 0,
-    checksum: view.getUint32(from + 4, true),
-    freedRuns: view.getUint16(from + 8, true),
-    listedRuns: view.getUint16(from + 10, true),
-    runs: readExtents(bytes, from + fixedBytes, extentBytes / EXTENT_BYTES),
+    length: flagged % TAIL_FLAG,
+    plainLength: isPacked ? readU32(bytes, from + FIXED_BYTES) : 0,
+    checksum: readU32(bytes, from + 4),
+    freedRuns: readU16(bytes, from + 8),
+    listedRuns: readU16(bytes, from + 10),
+    runs: readExtents(bytes, extentsAt, (to - extentsAt) / EXTENT_BYTES),
+    tail,
   };
   checkOverflow(value, isPacked);
+  if (tail !== undefined) checkTail(value, tail);
   return value;
+}
+
+function readTail(bytes: Uint8Array, from: number, to: number): ValueTail {
+  const inlineAt = from + TAIL_HEAD_BYTES;
+  const inlineBytes = inlineAt > to ? 0 : readU16(bytes, from + 5);
+  if (inlineAt + inlineBytes > to) throw damagedValue("a descriptor whose tail is cut off");
+  const inline = new Uint8Array(inlineBytes);
+  copyBytes(inline, 0, bytes, inlineAt, inlineBytes);
+  return { page: readU32(bytes, from) as PageId, pieceId: bytes[from + 4]!, inline };
+}
+
+function checkTail(value: OverflowValue, { page }: ValueTail): void {
+  const pieceBytes = pieceLengthOf(value);
+  const isPossible = page === NO_PAGE ? pieceBytes === 0 : pieceBytes > 0;
+  if (!isPossible || pieceBytes > HALF_PIECE_BYTES || value.listedRuns + value.freedRuns > 0) {
+    throw damagedValue("a descriptor with the wrong tail", { length: value.length });
+  }
+}
+
+/** Writes the place of its piece into the descriptor at `from`, which has a tail. */
+export function setPiecePlace(
+  bytes: Uint8Array,
+  from: number,
+  { page, pieceId }: Omit<ValueTail, "inline">,
+): void {
+  const flagged = readU32(bytes, from);
+  assert((flagged & TAIL_FLAG) !== 0, "a value with a piece has a tail");
+  const at = from + (flagged >= PACKED_FLAG ? FIXED_PACKED_BYTES : FIXED_BYTES);
+  bytes[at] = page;
+  bytes[at + 1] = page >>> 8;
+  bytes[at + 2] = page >>> 16;
+  bytes[at + 3] = page >>> 24;
+  bytes[at + 4] = pieceId;
+}
+
+export function readU16(bytes: Uint8Array, at: number): number {
+  return bytes[at]! | (bytes[at + 1]! << 8);
 }
 
 function checkOverflow(value: OverflowValue, isPacked: boolean): void {
   const { length, listedRuns } = value;
-  const pages = overflowPages(listedRuns === 0 ? length : listBytes(listedRuns));
+  const pages = overflowPages(listedRuns === 0 ? bytesInPages(value) : listBytes(listedRuns));
   if (length === 0 || length > TREE_VALUE_BYTES_MAX || countPages(value.runs) !== pages) {
     throw damagedValue("a descriptor with the wrong pages", { length, pages });
   }
@@ -131,11 +209,18 @@ function checkOverflow(value: OverflowValue, isPacked: boolean): void {
 export function writeOverflow(writer: ByteWriter, value: OverflowValue): void {
   assert(value.runs.length <= DIRECT_EXTENTS_MAX, "a descriptor fits its cell");
   const isPacked = value.plainLength > 0;
-  writer.u32(isPacked ? PACKED_FLAG + value.length : value.length);
+  const { tail } = value;
+  writer.u32((isPacked ? PACKED_FLAG : 0) + (tail === undefined ? 0 : TAIL_FLAG) + value.length);
   writer.u32(value.checksum);
   writer.u16(value.freedRuns);
   writer.u16(value.listedRuns);
   if (isPacked) writer.u32(value.plainLength);
+  if (tail !== undefined) {
+    writer.u32(tail.page);
+    writer.u8(tail.pieceId);
+    writer.u16(tail.inline.length);
+    writer.bytes(tail.inline);
+  }
   writeExtents(writer, value.runs);
 }
 
@@ -145,13 +230,9 @@ export function writeOverflow(writer: ByteWriter, value: OverflowValue): void {
  * @throws {KvsError} `BTREE_DAMAGED_VALUE` if one is empty or names page 0.
  */
 export function readExtents(bytes: Uint8Array, from: number, count: number): Extent<PageId>[] {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const extents: Extent<PageId>[] = [];
   for (let at = from; at < from + count * EXTENT_BYTES; at += EXTENT_BYTES) {
-    const extent = {
-      first: view.getUint32(at, true) as PageId,
-      count: view.getUint16(at + 4, true),
-    };
+    const extent = { first: readU32(bytes, at) as PageId, count: readU16(bytes, at + 4) };
     if (extent.first === 0 || extent.count === 0) throw damagedValue("an empty run of pages");
     extents.push(extent);
   }

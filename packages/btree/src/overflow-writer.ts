@@ -1,6 +1,7 @@
 import { ByteWriter, crc32 } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import {
+  NO_PAGE,
   PAGE_HEADER_BYTES,
   PAGE_OVERFLOW,
   type PageId,
@@ -18,10 +19,12 @@ import {
   canJoin,
   listBytes,
   overflowPages,
+  planPiece,
   writeExtents,
 } from "./overflow-value.ts";
 import { ValuePacker, type ValuePacking } from "./overflow-packing.ts";
 import { type PageMaker } from "./page-writer.ts";
+import { type ValueTail } from "./value-tail.ts";
 
 /**
  * Writes a long value into new pages, an extent at a time, each extent a mini-transaction of its own; then,
@@ -48,21 +51,30 @@ export class OverflowWriter {
   #extents: Extent<PageId>[] = [];
   #pagesDone = 0;
   #isList = false;
+  /** The length of the row's key, if the value may have a tail. */
+  #keyBytes: number | undefined = undefined;
+  /** The length of the tail's piece; `undefined` if the value has no tail. */
+  #pieceBytes: number | undefined = undefined;
 
   constructor(writer: PageMaker, packing?: ValuePacking) {
     this.#writer = writer;
     this.#packing = packing;
   }
 
-  /** Begins with this value, which must stay unchanged until it is written. */
-  begin(value: Uint8Array): void {
+  /**
+   * Begins with this value, which must stay unchanged until it is written.
+   *
+   * @param keyBytes The length of the row's key. With it the value may get a tail (value-tail.ts), which needs data format
+   *   24. The caller must then insert the row with its `piece`.
+   */
+  begin(value: Uint8Array, keyBytes?: number): void {
     assert(value.length > 0, "a long value is not empty");
     assert(value.length <= TREE_VALUE_BYTES_MAX, "a value has at most 64 MiB");
-    this.#value = value;
+    this.#keyBytes = keyBytes;
     this.#valueExtents = [];
     this.#isList = false;
     this.#plainLength = 0;
-    this.#startWith(value);
+    this.#startValue(value);
     const compressor = overflowPages(value.length) > 1 ? this.#packing?.compressor : undefined;
     this.#packer = compressor && new ValuePacker(compressor, value);
   }
@@ -89,6 +101,7 @@ export class OverflowWriter {
       return false;
     }
     const total = overflowPages(this.#bytes.length);
+    if (total === 0) return true; // the whole value is a tail
     assert(this.#pagesDone < total, "there is something left to write");
     const writer = this.#writer;
     const wanted = Math.min(total - this.#pagesDone, writer.runPagesMax, EXTENT_PAGES_MAX);
@@ -111,11 +124,18 @@ export class OverflowWriter {
     return false;
   }
 
+  /** The bytes that belong into a shared page, for `RowValue.piece`. Read it after the last step and before `finish`. */
+  get piece(): Uint8Array | undefined {
+    const pieceBytes = this.#pieceBytes ?? 0;
+    return pieceBytes === 0 ? undefined : this.#value.subarray(-pieceBytes);
+  }
+
   /** What the row is to name, once all is written. */
   finish(): OverflowValue {
     assert(this.#pagesDone === overflowPages(this.#bytes.length), "all pages are written");
     assert(this.#extents.length <= DIRECT_EXTENTS_MAX, "a cell has room for the extents");
     const value = this.#value;
+    const tail = this.#tail();
     this.#value = NOTHING; // the writer is kept, and would keep a whole batch in memory
     this.#bytes = NOTHING;
     return {
@@ -125,6 +145,7 @@ export class OverflowWriter {
       runs: this.#extents,
       listedRuns: this.#valueExtents.length,
       freedRuns: 0,
+      tail,
     };
   }
 
@@ -135,8 +156,23 @@ export class OverflowWriter {
     const packed = packer.result();
     if (packed === undefined) return;
     this.#plainLength = this.#value.length;
-    this.#value = packed;
-    this.#startWith(packed);
+    this.#startValue(packed);
+  }
+
+  #startValue(value: Uint8Array): void {
+    const { length } = value;
+    this.#value = value;
+    this.#pieceBytes = this.#keyBytes === undefined ? undefined : planPiece(this.#keyBytes, length);
+    const tailBytes = this.#pieceBytes === undefined ? 0 : length % OVERFLOW_PAGE_BYTES;
+    this.#startWith(tailBytes === 0 ? value : value.subarray(0, length - tailBytes));
+  }
+
+  /** The tail, before its piece has a place. */
+  #tail(): ValueTail | undefined {
+    if (this.#pieceBytes === undefined) return undefined;
+    const value = this.#value;
+    const inline = value.subarray(this.#bytes.length, value.length - this.#pieceBytes);
+    return { inline, page: NO_PAGE, pieceId: 0 };
   }
 
   #startWith(bytes: Uint8Array): void {

@@ -1,6 +1,6 @@
 import { compareBytes } from "@kvs/codec";
 import { PAGE_BYTES, type PageView } from "@kvs/pager";
-import { overflowPages, readOverflow } from "./overflow-value.ts";
+import { bytesInPages, overflowPages, pieceLengthOf, readOverflow } from "./overflow-value.ts";
 import { type Probe } from "./probe.ts";
 import { lowerBound } from "./search.ts";
 import {
@@ -67,6 +67,6 @@ function bytesOfRow(leaf: PageView, slot: number): number {
   const inLeaf = ENTRY_BYTES + cellLength(leaf, slot);
   if ((entryInfo(leaf, slot) & INFO_OVERFLOW) === 0) return inLeaf;
   const at = cellValueAt(leaf, slot);
-  const { length } = readOverflow(leaf.u8, at, at + cellValueLength(leaf, slot));
-  return inLeaf + overflowPages(length) * PAGE_BYTES;
+  const value = readOverflow(leaf.u8, at, at + cellValueLength(leaf, slot));
+  return inLeaf + overflowPages(bytesInPages(value)) * PAGE_BYTES + pieceLengthOf(value);
 }

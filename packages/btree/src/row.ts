@@ -18,6 +18,8 @@ export interface RowValue {
   readonly bytes: Uint8Array;
   readonly from: number;
   readonly to: number;
+  /** With a descriptor whose tail has a piece: its bytes. `TreeWriter.insert` stores them, and writes their place into `bytes`. */
+  readonly piece?: Uint8Array | undefined;
 }
 
 /** Length of the cell that such a row gets in this leaf. */

@@ -5,6 +5,7 @@ import {
   INFO_VERSION,
   TREE_KEY_BYTES_MAX,
   copyKey,
+  entryCount,
   entryInfo,
   pageLevel,
   versionAt,
@@ -42,6 +43,16 @@ export class SeparatorChoice {
     const version = this.hasVersion ? storedVersion(page, slot) : NEWEST_VERSION;
     this.probe.set(this.#key, kept, version);
     this.fence.set(this.#key, kept, version);
+  }
+
+  /** Chooses the one between the last row of a leaf and a greater key. */
+  chooseAfter(leaf: PageView, next: Probe): void {
+    const last = copyKey(leaf, entryCount(leaf) - 1, this.#before);
+    const kept = differAt(this.#before, next.bytes, Math.min(last, next.length)) + 1;
+    this.#key.set(next.bytes.subarray(0, kept));
+    this.hasVersion = false;
+    this.probe.set(this.#key, kept, NEWEST_VERSION);
+    this.fence.set(this.#key, kept, NEWEST_VERSION);
   }
 
   /** Whether the entries `slot` − 1 and `slot` have different keys. */

@@ -31,6 +31,8 @@ import { type TreeState } from "./tree-state.ts";
 const FULL_BYTES: number = BODY_BYTES - (BODY_BYTES >>> 4);
 /** A leaf that uses this much is left as it is. */
 const FULL_ENOUGH_BYTES: number = BODY_BYTES - (BODY_BYTES >>> 3);
+/** A leaf that uses less takes any row that fits. Otherwise long rows would leave a third of it empty. */
+const SPARSE_BYTES: number = BODY_BYTES - (BODY_BYTES >>> 2);
 /** Rows that stay behind so that the versions of a key stay together. */
 const KEY_BOUNDARY_SLOTS = 8;
 
@@ -189,9 +191,10 @@ export class TreeFill {
     const longer = ENTRY_BYTES + prefixLength(right) - prefix;
     const count = entryCount(right);
     let moved = 0;
-    while (moved < count && used + cellLength(right, moved) + longer <= FULL_BYTES) {
+    for (; moved < count; moved++) {
+      const roomBytes = used < SPARSE_BYTES ? BODY_BYTES : FULL_BYTES;
       used += cellLength(right, moved) + longer;
-      moved++;
+      if (used > roomBytes) break;
     }
     return moved === count ? count : this.#nearKeyBoundary(moved);
   }

@@ -77,7 +77,8 @@ export class TreeSplit {
       const frame = this.#writer.need(descent.pageAt(this.#level), descent.view);
       if (descent.isRoot(this.#level)) return this.#deepen(frame);
       const slot = this.#chooseSlot(descent.view, descent.probe);
-      this.#separator.choose(descent.view, slot);
+      if (slot < entryCount(descent.view)) this.#separator.choose(descent.view, slot);
+      else this.#separator.chooseAfter(descent.view, descent.probe);
       if (this.#split(frame, slot)) return;
       this.begin(descent.probe, this.#level + 1);
     }
@@ -160,13 +161,16 @@ export class TreeSplit {
 
   /**
    * The first slot of the right half: where the bytes are halved, moved to a boundary between keys if
-   * one is near. Where entries arrive in order, at one end of the level, nearly all stay together.
+   * one is near. Where entries arrive in order, at one end of the level, nearly all stay together. If they are
+   * few and long, all stay, and the right half begins with the row that is about to come.
    */
   #chooseSlot(page: PageView, probe: Probe): number {
     const count = entryCount(page);
     const isLeaf = pageLevel(page) === 0;
     const last = isLeaf ? count - 1 : count - 2;
     assert(last >= 1, "a full page has entries for both sides");
+    const runEnd = isLeaf && this.#isInRun ? endOfLongRun(page, probe) : undefined;
+    if (runEnd !== undefined) return runEnd;
     const goal = usedBytes(page) * this.#leftShare(page, probe);
     let used = 0;
     let slot = 0;
@@ -174,6 +178,7 @@ export class TreeSplit {
       used += ENTRY_BYTES + cellLength(page, slot);
       slot++;
     }
+    if (used < goal && isLeaf && isBehindLastKey(page, probe)) return count;
     if (slot < 1) slot = 1;
     return isLeaf ? this.#nearKeyBoundary(page, slot, last) : slot;
   }
@@ -201,10 +206,28 @@ export class TreeSplit {
 }
 
 /**
+ * The slot where a run of long rows has come to, if they fill most of the leaf and other rows follow. Splitting there leaves
+ * those rows behind. Otherwise each new leaf would inherit them, and be split before the run has filled it.
+ */
+function endOfLongRun(leaf: PageView, probe: Probe): number | undefined {
+  const before = lowerBound(leaf, probe);
+  if (before > LONG_RUN_ROWS_MAX || before === entryCount(leaf)) return undefined;
+  let bytes = 0;
+  for (let slot = 0; slot < before; slot++) bytes += ENTRY_BYTES + cellLength(leaf, slot);
+  return bytes > usedBytes(leaf) * HALF ? before : undefined;
+}
+
+function isBehindLastKey(leaf: PageView, probe: Probe): boolean {
+  const count = entryCount(leaf);
+  return lowerBound(leaf, probe) === count && !hasKey(leaf, count - 1, probe, false);
+}
+
+/**
  * The share of the left page, where a run has come to the slot `before`. The run does not come back to fill that page.
  * So it goes on there, without the rows that lie ahead of it, or if these are few, in the right page.
  */
 function runShare(before: number, count: number): number {
+  if (before === count) return RUN_SHARE;
   if (before < count * RUN_SHARE) return before / count;
   return Math.min(RUN_SHARE, (before - 2) / count);
 }
@@ -213,6 +236,8 @@ function runShare(before: number, count: number): number {
 const IN_ORDER_SHARE = 0.95;
 /** The same for a run between other keys, at most: the rest is room for new versions. */
 const RUN_SHARE = 0.85;
+/** Up to so many rows a leaf, the two that `runShare` moves to the right are more than `RUN_SHARE` would move. */
+const LONG_RUN_ROWS_MAX = 13;
 const HALF = 0.5;
 /** How far the halves may differ so that the versions of a key stay together. */
 const KEY_BOUNDARY_SLOTS = 8;

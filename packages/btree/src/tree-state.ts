@@ -1,4 +1,5 @@
 import { type PageId } from "@kvs/pager";
+import type { RoomyPages } from "./shared-pages.ts";
 
 /** What is known in memory of one tree. Its pages are the truth; this only tells of changes. */
 export interface TreeState {
@@ -15,8 +16,17 @@ export interface TreeState {
   changeVersion: number;
   /** Grows whenever pages of a long value move: descriptors remembered from before may be void. Absent: 0. */
   valueMoveCount?: number;
+  /** Internal to KVS. The shared pages that are known to have room. */
+  roomyPages?: RoomyPages | undefined;
 }
 
 export function newTreeState(treeId: number, rootId: PageId): TreeState {
-  return { treeId, rootId, structureVersion: 0, changeVersion: 0, valueMoveCount: 0 };
+  return {
+    treeId,
+    rootId,
+    structureVersion: 0,
+    changeVersion: 0,
+    valueMoveCount: 0,
+    roomyPages: undefined,
+  };
 }

@@ -1,13 +1,15 @@
-import { assert } from "@kvs/env";
+import { ManyFields, assert } from "@kvs/env";
 import { type PageId, type Extent } from "@kvs/pager";
 import { BulkInsert } from "./bulk-insert.ts";
 import { Descent } from "./descent.ts";
 import { type LeafLookahead } from "./leaf-lookahead.ts";
+import { setPiecePlace } from "./overflow-value.ts";
 import { type PageReader, type PageWriter } from "./page-writer.ts";
 import { type Probe } from "./probe.ts";
 import { type LeafPlace, RowRemoval } from "./row-removal.ts";
 import { type RowValue, leafCellLength, writeRowInsert, writeRowReplace } from "./row.ts";
 import { hasKey, lowerBound } from "./search.ts";
+import { SharedPages } from "./shared-pages.ts";
 import {
   ENTRY_BYTES,
   INFO_OVERFLOW,
@@ -41,7 +43,7 @@ export interface TreeWriterOptions {
  *
  * Cost of an insert into a resident leaf with room: one descent, one op, no allocation.
  */
-export class TreeWriter {
+export class TreeWriter extends ManyFields {
   readonly #tree: TreeState;
   readonly #pages: PageReader;
   readonly #writer: PageWriter;
@@ -49,6 +51,7 @@ export class TreeWriter {
   readonly #split: TreeSplit;
   readonly #merge: TreeMerge;
   readonly #removal: RowRemoval;
+  readonly #shared: SharedPages;
   readonly #isSeen: IsSeen | undefined;
   /** The leaf of the attempt under way. */
   readonly #leaf: { -readonly [Field in keyof LeafPlace]: LeafPlace[Field] };
@@ -66,6 +69,7 @@ export class TreeWriter {
     writer: PageWriter,
     options: TreeWriterOptions = {},
   ) {
+    super();
     this.#tree = tree;
     this.#pages = pages;
     this.#writer = writer;
@@ -73,6 +77,7 @@ export class TreeWriter {
     this.#split = new TreeSplit(tree, pages, writer);
     this.#merge = new TreeMerge(tree, pages, writer);
     this.#removal = new RowRemoval(tree, pages, writer);
+    this.#shared = new SharedPages(tree, writer);
     this.#leaf = { frame: 0, view: this.#descent.view };
     this.#isSeen = options.isSeen;
   }
@@ -148,7 +153,7 @@ export class TreeWriter {
     }
     if (staleTo > staleFrom) return this.#insertInstead(staleFrom, staleTo, slot, value);
     const writer = this.#writer;
-    writer.begin("row");
+    this.#beginRow(value);
     writeRowInsert(writer.ops, view, slot, { probe, value });
     writer.apply(this.#leaf.frame);
     writer.end();
@@ -160,7 +165,7 @@ export class TreeWriter {
   /**
    * Removes the row with exactly this key and version, if it is there.
    *
-   * @param freesValue Whether the pages of a long value are given back with it.
+   * @param freesValue Whether the pages of a long value are given back with it. Its piece in a shared page always is.
    * @returns true when done; false after another step: call again.
    */
   remove(freesValue: boolean): boolean {
@@ -184,6 +189,15 @@ export class TreeWriter {
     const slots = prunableSlots(view, horizon, this.#isLastKeyWhole(), this.#isSeen);
     if (slots.length > 0 && !this.#removal.remove(this.#leaf, slots, UPKEEP)) return false;
     return this.#mergeIfUnderfull();
+  }
+
+  /** Begins the mini-transaction that inserts a row, and stores the row's piece in it. @throws {PageMiss} before that. */
+  #beginRow({ piece, bytes, from }: RowValue): void {
+    if (piece === undefined) return this.#writer.begin("row");
+    this.#shared.reserve(piece.length);
+    setPiecePlace(bytes, from, this.#shared);
+    this.#writer.begin("row");
+    this.#shared.add(piece);
   }
 
   #noteInsert(slot: number): void {
@@ -233,7 +247,7 @@ export class TreeWriter {
     }
     removal.needBits(freed);
     const writer = this.#writer;
-    writer.begin("row");
+    this.#beginRow(value);
     removal.writeRemove(this.#leaf, slot, 1);
     writeRowInsert(writer.ops, view, slot, { probe, value });
     writer.apply(this.#leaf.frame);
@@ -299,7 +313,7 @@ export class TreeWriter {
   #insertInstead(from: number, to: number, slot: number, value: RowValue): true {
     const writer = this.#writer;
     const { view, probe } = this.#descent;
-    writer.begin("row");
+    this.#beginRow(value);
     if (to > from + 1) this.#removal.writeRemove(this.#leaf, from + 1, to - from - 1);
     writeRowReplace(writer.ops, view, { gone: from, slot }, { probe, value });
     writer.apply(this.#leaf.frame);
@@ -313,7 +327,7 @@ export class TreeWriter {
     const writer = this.#writer;
     const { view, probe } = this.#descent;
     const at = slot - slots.filter((gone) => gone < slot).length;
-    writer.begin("row");
+    this.#beginRow(value);
     for (let last = slots.length; last > 0;) {
       let first = last - 1; // slots side by side go as one
       while (first > 0 && slots[first - 1] === slots[first]! - 1) first--;

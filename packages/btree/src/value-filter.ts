@@ -26,14 +26,17 @@ export class ValueFilter {
   readonly #low: number;
   readonly #keeps: (bytes: Uint8Array, from: number, to: number) => boolean;
 
-  /** @param keeps Is given each value in [from, to). For a value in pages of its own, `from` equals `to`. */
+  /** @param keeps Is given each value in [from, to). */
   constructor(version: number, keeps: (bytes: Uint8Array, from: number, to: number) => boolean) {
     this.#high = Math.floor(version / 0x1_0000_0000);
     this.#low = version >>> 0;
     this.#keeps = keeps;
   }
 
-  /** The first of the rows [from, to) whose value is kept, or else `to`. No newer row of the first key is visible. */
+  /**
+   * The first of the rows [from, to) whose value is kept or long, or else `to`. A long value is left for the caller to test.
+   * No newer row of the first key is visible.
+   */
   firstKept(page: PageView, from: number, to: number): number {
     const { u8, u16, u32, base } = page;
     const high = this.#high;
@@ -47,9 +50,10 @@ export class ValueFilter {
         wasVisible && u32[word] === u32[word - 2] && hasSameKey(page, slot - 1, slot);
       wasVisible = own < high || (own === high && versionLow(u8, cell) <= this.#low);
       if (!wasVisible || isHidden || (info & INFO_TOMBSTONE) !== 0) continue;
+      if ((info & INFO_OVERFLOW) !== 0) return slot;
       const length = u8[cell + VERSION_BYTES]! | (u8[cell + VERSION_BYTES + 1]! << 8);
       const valueAt = cell + LEAF_REST_OFFSET + restLength(info);
-      if (this.keeps(u8, valueAt, (info & INFO_OVERFLOW) === 0 ? length : 0)) return slot;
+      if (this.keeps(u8, valueAt, length)) return slot;
     }
     return to;
   }

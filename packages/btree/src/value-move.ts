@@ -197,7 +197,8 @@ export class ValueMove {
   }
 }
 
-function isLiveLongValue(leaf: PageView, slot: number): boolean {
+/** Whether the row has a long value that can be read. */
+export function isLiveLongValue(leaf: PageView, slot: number): boolean {
   return (entryInfo(leaf, slot) & (INFO_OVERFLOW | INFO_TOMBSTONE)) === INFO_OVERFLOW;
 }
 
@@ -267,10 +268,14 @@ export class MovableValue {
     this.#moveCount = valueMovesOf(tree);
     if (!isFound || leafVersion(view, slot) !== version || !isLiveLongValue(view, slot)) return;
     const overflow = overflowAt(view, slot);
-    if (hasSameExtents(overflow, this.#overflow)) return;
+    if (hasSameExtents(overflow, this.#overflow) && hasSamePiece(overflow, this.#overflow)) return;
     this.#overflow = overflow;
     this.#reader = new OverflowReader(this.#pages, overflow, this.#packing);
   }
+}
+
+function hasSamePiece({ tail }: OverflowValue, { tail: other }: OverflowValue): boolean {
+  return tail?.page === other?.page && tail?.pieceId === other?.pieceId;
 }
 
 function hasSameExtents({ runs }: OverflowValue, { runs: others }: OverflowValue): boolean {

@@ -105,7 +105,7 @@ test("a root keeps its number at every height", () => {
   const tree = new TestTree(new MemoryPages());
   const root = tree.state.rootId;
   const heights = new Set<number>();
-  for (let at = 0; at < 60; at++) {
+  for (let at = 0; at < 100; at++) {
     tree.insert(utf8(String(at).padStart(1000, "0")), 1, utf8(""));
     heights.add(look(tree, root, pageLevel));
   }

@@ -100,6 +100,8 @@ export const EXTENDED_RULES: Feature = {
   name: "rules with insert, update, delete, false, $$NOW or $toObjectId",
   format: 23,
 };
+/** An older program would take the descriptors of such values for damaged. Every write may use it once a store has this format. */
+export const SHARED_PAGES: Feature = { name: "pages that long values share", format: 24 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -131,6 +133,7 @@ const FEATURES: readonly Feature[] = [
   DECLARATIONS,
   DOCUMENT_RULES,
   EXTENDED_RULES,
+  SHARED_PAGES,
 ];
 
 /** The newest format that this program knows. */

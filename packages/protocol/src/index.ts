@@ -582,7 +582,11 @@ export {
 } from "./api/admin/tenants.ts";
 export { requestRanges } from "./requests/request-ranges.ts";
 export { type TakenBackup, takeFullBackup } from "./requests/cluster-requests.ts";
-export { type CompactionResult, compactStore } from "./requests/store-requests.ts";
+export {
+  type CompactOptions,
+  type CompactionResult,
+  compactStore,
+} from "./requests/store-requests.ts";
 export {
   type CatchUpProgress,
   type FenceRequest,

@@ -204,6 +204,7 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
   follow: { "": [{ node: { name: "r1", secret: "secret" }, position: undefined, pauseMs: 1 }] },
   followHead: { "": [{ node: undefined, isConfirmed: false, isWatched: false }] },
   compact: { "": [{}] },
+  raiseFormat: { "": [{}] },
   clusterStatus: { "": [{}] },
   transferLeadership: { "": [{ to: "n1" }, "n1"] },
   addNode: { "": [{ name: "n9", ttlMs: 1000 }, { token: "secret" }] },

@@ -297,7 +297,7 @@ async function createFiles(
   if (found === undefined) await requireFreeNames(environment, options.path, names);
   await makeDirectory(environment, options.path);
   await disk.makeDirectory(log);
-  const header = newHeader(random);
+  const header = newHeader(random, options.initialFormat);
   if (found !== undefined) await replacePageFile(environment, options.path, header);
   for (const name of leftovers) await disk.unlink(`${log}/${name}`);
   await disk.syncDirectory(log);
@@ -324,8 +324,9 @@ async function replacePageFile(
 }
 
 /** The header of a store that is not complete: it names no catalog. */
-function newHeader(random: Random): PageFileHeader {
+function newHeader(random: Random, format: number): PageFileHeader {
   return {
+    format,
     storeId: [random.nextUint32(), random.nextUint32()],
     fileId: random.nextUint32(),
     sequence: 0,

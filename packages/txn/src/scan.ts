@@ -4,6 +4,7 @@ import {
   INFO_TOMBSTONE,
   MovableValue,
   NEWEST_VERSION,
+  OVERFLOW_PAGE_BYTES,
   type OverflowValue,
   type PageReader,
   Probe,
@@ -22,9 +23,10 @@ import {
   readOverflow,
   valueMovesOf,
 } from "@kvs/btree";
+import { LongValueCopier } from "@kvs/btree/internal";
 import { compareBytes, copyBytes } from "@kvs/codec";
 import { ManyFields, type TurnBudget, assert } from "@kvs/env";
-import { PageMiss, type PageView, type Pager } from "@kvs/pager";
+import { PAGE_HEADER_BYTES, PageMiss, type PageView, type Pager } from "@kvs/pager";
 import { type Timestamp } from "./timestamp.ts";
 import { type ReaderMemory } from "./value-memory.ts";
 
@@ -46,6 +48,13 @@ export interface ScanRange {
    */
   readonly keeps?: ValueTest | undefined;
   /**
+   * With `keeps`: may be asked first about a value that is longer than a page, and is given only its first 4,032 bytes, in
+   * place. It returns what `keeps` would, or `undefined` if it needs the rest. Only then is `keeps` called for that value.
+   */
+  readonly keepsStart?:
+    | ((bytes: Uint8Array, from: number, to: number) => boolean | undefined)
+    | undefined;
+  /**
    * Is offered the number of entries in a leaf, and returns whether it has counted them: then they are left out,
    * untested. A reverse scan offers none, and a transaction does not offer its own writes.
    */
@@ -57,7 +66,10 @@ export interface ScanRange {
   readonly roomFor?: ((length: number) => Uint8Array | undefined) | undefined;
 }
 
-/** Looks at the value in [from, to) and keeps no reference to it. For a value in pages of its own, `from` equals `to`. */
+/**
+ * Looks at the value in [from, to) and keeps no reference to it. `from` equals `to` for a long value that is not at hand: one
+ * that is compressed, is longer than 128 KiB, or has a page that must be waited for.
+ */
 export type ValueTest = (bytes: Uint8Array, from: number, to: number) => boolean;
 
 /** What to scan. */
@@ -86,6 +98,10 @@ export interface KeySpan {
 const STEP_ROWS = 4096;
 /** A step with a test ends after so many bytes of values, too. */
 const STEP_TESTED_BYTES: number = 128 << 10;
+/** Long values up to this length are put together for a test. A longer one would overrun a step. */
+const TESTED_VALUE_BYTES_MAX: number = STEP_TESTED_BYTES;
+/** Long values up to this length lie among the other entries of a batch. Memory of their own would cost more than they do. */
+const GATHERED_VALUE_BYTES_MAX: number = 16 << 10;
 /** A step that is resumed so often without time left has threads read its pages, which they do however busy the turns are. */
 const TURN_WAITS_MAX = 3;
 /** A scan is wasteful from so many rows on, a few leaves, if it needs more than so many for each entry. */
@@ -125,12 +141,18 @@ export class Scan extends ManyFields {
   /** Forward: the last key that was decided. Reverse: the key whose versions are being seen. */
   readonly #key: Uint8Array = new Uint8Array(TREE_KEY_BYTES_MAX);
   #keyBytes = -1;
-  /** Reverse: whether the newest visible version of `#key` so far is a value, and that. */
+  /**
+   * A row of `#key` that is held outside of its leaf. Reverse: the newest visible version so far, if it is a value.
+   * Forward: a row with a long value, whose pages may push the leaf out of the cache.
+   */
   #hasCandidate = false;
   #candidateValue: Uint8Array = NO_BYTES;
   #candidateBytes = 0;
   #candidateVersion: Timestamp = 0;
   #candidateIsLong = false;
+  /** `valueMovesOf` the tree when the candidate was held. */
+  #candidateMoveCount = 0;
+  #copier: LongValueCopier | undefined = undefined;
   /** Rows of `#key` that were passed one by one; forward, those of leaves that have no other key. */
   #versionCount = 0;
   /** Reverse: whether the cursor is on its way to the version of `#key` that the scan sees. */
@@ -254,10 +276,11 @@ export class Scan extends ManyFields {
         return;
       }
       this.#rowCount += this.#takeLeaf();
+      this.#takeCandidate();
     }
   }
 
-  /** Takes rows of the leaf from the cursor's on, and moves it to the last one. Returns how many. */
+  /** Takes rows of the leaf from the cursor's on, and moves it to the last one. Returns how many. It stops at a long value. */
   #takeLeaf(): number {
     const { view, slot: first } = this.#cursor;
     const end = this.#endWithin(view);
@@ -269,12 +292,13 @@ export class Scan extends ManyFields {
         slot = this.#takeNext(view, slot, end);
         isDecided = leafVersion(view, slot) <= this.#timestamp;
       }
-      if (slot + 1 >= end || this.#isEnough()) break;
+      if (slot + 1 >= end || this.#hasCandidate || this.#isEnough()) break;
       slot++;
       if (isDecided) isDecided = hasSameKey(view, slot - 1, slot);
     }
     this.#cursor.skipTo(slot);
     if (isDecided) this.#remember();
+    if (this.#hasCandidate) this.#holdCandidate();
     this.#skipVersions(first, isDecided);
     return slot - first + 1;
   }
@@ -334,15 +358,15 @@ export class Scan extends ManyFields {
   }
 
   #add(view: PageView, slot: number): void {
+    this.#hasCandidate = (entryInfo(view, slot) & INFO_OVERFLOW) !== 0;
+    if (this.#hasCandidate) return;
     const found = this.#found;
-    const isLong = (entryInfo(view, slot) & INFO_OVERFLOW) !== 0;
     const from = cellValueAt(view, slot);
     const length = cellValueLength(view, slot);
     const at = found.reserve(length);
     const keyBytes = copyKey(view, slot, found.bytes, at);
-    if (!isLong) copyBytes(found.bytes, at + keyBytes, view.u8, from, length);
-    found.push(keyBytes, isLong ? 0 : length, leafVersion(view, slot));
-    if (isLong) found.noteLong(readOverflow(view.u8, from, from + length));
+    copyBytes(found.bytes, at + keyBytes, view.u8, from, length);
+    found.push(keyBytes, length, leafVersion(view, slot));
     this.#left--;
   }
 
@@ -399,7 +423,7 @@ export class Scan extends ManyFields {
     cursor.place(new Probe().set(this.#key, this.#keyBytes, NEWEST_VERSION));
   }
 
-  /** Reverse: keeps the current row until all versions of its key were seen. */
+  /** Makes the cursor's row the candidate. */
   #holdCandidate(): void {
     const { view, slot, version, isLong } = this.#cursor;
     const from = cellValueAt(view, slot);
@@ -409,24 +433,67 @@ export class Scan extends ManyFields {
     this.#candidateBytes = length;
     this.#candidateVersion = version;
     this.#candidateIsLong = isLong;
+    this.#candidateMoveCount = valueMovesOf(this.#tree);
     this.#candidateSeen = this.#tree.changeVersion;
   }
 
-  /** Reverse: all versions of the candidate's key were seen. */
+  /** Tests the candidate and adds it. Call it once no other version of its key can replace it. */
   #takeCandidate(): void {
     if (!this.#hasCandidate || this.#left <= 0) return;
     this.#hasCandidate = false;
+    if (this.#candidateIsLong) return this.#takeLongCandidate();
     const found = this.#found;
     const length = this.#candidateBytes;
-    if (this.#filter?.keeps(this.#candidateValue, 0, this.#candidateIsLong ? 0 : length) === false)
-      return;
+    if (this.#filter?.keeps(this.#candidateValue, 0, length) === false) return;
     const at = found.reserve(length);
-    copyBytes(found.bytes, at, this.#key, 0, this.#keyBytes);
-    if (!this.#candidateIsLong) {
-      copyBytes(found.bytes, at + this.#keyBytes, this.#candidateValue, 0, length);
-    }
-    found.push(this.#keyBytes, this.#candidateIsLong ? 0 : length, this.#candidateVersion);
-    if (this.#candidateIsLong) found.noteLong(readOverflow(this.#candidateValue, 0, length));
+    copyBytes(found.bytes, at + this.#keyBytes, this.#candidateValue, 0, length);
+    this.#pushCandidate(length);
+  }
+
+  /** Puts the value together in the gatherer's memory, where it stays if it is kept. `#readLong` reads what is left out here. */
+  #takeLongCandidate(): void {
+    const found = this.#found;
+    const copier = (this.#copier ??= new LongValueCopier(this.#pages));
+    const isInPlace = this.#candidateMoveCount === valueMovesOf(this.#tree);
+    const length = isInPlace ? copier.begin(this.#candidateValue, this.#candidateBytes) : 0;
+    const isKept = this.#filter === undefined || this.#testStart(copier, length);
+    if (isKept === false) return;
+    const gatheredMax = this.#range.roomFor === undefined ? GATHERED_VALUE_BYTES_MAX : 0;
+    const copied = this.#copyLong(copier, length, isKept ? gatheredMax : TESTED_VALUE_BYTES_MAX);
+    const at = found.reserve(0) + this.#keyBytes;
+    if (!isKept && !this.#filter.keeps(found.bytes, at, copied)) return;
+    if (copied > 0 && copied <= gatheredMax) return this.#pushCandidate(copied);
+    this.#pushCandidate(0);
+    found.noteLong(readOverflow(this.#candidateValue, 0, this.#candidateBytes));
+  }
+
+  /** Copies the copier's value behind the room for the next entry's key. Returns its length, or 0 if it is not at hand. */
+  #copyLong(copier: LongValueCopier, length: number, lengthMax: number): number {
+    if (length === 0 || length > lengthMax) return 0;
+    const at = this.#found.reserve(length) + this.#keyBytes;
+    if (copier.copyTo(this.#found.bytes, at)) return length;
+    // After a page miss the step ends, so that the next values are tested in a turn with time for their pages.
+    if (this.#filter !== undefined) this.#filter.testedBytes += STEP_TESTED_BYTES + 1;
+    return 0;
+  }
+
+  /** What `keepsStart` says of the copier's value; `undefined` if it is not asked, or needs the rest. */
+  #testStart(copier: LongValueCopier, length: number): boolean | undefined {
+    const { keepsStart } = this.#range;
+    if (keepsStart === undefined || length === 0 || !copier.viewFirstPage()) return undefined;
+    const filter = this.#filter!;
+    const from = copier.view.base + PAGE_HEADER_BYTES;
+    const isKept = keepsStart(copier.view.u8, from, from + OVERFLOW_PAGE_BYTES);
+    filter.testedBytes += OVERFLOW_PAGE_BYTES;
+    if (isKept === false) filter.droppedCount++;
+    return isKept;
+  }
+
+  /** Adds the candidate, with so many bytes of its value in the room that was reserved. */
+  #pushCandidate(valueBytes: number): void {
+    const found = this.#found;
+    copyBytes(found.bytes, found.reserve(0), this.#key, 0, this.#keyBytes);
+    found.push(this.#keyBytes, valueBytes, this.#candidateVersion);
     this.#left--;
   }
 

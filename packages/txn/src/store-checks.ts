@@ -63,6 +63,7 @@ const RANGE_OPTIONS: Checks = {
   limit: numberFrom(0),
   firstBatch: numberFrom(1),
   keeps: aSynchronousFunction,
+  keepsStart: aSynchronousFunction,
   counts: aSynchronousFunction,
   roomFor: aSynchronousFunction,
 };
@@ -92,6 +93,7 @@ export const checkOpenOptions: Check = optionsOf({
   commitStream: objectWith({ holdBytes: numberFrom(0) }),
   compression: optionsOf({ values: aBoolean, log: aBoolean }),
   mayBlock: aBoolean,
+  initialFormat: integerFrom(1),
   startPosition: integerFrom(0),
   startTimestamp: integerFrom(0, TIMESTAMP_MAX),
   onProgress: requireFunction,

@@ -43,6 +43,7 @@ export interface StoreDependencies {
   readonly logSync: LogSync;
   readonly liveUndo: LiveUndo;
   readonly queue: BatchQueue;
+  readonly application: BatchApplication;
   readonly replicated: ReplicatedWrites;
   readonly stream: CommitStream | undefined;
   readonly vacuum: Vacuum;
@@ -134,6 +135,7 @@ interface WritingDependencies extends Pick<
   | "liveUndo"
   | "logSync"
   | "queue"
+  | "application"
   | "replicated"
   | "stream"
 > {
@@ -180,6 +182,7 @@ function assembleWriting(
   const logSync = new LogSync({ environment, wal, guard, publisher, isReplicated, mayBlock });
   const shortcuts = shortcutsOf(environment);
   const applying = { pager, forest, mini, wal, guard, horizon, packing };
+  const application = new BatchApplication({ ...applying, shortcuts, stream, checkpointer });
   const queue = new BatchQueue({
     clock,
     time,
@@ -187,7 +190,7 @@ function assembleWriting(
     wal,
     guard,
     publisher,
-    application: new BatchApplication({ ...applying, shortcuts, stream }),
+    application,
     run: new BatchRun({ ...applying, publisher, shortcut: shortcuts["batch-run"] }),
     space,
     logSync,
@@ -199,7 +202,7 @@ function assembleWriting(
   reads.watchWaste((tree, span) => vacuum.noteWaste(tree, span));
   const following = { queue, space, publisher, vacuum, schedule, isReplicated, requireOpen };
   const replicated = new ReplicatedWrites(following);
-  return { checkpointer, schedule, space, vacuum, liveUndo, logSync, queue, replicated, stream };
+  return { ...following, checkpointer, liveUndo, logSync, application, replicated, stream };
 }
 
 /** What works among the batches. */

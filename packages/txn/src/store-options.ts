@@ -1,3 +1,5 @@
+import { FIRST_FORMAT } from "@kvs/codec";
+import { SHARED_PAGES } from "@kvs/codec/internal";
 import { type KeyProvider } from "@kvs/env";
 import { badArgument, requireInteger, requirePath } from "@kvs/env/internal";
 import { type WalArchive } from "@kvs/wal";
@@ -67,6 +69,11 @@ export interface StoreOptions {
    * program that must answer others while its disk hangs. Default: true.
    */
   readonly mayBlock?: boolean;
+  /**
+   * The data format that a new store begins with. Choose 1 if a release before format 24 must be able to open the store.
+   * Long values then take whole pages. Default: 24, or 1 with `isReplicated`, where the nodes must agree on a format.
+   */
+  readonly initialFormat?: number;
   /** Where a new store's log and timestamps begin: for tests of large counters. Default 0. */
   readonly startPosition?: number;
   readonly startTimestamp?: number;
@@ -111,6 +118,7 @@ export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions
     segmentBytes: 64 << 20,
     checkpointLogBytes: CHECKPOINT_LOG_BYTES_DEFAULT,
     checkpointIntervalMs: CHECKPOINT_INTERVAL_MS_DEFAULT,
+    initialFormat: options.isReplicated === true ? FIRST_FORMAT : SHARED_PAGES.format,
     startPosition: 0,
     startTimestamp: 0,
     readOnly: false,
@@ -124,6 +132,7 @@ export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions
     throw badArgument("memoryBytes", "a number of at least 16384", resolved.memoryBytes);
   const { historyMs = 0, historyBytes = Infinity, commitStream } = options;
   requireInteger("historyMs", historyMs, 0, HISTORY_MS_MAX);
+  requireInteger("initialFormat", resolved.initialFormat, FIRST_FORMAT, SHARED_PAGES.format);
   if (!(historyBytes > 0)) throw badArgument("historyBytes", "a positive number", historyBytes);
   if (resolved.isReplicated && commitStream !== undefined)
     throw badArgument("commitStream", "absent with `isReplicated`", commitStream);

@@ -160,6 +160,15 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
+   * Internal to KVS. Whether format 24 would help now: since the store was opened, a batch has put a value that it
+   * would store in less space, and no hot copy is under way, which raising the format would end.
+   */
+  get wantsSharedPages(): boolean {
+    const { application, engine } = this.#deps;
+    return application.hasPaddedValue && !engine.holds.isHeld;
+  }
+
+  /**
    * Allows data of a newer format: programs that do not know it will not open the store any more.
    *
    * @returns When that is durable: only then may such data be written.
@@ -450,7 +459,8 @@ export class Store implements CommitPipe, AsyncDisposable {
   /**
    * Makes the store as small as it can be while it goes on: what no reader needs is removed, leaves are
    * filled, pages move to the start of the file, and its end goes back to the file system, with the log.
-   * A store also does this by itself, slowly, when much of its files is unused.
+   * A store also does this by itself, slowly, when much of its files is unused. After `raiseFormat(24)` it
+   * also converts the long values that were written before.
    *
    * @throws {KvsError} as `checkpoint`; errors of reading pages. What was done until then stays.
    *

@@ -15,7 +15,7 @@ test("once its format is raised, a store opens only for programs that know it, a
     storage,
     async (store) => {
       await store.batch([put("old", "value")]);
-      expect(store.format).toBe(1);
+      expect(store.format).toBe(24);
 
       await store.raiseFormat(NEXT);
       await store.batch([put("new", "value")]);

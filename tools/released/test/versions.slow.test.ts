@@ -41,6 +41,7 @@ import {
   extendRulesWhileHalfUpgraded,
   setRulesWhileHalfUpgraded,
 } from "./ruled-callers.ts";
+import { convertClusterOfRelease, convertFolderOfRelease } from "./shared-pages.ts";
 import {
   KVSCTL,
   PATIENCE_MS,
@@ -94,6 +95,11 @@ for (const release of RELEASES) {
       testReadReplicas();
       test("a released client commits through a full connection, and its burst keeps its order", () =>
         commitBehindBurst(folder, connectReleased));
+      test("long values of the release open unchanged, can go back, and convert on request", () =>
+        convertFolderOfRelease(folder, openReleased));
+      if (release.format === 22)
+        test("a cluster refuses to convert its long values until the last node is upgraded", () =>
+          convertClusterOfRelease(folder, releasedServer));
       if (release.format < 22) {
         test("leases and queues work on a released server, or say that it is too old", () =>
           useReleasedServer(folder, releasedServer, release.format));

@@ -1,11 +1,12 @@
+import { type CompactOptions } from "@kvs/protocol";
 import { type Invocation, withDatabase } from "../invocation.ts";
 import { megabytes } from "../units.ts";
 
 /** Gives disk space back, and says which nodes that has reached. */
-export function compact(invocation: Invocation): Promise<void> {
+export function compact(invocation: Invocation, { convert }: CompactOptions): Promise<void> {
   const { output } = invocation;
   return withDatabase(invocation, async (database) => {
-    const result = await database.compact();
+    const result = await database.compact({ convert });
     if (output.isJson) return output.value(result);
     const { bytesFreed, node = "the server", askedNodes } = result;
     await output.line(`${node} gave back ${megabytes(bytesFreed)}`);

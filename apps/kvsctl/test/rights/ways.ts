@@ -412,7 +412,7 @@ export const WITHOUT_DATA: readonly string[] = [
   "declare createCollection collections renameCollection changeCollection drop dropDatabase databases",
   "savepoint rollbackTo prepare commit rollback inDoubt decidePrepared",
   "enlist recordDecision askDecision applyDecision forgetDecision listDecisions",
-  "stats checkpoint compact operations killOperation connections top health history backups diagnostics",
+  "stats checkpoint compact raiseFormat operations killOperation connections top health history backups diagnostics",
   "slowQueries setSlowQueryThreshold slowQueryExample auditRecords",
   "takeBackup clusterStatus transferLeadership addNode joinCluster leaveCluster followHead",
   "standbyStatus promote fence cancelPromotion discardDiverged verifyReport",

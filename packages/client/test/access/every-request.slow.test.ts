@@ -147,6 +147,7 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
   follow: [{ node: undefined, position: undefined, pauseMs: 1 }, "server", "admin follow"],
   followHead: [{ node: undefined, isConfirmed: true, isWatched: false }, "server", "admin follow"],
   compact: [{}, "server", "admin compact"],
+  raiseFormat: [{}, "server", "admin raiseFormat"],
   transferLeadership: [{ to: "n1" }, "server", "admin transferLeadership"],
   addNode: [{ name: undefined, ttlMs: 1000 }, "server", "admin addNode"],
   joinCluster: [{ node }, "server", "admin joinCluster"],

@@ -49,6 +49,7 @@ export const WITHOUT_ROUTE: Readonly<Partial<Record<RequestType, string>>> = {
   awaitJobs: "a worker of the client library sends it",
   liveAll: "the groups of the client library send it",
   declare: "migrate sends it",
+  raiseFormat: "kvsctl compact --convert sends it, once after an upgrade",
   copy: "kvsctl backup checks the copy as it saves it",
   validate: "it may take longer than a request over HTTP; MongoDB's port has it",
   diagnostics: "kvsctl diagnose collects it from all nodes",

@@ -24,7 +24,12 @@ import {
 } from "../requests/change-requests.ts";
 import { openCollection } from "./collections/collection-setup.ts";
 import type { Collection } from "./collections/collection.ts";
-import { type CompactionResult, compactStore } from "../requests/store-requests.ts";
+import {
+  COMPACT_OPTIONS,
+  type CompactOptions,
+  type CompactionResult,
+  compactStore,
+} from "../requests/store-requests.ts";
 import type { HolderContext } from "./leases/holding.ts";
 import { type Lease, type LeaseOptions, Leases } from "./leases/lease.ts";
 import { GroupLoop, type LiveCursors, type LiveLoop } from "./live/live-loop.ts";
@@ -206,10 +211,11 @@ export interface Database extends AsyncDisposable, HasCollections {
    * Gives unused disk space back now, for all databases of the store. Readers and writers go on. A store also does this by
    * itself, a while after much was deleted. In a cluster it waits for the leader, and the other nodes follow.
    *
-   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call; `CONNECTION_LOST`; errors of
-   *   the disk. What was done until then stays, and the call can be repeated.
+   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call or than `convert`;
+   *   `CLUSTER_VERSION` with `convert`, if a node is old or down; `CONNECTION_LOST`; errors of the disk. What was done until
+   *   then stays, and the call can be repeated.
    */
-  compact(): Promise<CompactionResult>;
+  compact(options?: CompactOptions): Promise<CompactionResult>;
   /**
    * Reads every page and row of the store, and checks all indexes against their documents, while readers and writers go on. In
    * a cluster it also compares the copies. Damage is reported, not thrown.
@@ -470,7 +476,10 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
     await this.#calls.execute({ type: "checkpoint" }, PLAIN);
   }
 
-  compact(): Promise<CompactionResult> {
+  async compact(options?: CompactOptions): Promise<CompactionResult> {
+    const { convert = false } = COMPACT_OPTIONS.read(options);
+    checkFlag("convert", convert);
+    if (convert) await this.#calls.execute({ type: "raiseFormat" }, PLAIN);
     return compactStore(this.executor, PLAIN);
   }
 

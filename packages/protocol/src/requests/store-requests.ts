@@ -6,6 +6,7 @@ import { throwIfCanceled } from "@kvs/env";
 import type { DatabaseStats } from "../data/database-stats.ts";
 import { CHUNKS, type ItemFormat, NOTHING, STATS } from "./answer-formats.ts";
 import type { Batches, Executor, RequestContext } from "../executors/executor.ts";
+import { KnownOptions } from "../base/known-options.ts";
 import { CURSOR_BATCH_BYTES } from "../base/limits.ts";
 import { protocolError } from "../base/protocol-error.ts";
 import { writeTextIfAny } from "./request-fields.ts";
@@ -15,14 +16,28 @@ export type StoreRequest =
   | { readonly type: "stats" }
   | { readonly type: "checkpoint" }
   | { readonly type: "copy" }
-  | { readonly type: "compact" };
+  | { readonly type: "compact" }
+  | { readonly type: "raiseFormat" };
 
 export interface StoreAnswers {
   readonly stats: DatabaseStats;
   readonly checkpoint: undefined;
   readonly copy: Batches<Uint8Array>;
   readonly compact: Batches<CompactionResult>;
+  readonly raiseFormat: undefined;
 }
+
+export interface CompactOptions {
+  /**
+   * Converts a database of an earlier release to data format 24, in which values above 1.3 KB take less space. Earlier
+   * releases cannot open it afterwards. In a cluster, every node must be upgraded and reachable. Default: false.
+   */
+  readonly convert?: boolean | undefined;
+}
+
+export const COMPACT_OPTIONS: KnownOptions<CompactOptions> = new KnownOptions("compact", {
+  convert: true,
+});
 
 /** What a compaction did. */
 export interface CompactionResult {
@@ -51,7 +66,13 @@ const COMPACTED: ItemFormat<CompactionResult> = {
   },
 };
 
-export const STORE_ROWS: RequestRows<{ stats: 2; checkpoint: 3; copy: 4; compact: 5 }> = {
+export const STORE_ROWS: RequestRows<{
+  stats: 2;
+  checkpoint: 3;
+  copy: 4;
+  compact: 5;
+  raiseFormat: 6;
+}> = {
   stats: {
     code: 2,
     forTenants: "always",
@@ -101,6 +122,17 @@ export const STORE_ROWS: RequestRows<{ stats: 2; checkpoint: 3; copy: 4; compact
     write: () => undefined,
     read: () => ({ type: "compact" }),
     answer: COMPACTED,
+  },
+  // Turns on format 24, to which a compaction then converts. A repeated request changes nothing.
+  raiseFormat: {
+    code: 6,
+    access: "admin",
+    scope: "database",
+    targets: [{ scope: "server" }],
+    fields: 0,
+    write: () => undefined,
+    read: () => ({ type: "raiseFormat" }),
+    answer: NOTHING,
   },
 };
 

@@ -1,3 +1,4 @@
+import { SHARED_PAGES } from "@kvs/codec/internal";
 import { type Clock, type Random, assert } from "@kvs/env";
 import {
   type AnswerTo,
@@ -114,6 +115,7 @@ type OwnRequests =
   | "validate"
   | "checkpoint"
   | "compact"
+  | "raiseFormat"
   | "verify"
   | "dump"
   | "copy";
@@ -367,6 +369,10 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
 
   async checkpoint(): Promise<undefined> {
     await this.#deps.engine.checkpoint();
+  }
+
+  async raiseFormat(): Promise<undefined> {
+    await this.#deps.rows.enable(SHARED_PAGES);
   }
 
   compact(): Answers["compact"] {

@@ -154,8 +154,9 @@ export class RowStore extends ManyFields implements StoreAccess {
     return this.#openWalks;
   }
 
-  /** Continuous backups raise the store's format. Other features can too, so a backup is not certain. */
+  /** Continuous backups raise the format of a writable store. A new store has such a format too, so a backup is not certain. */
   get mayBeBackedUp(): boolean {
+    if (this.#rows.isReadOnly === true) return false;
     return (this.#rows.format ?? FIRST_FORMAT) >= COMMIT_STREAM.format;
   }
 

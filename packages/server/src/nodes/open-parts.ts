@@ -217,7 +217,7 @@ export async function openParts(
   members = openMembers({ ...deps, replica, file, options, transport });
   const logs = { ...deps, logBytesMax: options.logBytesMax };
   backup = options.backup?.({ ...logs, path, clusterId: roster.clusterId, replica, diskSpace });
-  const compactor = new NodeCompactor({ ...logs, book: members.book, backup });
+  const compactor = new NodeCompactor({ ...logs, ...members, backup });
   const ends = { founded: () => gate.open(), failed: onFailure };
   const founding = new Founding({ environment, file, roster, path, ...ends });
   const base = { ...logs, diskSpace, raft, transport, backup, tls, monitor };

@@ -1,5 +1,6 @@
 import { type Feature, FIRST_FORMAT, newestFormat } from "@kvs/codec";
-import { type Environment, Mutex, sleep } from "@kvs/env";
+import { SHARED_PAGES } from "@kvs/codec/internal";
+import { type Environment, Mutex, isKvsError, sleep } from "@kvs/env";
 import { type NodeRecord, notLeader, protocolError } from "@kvs/protocol";
 import { type NodeId, type RaftNode, membersOf } from "@kvs/raft";
 import { type MembershipStore } from "./membership/membership-store.ts";
@@ -38,7 +39,8 @@ export interface FormatGateDependencies {
  *    joins.
  * 3. No step is undone. A crash or a change of leader in between is harmless: the next call continues.
  * 4. A cluster that this program founded has no earlier release to go back to. It takes these steps as soon as it has
- *    several members, so that the first use of a feature does not depend on a node that may be down by then.
+ *    several members, so that the first use of a feature does not depend on a node that may be down by then. A single
+ *    server waits until it stores a value that gains from format 24. Until then a node of an earlier release can join it.
  * 5. A running read replica of an older release also keeps a feature off. The gate does not wait for a silent replica.
  *    No write depends on that replica, and it stops by itself when it meets a format that it does not know.
  */
@@ -117,9 +119,12 @@ export class FormatGate {
    * member. The leader calls it periodically.
    */
   async raiseNewCluster(): Promise<void> {
-    const { book, file, roster } = this.#deps;
+    const { book, file, roster, state } = this.#deps;
     const format = Math.min(file.foundingFormat ?? 0, this.#newest);
-    if (format <= this.#enabled || roster.members.length === 1) return;
+    if (format <= this.#enabled) return;
+    // After a restart the store has forgotten its wish, but a raise that was begun is finished.
+    const isWanted = file.format >= SHARED_PAGES.format || state.store.wantsSharedPages;
+    if (roster.members.length === 1 && !(isWanted && format >= SHARED_PAGES.format)) return;
     this.#enabled = Math.max(this.#enabled, await book.format());
     if (format <= this.#enabled) return;
     const unready = this.#unreadyFor(format);
@@ -130,6 +135,16 @@ export class FormatGate {
     await this.#raise(format);
     if (this.#membersBelow(format, roster.members, ({ current }) => current).length > 0) return;
     await this.#record({ name: "the features of a new cluster", format });
+  }
+
+  /** Lets a compaction of a new single server convert the values that it wrote before its next periodic check. */
+  async raiseBeforeCompaction(): Promise<void> {
+    if (this.#deps.roster.members.length > 1) return;
+    try {
+      await this.raiseNewCluster();
+    } catch (error) {
+      if (!isKvsError(error)) throw error; // On a full disk the compaction is needed all the more.
+    }
   }
 
   async #record(feature: Feature): Promise<void> {

@@ -158,6 +158,52 @@ test("a server keeps its first format while it is alone, and takes the newest wh
   });
 });
 
+test.each([
+  ["that this program founded takes", true, 24],
+  ["of an earlier release does not take", false, 1],
+])("a single server %s format 24 with its first long value", async (_, isNew, format) => {
+  await withNodes({ names: ["n1"], foundsWithNewestFormat: isNew }, async (world) => {
+    const database = await world.app(await world.leader());
+
+    await database.kv.put("long", "x".repeat(1400));
+    await world.sleep(5000);
+
+    expect(world.node("n1").store.format).toBe(format);
+  });
+});
+
+test("a compaction of a new single server converts the values that it has just written", async () => {
+  await withNodes({ names: ["n1"], foundsWithNewestFormat: true }, async (world) => {
+    const database = await world.app(await world.leader());
+    const documents = Array.from({ length: 90 }, () => ({ body: "x".repeat(1400) }));
+    await database.collection("posts").insertMany(documents);
+
+    await database.compact();
+
+    expect(world.node("n1").store.stats().dataBytes).toBeLessThan(55 * 4096);
+  });
+});
+
+test("compact with convert raises the format of every node, and each converts its values", async () => {
+  await withNodes({}, async (world) => {
+    const leader = await world.leader();
+    const names = ["n1", "n2", "n3"];
+    const database = await world.app(leader);
+    for (let key = 0; key < 90; key++) await database.kv.put(`${key}`, "x".repeat(1400));
+    await database.compact();
+    const stores = names.map((name) => world.node(name).store);
+    expect(stores.map((store) => store.format)).toEqual([1, 1, 1]);
+    expect(world.node(leader).store.stats().dataBytes).toBeGreaterThan(90 * 4096);
+
+    await database.compact({ convert: true });
+    await world.sleep(10_000);
+
+    expect(stores.map((store) => store.format)).toEqual([24, 24, 24]);
+    for (const store of stores) expect(store.stats().dataBytes).toBeLessThan(50 * 4096);
+    expect(await database.kv.get("7")).toBe("x".repeat(1400));
+  });
+});
+
 test("a cluster that began with a node of an earlier release keeps its way back after that node's upgrade", async () => {
   const newer = new Set(["n1"]);
   const options = { names: ["n1"], spares: ["n2"], newer, foundsWithNewestFormat: true };

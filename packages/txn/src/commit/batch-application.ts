@@ -1,4 +1,5 @@
 import { ByteWriter } from "@kvs/codec";
+import { SHARED_PAGES } from "@kvs/codec/internal";
 import { ManyFields, type Shortcuts, assert } from "@kvs/env";
 import {
   BULK_ROWS_MIN,
@@ -13,6 +14,7 @@ import {
   wordsOf,
   writeOverflow,
 } from "@kvs/btree";
+import { planPiece } from "@kvs/btree/internal";
 import { type Wal } from "@kvs/wal";
 import { BatchReader, MUTATION_DELETE } from "./batch-format.ts";
 import type { CommitStream } from "./commit-stream.ts";
@@ -47,6 +49,8 @@ export interface ApplicationDependencies {
   readonly horizon: () => Timestamp;
   /** What compresses long values; `undefined` if they are kept as they are. */
   readonly packing?: ValuePacking | undefined;
+  /** Tells the store's durable format, which decides whether long values get tails that share pages. */
+  readonly checkpointer: { readonly format: number };
   /** Logs each batch as it is; `undefined` if the store has none. */
   readonly stream?: CommitStream | undefined;
   readonly shortcuts: Shortcuts;
@@ -61,6 +65,8 @@ export interface ApplicationDependencies {
  * when called again.
  */
 export class BatchApplication extends ManyFields {
+  /** Whether a value that format 24 would store in less space has been written since the store was opened. */
+  hasPaddedValue = false;
   readonly #deps: ApplicationDependencies;
   readonly #overflow: OverflowWriter;
   readonly #descriptor = new ByteWriter();
@@ -70,6 +76,7 @@ export class BatchApplication extends ManyFields {
     bytes: new Uint8Array(0),
     from: 0,
     to: 0,
+    piece: undefined,
   };
   readonly #batch = new BatchReader();
   readonly #puts = new ShortPuts();
@@ -224,9 +231,13 @@ export class BatchApplication extends ManyFields {
     value.bytes = batch.bytes;
     value.from = batch.valueFrom;
     value.to = batch.valueTo;
-    const isLong = isLongValue(batch.keyTo - batch.keyFrom, value.to - value.from);
-    if (!isLong) return this.#beginInsert();
-    this.#overflow.begin(batch.bytes.subarray(value.from, value.to));
+    value.piece = undefined;
+    const keyBytes = batch.keyTo - batch.keyFrom;
+    if (!isLongValue(keyBytes, value.to - value.from)) return this.#beginInsert();
+    const bytes = batch.bytes.subarray(value.from, value.to);
+    const sharesPages = this.#deps.checkpointer.format >= SHARED_PAGES.format;
+    this.hasPaddedValue ||= !sharesPages && planPiece(keyBytes, bytes.length) !== undefined;
+    this.#overflow.begin(bytes, sharesPages ? keyBytes : undefined);
     this.#phase = "value";
   }
 
@@ -258,13 +269,14 @@ export class BatchApplication extends ManyFields {
 
   /** The pages of a long value are written: the row holds their descriptor. */
   #endValue(): void {
+    const value = this.#value;
+    value.piece = this.#overflow.piece;
     this.#descriptor.reset();
     writeOverflow(this.#descriptor, this.#overflow.finish());
-    const value = this.#value;
     value.flags = INFO_OVERFLOW;
-    value.bytes = this.#descriptor.toBytes();
+    value.bytes = this.#descriptor.buffer;
     value.from = 0;
-    value.to = value.bytes.length;
+    value.to = this.#descriptor.position;
     this.#beginInsert();
   }
 
@@ -286,6 +298,7 @@ export class BatchApplication extends ManyFields {
   #end(): void {
     this.#isUnderWay = false;
     this.#tree = undefined;
+    this.#value.piece = undefined;
     this.#batch.release();
     if (this.#puts.bytes.length > 0) this.#puts.reader.release();
     this.#deps.mini.endBatch();

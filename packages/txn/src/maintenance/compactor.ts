@@ -9,6 +9,8 @@ import {
   TreeFill,
   ValueMove,
 } from "@kvs/btree";
+import { TailMove } from "@kvs/btree/internal";
+import { SHARED_PAGES } from "@kvs/codec/internal";
 import { type Environment, Mutex, isKvsError, scheduleUpkeep, yieldTurn } from "@kvs/env";
 import { NO_PAGE, PAGE_BYTES, type PageId, type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
@@ -20,6 +22,7 @@ import { RECORD_PADDING } from "../recovery/engine-record.ts";
 import { type Forest, type TreeHandle, rootLevelOf } from "../forest.ts";
 import { type MutationGuard } from "../commit/mutation-guard.ts";
 import { type Timestamp } from "../timestamp.ts";
+import { vacuumLeaf } from "./vacuum.ts";
 
 /** Leaves looked at in one turn among the batches: a few milliseconds at most. */
 const LEAVES_PER_TURN = 8;
@@ -60,7 +63,8 @@ export interface CompactionReport {
 /**
  * Makes a store small: removes what no reader can need, fills leaves that are half empty, moves pages
  * from the end of the file into holes, and gives the end back to the file system. All of it in small
- * steps among the batches: nobody waits for more than one turn.
+ * steps among the batches: nobody waits for more than one turn. From format 24 on it also fills shared
+ * pages, and converts the long values that were written before that format.
  *
  * One job runs at a time. The slow ones are `SpaceReclaimer`'s: they take half of the time at most, keep no process alive,
  * and end early when `run` is called.
@@ -168,16 +172,23 @@ export class Compactor {
 
   /** Brings all that is in use to the start of the file. Returns how many pages moved. */
   async #rearrange(): Promise<number> {
-    const { forest, pager } = this.#deps;
+    const { forest, pager, checkpointer } = this.#deps;
+    const mayMove = pager.frameCount >= FRAMES_MIN;
+    const sharesPages = checkpointer.format >= SHARED_PAGES.format;
     for (const tree of forest.all()) {
       await this.#prune(tree);
+      // Converted values may split their leaves, so those are filled afterwards.
+      if (mayMove && sharesPages) await this.#moveTails(tree, (move) => move.pack());
       await this.#fill(tree);
     }
-    if (pager.frameCount < FRAMES_MIN) return 0;
+    if (!mayMove) return 0;
     let moved = 0;
     // Values go first: they need the long gaps, while the page of a tree fits into any.
     for (const tree of forest.all()) moved += await this.#moveValues(tree);
-    for (const tree of forest.all()) moved += await this.#moveDown(tree);
+    for (const tree of forest.all()) {
+      if (sharesPages) await this.#moveTails(tree, (move) => move.moveBelow(this.usedPages));
+      moved += await this.#moveDown(tree);
+    }
     return moved;
   }
 
@@ -205,7 +216,7 @@ export class Compactor {
   #prune(tree: TreeHandle, replaced?: ReplacedRows): Promise<void> {
     const prune = async (probe: Probe): Promise<void> => {
       tree.writer.begin(probe);
-      await this.#repeat(() => tree.writer.vacuum(this.#deps.horizon()));
+      await vacuumLeaf(this.#deps, tree.writer, this.#deps.horizon);
     };
     return this.#eachPage(tree, 0, prune, replaced);
   }
@@ -233,6 +244,12 @@ export class Compactor {
       return end >= pager.pageCount || attemptMini(this.#deps, () => move.step(end));
     });
     return move.pageCount;
+  }
+
+  /** Walks over the long values of a tree. `step` returns whether the tree is done. */
+  #moveTails(tree: TreeHandle, step: (move: TailMove) => boolean): Promise<void> {
+    const move = new TailMove(tree.state, this.#deps.pager, this.#deps.mini);
+    return this.#inTurns(() => attemptMini(this.#deps, () => step(move)));
   }
 
   /** Moves pages that lie behind as many places as pages are in use. The upper levels go first. */

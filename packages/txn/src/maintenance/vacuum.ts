@@ -1,9 +1,9 @@
 import { type Environment, type Timer, assert, isKvsError, scheduleUpkeep } from "@kvs/env";
-import { Descent, NEWEST_VERSION, Probe } from "@kvs/btree";
+import { Descent, NEWEST_VERSION, Probe, type TreeWriter } from "@kvs/btree";
 import { compareBytes } from "@kvs/codec";
 import { type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
-import { type MiniTransaction, repeatUntilDone } from "../commit/mini-transaction.ts";
+import { type MiniRunner, type MiniTransaction, attemptMini } from "../commit/mini-transaction.ts";
 import { BatchReader, MUTATION_DELETE } from "../commit/batch-format.ts";
 import { type BatchQueue } from "../commit/batch-queue.ts";
 import { ensureUrgentLog } from "../commit/space-reservation.ts";
@@ -190,7 +190,7 @@ export class Vacuum {
       const place = this.#take(limit);
       const { writer } = forest.tree(place.tree);
       writer.begin(this.#probe.set(place.key, place.key.length, place.timestamp));
-      await repeatUntilDone(this.#deps, () => writer.vacuum(limit));
+      await vacuumLeaf(this.#deps, writer, () => limit);
     }
   }
 
@@ -222,7 +222,7 @@ export class Vacuum {
     const { probe, high } = descent;
     const { writer } = forest.tree(tree);
     writer.begin(probe);
-    await repeatUntilDone(this.#deps, () => writer.vacuum(horizon()));
+    await vacuumLeaf(this.#deps, writer, horizon);
     probe.set(high.bytes, high.length, high.version);
     return high.isFinite && compareBytes(high.bytes.subarray(0, high.length), last) <= 0;
   }
@@ -268,6 +268,20 @@ export class Vacuum {
     this.#places.splice(0, this.#head);
     this.#looked = Math.max(0, this.#looked - this.#head);
     this.#head = 0;
+  }
+}
+
+/**
+ * Vacuums the leaf at which `writer` was begun. The caller has asked for the log of one step. Each further step asks for its
+ * own, because every row of the leaf may have a piece in another shared page, which is then logged as an image.
+ */
+export async function vacuumLeaf(
+  deps: MiniRunner & { readonly wal: Wal },
+  writer: TreeWriter,
+  horizon: () => Timestamp,
+): Promise<void> {
+  while (!(await attemptMini(deps, () => writer.vacuum(horizon())))) {
+    await ensureUrgentLog(deps.wal, LOG_BYTES_PER_LEAF);
   }
 }
 

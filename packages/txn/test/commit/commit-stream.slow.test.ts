@@ -15,7 +15,7 @@ function withStream<T>(
 ): Promise<T> {
   const started = (opened: Store): Promise<T> =>
     opened.commitStream!.start().then(() => body(opened));
-  return withStore(storage, started, { store: { ...STREAMING, ...store } });
+  return withStore(storage, started, { store: { ...STREAMING, initialFormat: 1, ...store } });
 }
 
 /** What the commits after a timestamp have put, read in small pieces; or why the stream ends early. */

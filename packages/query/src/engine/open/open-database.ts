@@ -66,6 +66,7 @@ const OPEN_OPTIONS: KnownOptions<OpenOptions> = new KnownOptions("open", {
   compression: true,
   isReplicated: true,
   mayBlock: true,
+  initialFormat: true,
   startPosition: true,
   startTimestamp: true,
   onProgress: true,

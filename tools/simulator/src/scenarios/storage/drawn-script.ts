@@ -22,7 +22,9 @@ const LIGHT_SHARE = 0.75;
 const LOAD_SHARE = 0.2;
 
 /** Lengths at which something else happens, for the longest keys and the shortest. */
-const LENGTHS: readonly number[] = [0, 1, 20, 20, 90, 300, 700, 982, 983, 1500, 4032, 4033, 9000];
+const LENGTHS: readonly number[] = [
+  0, 1, 20, 20, 90, 300, 700, 982, 983, 1500, 2100, 4032, 4033, 5500, 9000,
+];
 
 /**
  * Draws a script for the store of these knobs, to be crashed at its disk calls.
@@ -33,6 +35,7 @@ export function drawScript(random: Random, knobs: StoreKnobs): CrashSubject {
   const { store } = knobs;
   const loads = random.split("loads");
   const steps = loads.chance(LOAD_SHARE) ? drawLoadSteps(loads) : drawSteps(random);
+  if (store.initialFormat !== undefined) addConversion(random.split("conversion"), steps);
   return {
     store,
     run: async (environment, model, hooks, more) => {
@@ -41,6 +44,18 @@ export function drawScript(random: Random, knobs: StoreKnobs): CrashSubject {
       return script;
     },
   };
+}
+
+/** Puts long values, and converts them beside a batch, somewhere among the steps. */
+function addConversion(random: Random, steps: ScriptStep[]): void {
+  const rows = [1400, 2100, 4100, 5500].flatMap((bytes, at) => range(4 * at, 4 * at + 4, bytes));
+  const beside = drawRows(random, false);
+  steps.splice(
+    random.below(steps.length),
+    0,
+    (script) => script.batch(rows),
+    (script) => Promise.all([script.convert(), script.batch(beside)]),
+  );
 }
 
 function drawSteps(random: Random): ScriptStep[] {

@@ -43,9 +43,16 @@ export class HotCopies {
   async take(open: ModelledStore, between?: () => Promise<unknown>): Promise<void> {
     const { acknowledged } = this.#options.model;
     const pieces: Uint8Array[] = [];
-    for await (const piece of open.store.hotCopy()) {
-      pieces.push(piece.slice());
-      await between?.();
+    const { format } = open.store;
+    try {
+      for await (const piece of open.store.hotCopy()) {
+        pieces.push(piece.slice());
+        await between?.();
+      }
+    } catch (error) {
+      // A conversion gives up the copies that began before it.
+      if (isKvsError(error, "TXN_COPY_OUTDATED") && open.store.format > format) return;
+      throw error;
     }
     const bytes = new Uint8Array(Buffer.concat(pieces));
     const { submitted } = this.#options.model;

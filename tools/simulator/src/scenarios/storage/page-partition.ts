@@ -17,6 +17,8 @@ const OVERFLOW = 0x1000;
 const LENGTH_MASK = 0x7ff;
 /** In the length of a long value: its pages hold it compressed. */
 const COMPRESSED: number = 2 ** 31;
+/** In the same length: the bytes after its last full page lie in its cell and a shared page. */
+const HAS_TAIL: number = 2 ** 30;
 /** A cell names fewer runs than this. */
 const RUNS_MAX = 100;
 
@@ -45,6 +47,8 @@ class PartitionReader {
   readonly #pages: number;
   /** Page → what owns it. */
   readonly #owners = new Map<number, string>();
+  /** Shared page → the keys of the pieces that rows name. */
+  readonly #pieces = new Map<number, number[]>();
   readonly #byTree = new Map<number, number>();
   readonly #faults: string[] = [];
 
@@ -66,6 +70,7 @@ class PartitionReader {
       roots.push([tree, varint(value, at)[0]]);
     });
     for (const [tree, root] of new Map(roots)) this.#walk(tree, root);
+    for (const [page, named] of this.#pieces) this.#compareShared(page, named);
     const used = this.#compareBitmaps(regions);
     return { pages: this.#pages, used, byTree: this.#byTree, faults: this.#faults };
   }
@@ -125,6 +130,13 @@ class PartitionReader {
     const listed = this.#u16(descriptor + 10);
     const length = this.#u32(descriptor);
     const from = descriptor + (length >= COMPRESSED ? 16 : 12);
+    if (length % COMPRESSED >= HAS_TAIL) {
+      const page = this.#u32(from);
+      const named = this.#pieces.get(page) ?? [];
+      if (page !== 0) this.#pieces.set(page, [...named, this.#view.getUint8(from + 4)]);
+      const fullPages = Math.floor((length % HAS_TAIL) / OVERFLOW_BYTES);
+      return this.#takeRuns(from + 7 + this.#u16(from + 5), fullPages);
+    }
     if (listed === 0) {
       const pages = Math.ceil((length % COMPRESSED) / OVERFLOW_BYTES);
       return this.#takeRuns(from, pages).slice(freed);
@@ -146,6 +158,17 @@ class PartitionReader {
       runs.push({ first: view.getUint32(at, true), count: view.getUint16(at + 4, true) });
     }
     return [...list, ...runs.slice(freed)];
+  }
+
+  /** A shared page has exactly the pieces that rows name, each named once. */
+  #compareShared(page: number, named: readonly number[]): void {
+    if (!this.#own({ first: page, count: 1 }, "pieces of values")) return;
+    const base = page * PAGE_BYTES;
+    const isShared = this.#typeOf(page) === TYPE_LEAF && this.#u32(base + 84) === 0;
+    const length = isShared ? this.#u16(base + 66) : 0;
+    const held = Array.from({ length }, (_, slot) => this.#u32(base + 88 + 8 * slot) >>> 24).join();
+    const wanted = named.toSorted((one, other) => one - other).join();
+    if (held !== wanted) this.#faults.push(`page ${page} has pieces ${held}, rows name ${wanted}`);
   }
 
   #takeRuns(from: number, pages: number): Run[] {

@@ -1,3 +1,4 @@
+import { SHARED_PAGES } from "@kvs/codec/internal";
 import { type Environment, isKvsError, sleep } from "@kvs/env";
 import { type Snapshot, type StoreOptions } from "@kvs/txn";
 import { StorageViolation, auditStore, compareContent, readContent } from "./audit.ts";
@@ -83,6 +84,12 @@ export class Script {
   /** Gives back the space that deletes left inside of the file. */
   async compact(): Promise<void> {
     await this.store.store.compact();
+  }
+
+  /** Converts the values of an older format, as `kvsctl compact --convert` does. */
+  async convert(): Promise<void> {
+    await this.store.store.raiseFormat(SHARED_PAGES.format);
+    await this.compact();
   }
 
   /** Takes a copy of the store, if anybody will look at it. */

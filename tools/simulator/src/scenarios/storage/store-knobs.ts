@@ -1,3 +1,4 @@
+import { FIRST_FORMAT } from "@kvs/codec";
 import { type Random, pick } from "@kvs/env";
 import { SIM_EPOCH_MS } from "@kvs/sim";
 import { type StoreOptions, timestampToMs } from "@kvs/txn";
@@ -11,6 +12,10 @@ const TIMESTAMPS: readonly number[] = [2 ** 31 - 2000, 2 ** 32 - 2000, 2 ** 52 -
 const FRAMES: readonly number[] = [4, 4, 5, 6, 8, 12, 16, 16, 64];
 const SEGMENTS: readonly number[] = [4096, 8192, 16_384, 65_536];
 const KEY_COUNTS: readonly number[] = [1, 3, 10, 100, 1000, 3000];
+
+/** Stores that begin with the first data format. */
+const OLD_FORMAT_SHARE = 0.25;
+const CONVERTING_FRAMES_MIN = 48;
 
 /** What differs between the stores of two seeds, and how they are used. */
 export interface StoreKnobs {
@@ -37,7 +42,10 @@ export interface StoreKnobs {
 }
 
 export function drawStoreKnobs(random: Random): StoreKnobs {
-  const frames = pick(random, FRAMES);
+  // Such a store is converted at some moment. A smaller cache would raise its format, but move no value.
+  const isOld = random.split("format").chance(OLD_FORMAT_SHARE);
+  const drawnFrames = pick(random, FRAMES);
+  const frames = isOld ? Math.max(drawnFrames, CONVERTING_FRAMES_MIN) : drawnFrames;
   const timestamp = random.chance(0.4) ? pick(random, TIMESTAMPS) : undefined;
   const keyForm = pick(random, ["short", "short", "prefixed", "long"] as const);
   const keyCount = pick(random, KEY_COUNTS);
@@ -46,6 +54,7 @@ export function drawStoreKnobs(random: Random): StoreKnobs {
   return {
     store: {
       path: "store",
+      ...(isOld ? { initialFormat: FIRST_FORMAT } : {}),
       memoryBytes: frames * 4096,
       segmentBytes: pick(random, SEGMENTS),
       checkpointLogBytes: pick(random, [16_384, 65_536, 1 << 20]),
@@ -78,7 +87,7 @@ function drawLengths(random: Random): readonly number[] {
   if (shape === 0) return [0, 1, 8, 20, 100];
   if (shape === 1) return [300, 700, 900];
   if (shape === 2) return [...boundaryLengths(8), 20, 20, 100];
-  return [10, 500, 4032, 5000, 12_096, 20_000];
+  return [10, 500, 1400, 1400, 2100, 2800, 4032, 5000, 5500, 6200, 12_096, 20_000, 33_000];
 }
 
 /** The key of this number, of the form that the knobs say. */

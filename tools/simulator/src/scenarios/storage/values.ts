@@ -26,15 +26,26 @@ export function valueOf(batch: number, mutation: number, length: number): Uint8A
 }
 
 /** Key and cell in a leaf may take this much; what is longer gets pages of its own. */
-const CELL_BYTES_MAX = 1000;
+const CELL_BYTES_MAX = 1328;
 const CELL_HEADER_BYTES = 9;
 /** A value's share of an overflow page. */
 const OVERFLOW_PAGE_BYTES = 4032;
+/** Lengths at which a value's tail is divided differently between its cell and a shared page. */
+const TAIL_EDGES: readonly number[] = [1987, 2987, 4032 + 1000, 4032 + 1319];
 
 /** Lengths at which values change their form, for keys of this length, each with its neighbours. */
 export function boundaryLengths(keyBytes: number): number[] {
   const inline = CELL_BYTES_MAX - CELL_HEADER_BYTES - keyBytes;
-  const edges = [1, 16, inline, OVERFLOW_PAGE_BYTES, 2 * OVERFLOW_PAGE_BYTES, 4096, 8192];
+  const edges = [
+    1,
+    16,
+    inline,
+    OVERFLOW_PAGE_BYTES,
+    2 * OVERFLOW_PAGE_BYTES,
+    4096,
+    8192,
+    ...TAIL_EDGES,
+  ];
   const lengths = edges.flatMap((edge) => [edge - 1, edge, edge + 1]);
   return lengths.filter((length) => length >= 0);
 }

@@ -1,0 +1,48 @@
+import { type PageId } from "@kvs/pager";
+import { BODY_BYTES, ENTRY_BYTES, LEAF_REST_OFFSET } from "./tree-page.ts";
+
+/**
+ * The tail of a long value: what remains after its whole overflow pages. From data format 24 on, a tail gets no page of its
+ * own. Its first bytes lie in the row's cell, and the rest is a *piece* in a page that several values share:
+ *
+ *   value   │ 4,032 │ 4,032 │ … │ inline, 0 to 1,000 │ piece, up to 1,987 │
+ *             overflow pages      in the leaf          in a shared page (shared-pages.ts)
+ *
+ * A piece is cut to exactly a half or a third of a shared page where the tail is that long. So shared pages fill up whatever
+ * the lengths of the values are, and the room of one piece fits the next.
+ *
+ * Format: docs/formats/btree-page.md. Reasons: docs/decisions/0124-tails-share-pages.md.
+ */
+export interface ValueTail {
+  /** The bytes in the cell. */
+  readonly inline: Uint8Array;
+  /** The shared page with the piece; `NO_PAGE` if the tail has no piece. */
+  readonly page: PageId;
+  /** The piece's key in that page. */
+  readonly pieceId: number;
+}
+
+/** What a piece takes of its page beyond its own bytes. */
+export const PIECE_OVERHEAD_BYTES: number = ENTRY_BYTES + LEAF_REST_OFFSET;
+/** Three pieces of this length fill a shared page. */
+export const THIRD_PIECE_BYTES: number = Math.floor(BODY_BYTES / 3) - PIECE_OVERHEAD_BYTES;
+/** Two pieces of this length fill a shared page. No piece is longer. */
+export const HALF_PIECE_BYTES: number = Math.floor(BODY_BYTES / 2) - PIECE_OVERHEAD_BYTES;
+/** The most bytes of a tail in a cell. A tail that would need more fills nearly three quarters of a page of its own. */
+export const INLINE_TAIL_BYTES_MAX = 1000;
+
+/**
+ * Divides a tail between the cell and a piece.
+ *
+ * @param cellRoom The bytes that the row's cell has left for the tail.
+ * @returns The length of the piece, which may be 0; `undefined` if the tail needs a page of its own.
+ */
+export function pieceBytesOf(tailBytes: number, cellRoom: number): number | undefined {
+  const inlineMax = Math.min(cellRoom, INLINE_TAIL_BYTES_MAX);
+  if (tailBytes <= inlineMax) return 0;
+  if (tailBytes >= HALF_PIECE_BYTES) {
+    return tailBytes - HALF_PIECE_BYTES <= inlineMax ? HALF_PIECE_BYTES : undefined;
+  }
+  const isThird = tailBytes >= THIRD_PIECE_BYTES && tailBytes - THIRD_PIECE_BYTES <= inlineMax;
+  return isThird ? THIRD_PIECE_BYTES : tailBytes;
+}
