@@ -1,5 +1,6 @@
 /** What each row measures, for `pnpm bench SUITE --list`. */
 import { BEST_CASES } from "./best-cases.ts";
+import { SIZED_LENGTHS } from "./measures/space.ts";
 import { rowIdsOf } from "./runner.ts";
 import { type Suite } from "./suite.ts";
 import { QUERIES } from "./suites/queries.ts";
@@ -154,8 +155,15 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "bulk-load": "sorted pairs loaded into an empty store",
     "batch-insert": "random pairs, 1,000 in a batch",
     scan: "entries read in ranges of 10,000",
+    "put-medium": "durable puts of 1.4 KB into 113 MB of data with a 48 MiB cache, 64 at a time",
     "value-16k": "durable puts of 16 KiB",
     space: "disk space after random inserts and a compaction",
+    ...Object.fromEntries(
+      SIZED_LENGTHS.map((length) => [
+        `size-${length}`,
+        `page file divided by the data, with values of ${length} bytes, before or after compaction`,
+      ]),
+    ),
     "encrypted-put": "rate of puts with encryption, divided by that without",
     "txn-read10": "time of ten reads in a transaction, divided by that of ten outside",
     "txn-rmw": "rate of transactions that read and write a key, divided by that of puts",

@@ -70,6 +70,8 @@ test("the rows that others ask for by name are there", () => {
       "embedded.value-16k.64@lmdb",
       "embedded.get-view@lmdb",
       "embedded.space@lmdb",
+      "embedded.size-1400",
+      "embedded.put-medium@sqlite",
       "embedded.put-batched@sqlite",
       "embedded.put-large.64@lmdb",
       "embedded.get-cold@lmdb",

@@ -6,13 +6,14 @@ import { encryptedPut } from "./encrypted-put.ts";
 import { PEERS, type Pairs, SHORT_PAIRS, type Subject, onStores } from "./store-measure.ts";
 import { transactionMeasures } from "./transactions.ts";
 import { versionBytes } from "./version-bytes.ts";
-import { space } from "./space.ts";
+import { sizeRatios, space } from "./space.ts";
 import { dropPageCache, noteOnPageCache } from "../page-cache.ts";
 import { type Sample } from "../sample.ts";
 import { CACHE_BYTES, type OpenStore, type Pair } from "../stores/embedded-store.ts";
 import { openKvs, openKvsWith } from "../stores/kvs-store.ts";
 import { LOAD_BATCH, fill } from "../stores/loaded-store.ts";
 import { keyOf, randomValues } from "../stores/sample-pairs.ts";
+import { openSqlite } from "../stores/sqlite-store.ts";
 import { type Contender, type Measure } from "../suite.ts";
 
 /** Reads between two turns of the event loop: about a millisecond. */
@@ -23,6 +24,9 @@ const LONG_PAIRS: Pairs = { full: 4096, quick: 256, valueBytes: 16 << 10 };
 /** For a store ten times as large as its cache. */
 const COLD_PAIRS: Pairs = { ...SHORT_PAIRS, full: 10_000_000 };
 const KEY_BYTES = 16;
+/** 113 MB of values that are a little too long for a leaf, and the cache that a server of 512 MB has. */
+const MEDIUM_PAIRS: Pairs = { full: 80_000, quick: 500, valueBytes: 1400 };
+const MEDIUM_CACHE_BYTES: number = 48 << 20;
 
 /** Of a peer, beside a whole cycle of checkpoints of ours. */
 const PEER_PUTS = 60_000;
@@ -45,9 +49,11 @@ export const IN_PROCESS_MEASURES: readonly Measure[] = [
   bulkLoad(["lmdb"]),
   batchInsert(["lmdb", "classic-level"]),
   scan(["lmdb", "classic-level"]),
+  putMedium(),
   putLong(["lmdb"]),
   getCold(["lmdb"]),
   space(["lmdb"]),
+  ...sizeRatios(),
   encryptedPut(),
   ...transactionMeasures(),
   versionBytes(),
@@ -194,6 +200,23 @@ function scan(peers: readonly string[]): Measure {
     };
     return runOnce(() => found, work);
   });
+}
+
+/** Durable overwrites of random keys beyond the cache: 64 callers against SQLite with 64 puts in each transaction. */
+function putMedium(): Measure {
+  const openOurs: OpenStore = async (folder) => {
+    // A load would leave the values in whole pages, so this store is filled by batches.
+    const store = await openKvsWith(folder, { memoryBytes: MEDIUM_CACHE_BYTES });
+    delete store.fill;
+    return store;
+  };
+  const openPeers = { sqlite: (folder: string) => openSqlite(folder, MEDIUM_CACHE_BYTES) };
+  const shape = { id: "embedded.put-medium", unit: "1/s", peers: ["sqlite"], pairs: MEDIUM_PAIRS };
+  return onStores(
+    { ...shape, openOurs, openPeers },
+    (subject, context) => putCount(subject, context.operations(40_000)),
+    (subject, context) => putTransactions(subject, context.operations(40_000), 64),
+  );
 }
 
 /** Durable writes of long values. */

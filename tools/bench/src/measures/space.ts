@@ -4,7 +4,7 @@ import { createRandom, shuffle } from "@kvs/env";
 import { type OpenStore, type Pair } from "../stores/embedded-store.ts";
 import { openKvs } from "../stores/kvs-store.ts";
 import { LOAD_BATCH, load } from "../stores/loaded-store.ts";
-import { keyOf, randomValues } from "../stores/sample-pairs.ts";
+import { keyOf, pairsFrom, randomValues } from "../stores/sample-pairs.ts";
 import { type Contender, type Measure } from "../suite.ts";
 import { PEERS } from "./store-measure.ts";
 
@@ -39,6 +39,44 @@ function contender(open: OpenStore): Contender {
       return { value: bytes / 1e6 };
     },
   };
+}
+
+/** Lengths of values on both sides of those at which their layout changes. 3,000 bytes is the worst case. */
+export const SIZED_LENGTHS: readonly number[] = [200, 1000, 1400, 2100, 3000, 4100, 5500, 65_536];
+const SIZED_DATA_BYTES: number = 64 << 20;
+const SIZED_BATCH_BYTES: number = 128 << 10;
+
+/**
+ * For each length of values, the page file divided by the keys and values in it: the worse of after ascending inserts and
+ * after a compaction. The spread has both.
+ */
+export function sizeRatios(): Measure[] {
+  return SIZED_LENGTHS.map((valueBytes) => ({
+    id: `embedded.size-${valueBytes}`,
+    unit: "B/B",
+    better: "less",
+    samples: 1,
+    run: async (context) => {
+      if (context.isWarmUp) return { value: 0 };
+      const count = context.operations(Math.ceil(SIZED_DATA_BYTES / valueBytes));
+      const dataBytes = count * (keyOf(0).length + valueBytes);
+      const folder = mkdtempSync(join(context.folder, "size-"));
+      const ratio = (): number => statSync(join(folder, "kvs", "pages.kvs")).size / dataBytes;
+      const store = await openKvs(folder);
+      const values = randomValues(valueBytes);
+      const batchRows = Math.ceil(SIZED_BATCH_BYTES / valueBytes);
+      for (let from = 0; from < count; from += batchRows) {
+        await store.putAll(pairsFrom(from, Math.min(batchRows, count - from), values));
+      }
+      const inserted = ratio();
+      await store.compact!();
+      const compacted = ratio();
+      await store.close();
+      rmSync(folder, { recursive: true, force: true });
+      const worse = Math.max(inserted, compacted);
+      return { value: worse, spread: [Math.min(inserted, compacted), worse] };
+    },
+  }));
 }
 
 function* shuffledBatches(count: number): Generator<Pair[]> {

@@ -105,6 +105,8 @@ export interface StoreMeasure extends Pick<Measure, "id" | "unit" | "samples" | 
   readonly pairs?: Pairs;
   /** How ours is opened, if not as usual. */
   readonly openOurs?: OpenStore;
+  /** How peers are opened, by their names, if not as usual. */
+  readonly openPeers?: Readonly<Record<string, OpenStore>>;
   /** Whether every page is written to before the first sample. */
   readonly settles?: boolean;
   /** What to do when the store is full, before the first sample; what it returns stands at the row. */
@@ -124,13 +126,14 @@ export function onStores(
   samplePeer: TakeSample = sample,
 ): Measure {
   const { id, unit, samples, beginsQuiet = false, peers, openOurs = openKvs } = shape;
+  const openPeers = { ...PEERS, ...shape.openPeers };
   return {
     id,
     unit,
     beginsQuiet,
     ...(samples === undefined ? {} : { samples }),
     ...contender(shape, "kvs", openOurs, sample),
-    peers: peers.map((name) => ({ name, ...contender(shape, name, PEERS[name]!, samplePeer) })),
+    peers: peers.map((name) => ({ name, ...contender(shape, name, openPeers[name]!, samplePeer) })),
   };
 }
 

@@ -2,12 +2,15 @@ import { DatabaseSync } from "node:sqlite";
 import { CACHE_BYTES, type EmbeddedStore } from "./embedded-store.ts";
 
 /** SQLite as it comes with Node: prepared statements, a write-ahead log, every commit synced. */
-export async function openSqlite(folder: string): Promise<EmbeddedStore> {
+export async function openSqlite(
+  folder: string,
+  cacheBytes: number = CACHE_BYTES,
+): Promise<EmbeddedStore> {
   const database = new DatabaseSync(`${folder}/sqlite.db`);
   database.exec(`
     pragma journal_mode = wal;
     pragma synchronous = full;
-    pragma cache_size = -${CACHE_BYTES / 1024};
+    pragma cache_size = -${cacheBytes / 1024};
     create table if not exists kv (key blob primary key, value blob) without rowid;
   `);
   const get = database.prepare("select value from kv where key = ?");
