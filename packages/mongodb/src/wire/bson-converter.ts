@@ -342,7 +342,7 @@ export class BsonConverter {
   }
 
   #copy(from: number, to: number): void {
-    appendRange(this.#writer, this.#bson, from, to);
+    this.#writer.bytesOf(this.#bson, from, to);
   }
 
   #malformed(): Error {
@@ -375,12 +375,4 @@ export class BsonConverter {
       return end < 0 ? "?" : stepOf(this.#bson, nameAt, end - 1);
     });
   }
-}
-
-/** Appends the bytes [from, to). For a short range a loop is quicker than a view. */
-export function appendRange(writer: ByteWriter, bytes: Uint8Array, from: number, to: number): void {
-  const shift = writer.claim(to - from) - from;
-  const { buffer } = writer;
-  if (to - from > 48) buffer.set(bytes.subarray(from, to), from + shift);
-  else for (let at = from; at < to; at++) buffer[at + shift] = bytes[at]!;
 }

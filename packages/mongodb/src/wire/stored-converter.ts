@@ -32,7 +32,7 @@ import { assert } from "@kvs/env";
 import { Bson, OLD_BINARY, conversionError } from "./bson-element.ts";
 import { storedPath } from "./stored-path.ts";
 
-/** The most that an element grows by: a type, an index of 8 digits, its zero, and 8 bytes of the value. */
+/** More than an element grows by, which is a type, an index of 8 digits, its zero, and 8 bytes of the value. */
 const ELEMENT_GROWTH_BYTES = 32;
 /** Shorter input is copied into a buffer that has a `DataView` already, which is faster than making one. */
 const COPIED_INPUT_BYTES = 2048;

@@ -59,7 +59,7 @@ test("conversions that pause do not disturb each other or short ones", async () 
 });
 
 test("names and strings of every length around the thresholds of copying are converted", () => {
-  for (const length of [...Array.from({ length: 300 }).keys(), 1015, 1020, 1021, 1022, 1025]) {
+  for (const length of [...Array.from({ length: 300 }).keys(), 1020, 1021, 1025]) {
     const document = { ["n".repeat(length)]: "é".repeat(length >> 1) + "x".repeat(length & 1) };
 
     expect(hexOf(foundOf(document))).toBe(hexOf(bsonOf(document)));

@@ -287,6 +287,18 @@ test.each([
   await expect(read(sent, 50)).rejects.toThrow(/16 to 50 are allowed/);
 });
 
+test("a long batch is joined and packed for a compressed request", async () => {
+  const request = await read(compressed(2, message(1, ...INSERT)));
+  const document = { text: "x".repeat(300_000) };
+  const batch = new FoundBatch(Infinity);
+  await batch.add([{ data: encodeDocument(document) }], 0, 1, { wait: () => undefined });
+
+  const written = await replyBytes(request, { batch });
+
+  const plain = zlib.inflateSync(written.subarray(25));
+  expect(bson.deserialize(plain.subarray(5))).toEqual({ batch: [document], ok: 1 });
+});
+
 test("a client gets those of its compressors that the environment has", async () => {
   const offered = ["zstd", "snappy", 1, "noop", "zlib"];
 
