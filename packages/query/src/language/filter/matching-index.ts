@@ -31,17 +31,41 @@ const FINDERS = new WeakMap<FilterNode, PositionFinder>();
 
 type FieldNode = Extract<FilterNode, { type: "field" }>;
 
-/** An array that a condition meets, and what the condition asks of each element. */
-interface Candidate {
-  readonly array: readonly DocumentValue[];
-  readonly question: FilterNode;
-  /** What to ask in place of the element; `undefined` if it cannot match. */
-  readonly subjectOf: (element: DocumentValue) => DocumentValue | undefined;
+/** The path of a condition. Only its names before `indexesEnd` may stand for positions. */
+export interface ArrayPath {
+  readonly names: readonly string[];
+  readonly indexesEnd: number;
 }
+
+/** The first array on a path that the path does not leave by an index, and the number of names that lead to it. */
+export interface FoundArray<A> {
+  readonly array: A | undefined;
+  readonly depth: number;
+}
+
+/** An array that a condition meets, and what the condition asks of each element. */
+export interface Candidate<A> {
+  readonly array: A;
+  readonly question: FilterNode;
+  /** What to ask in place of an element: the element if it is an `object`, any `value`, or a `list` of only the element. */
+  readonly subject: keyof typeof SUBJECTS;
+}
+
+/** The result is `undefined` if the element cannot match. */
+const SUBJECTS: Record<
+  "object" | "value" | "list",
+  (element: DocumentValue) => DocumentValue | undefined
+> = {
+  object: (element) => (isObject(element) ? element : undefined),
+  value: (element) => element,
+  list: (element) => [element],
+};
 
 /** `firstMatchingIndex` for one filter. */
 export class PositionFinder {
   readonly collation: Collation | undefined;
+  /** The paths of the conditions. */
+  readonly paths: readonly ArrayPath[];
   /** The one that counts most comes first. */
   readonly #conditions: readonly FieldNode[];
   /** By the position of the condition and the depth of the array. */
@@ -57,16 +81,17 @@ export class PositionFinder {
           Number(left.path > right.path) - Number(left.path < right.path),
       )
       .toReversed();
+    this.paths = this.#conditions.map(arrayPathOf);
   }
 
   find(document: AnyDocument, arrayPath: string): number | undefined {
-    for (const { array, question, subjectOf } of this.#candidates(document, arrayPath)) {
+    for (const { array, question, subject } of this.#candidates(document, arrayPath)) {
       const holds =
         this.#compiled.get(question) ?? (compileFilter(question, this.collation) as ValueQuestion);
       this.#compiled.set(question, holds);
       for (let position = 0; position < array.length; position++) {
-        const subject = subjectOf(array[position]!);
-        if (subject !== undefined && holds(subject)) return position;
+        const asked = SUBJECTS[subject](array[position]!);
+        if (asked !== undefined && holds(asked)) return position;
       }
     }
     return undefined;
@@ -78,18 +103,26 @@ export class PositionFinder {
     arrayPath: string,
     filter: SlicedFilter,
   ): Promise<number | undefined> {
-    for (const { array, question, subjectOf } of this.#candidates(document, arrayPath)) {
-      const position = await filter.firstMatching(question, array, subjectOf);
+    for (const { array, question, subject } of this.#candidates(document, arrayPath)) {
+      const position = await filter.firstMatching(question, array, SUBJECTS[subject]);
       if (position !== undefined) return position;
     }
     return undefined;
   }
 
-  #candidates(document: AnyDocument, arrayPath: string): Candidate[] {
-    const [own, others]: [Candidate[], Candidate[]] = [[], []];
-    for (const [position, { path, test }] of this.#conditions.entries()) {
-      const names = path.split(".");
-      const { array, depth } = firstArray(document, names, test.type === "elemMatch");
+  #candidates(document: AnyDocument, arrayPath: string): Candidate<readonly DocumentValue[]>[] {
+    return this.candidatesAmong(
+      this.paths.map((path) => firstArray(document, path)),
+      arrayPath,
+    );
+  }
+
+  /** The arrays to search, in their order. @param arrays What each of `paths` meets in a document. */
+  candidatesAmong<A>(arrays: readonly FoundArray<A>[], arrayPath: string): Candidate<A>[] {
+    const [own, others]: [Candidate<A>[], Candidate<A>[]] = [[], []];
+    for (const [position, { test }] of this.#conditions.entries()) {
+      const { names } = this.paths[position]!;
+      const { array, depth } = arrays[position]!;
       if (array === undefined || (test.type === "size" && depth === names.length)) continue;
       const rest = names.slice(depth).join(".");
       const key = `${position} ${depth}`;
@@ -97,29 +130,25 @@ export class PositionFinder {
         this.#questions.get(key) ??
         (rest === "" ? { type: "element", test } : { type: "field", path: rest, test });
       this.#questions.set(key, question);
-      const subjectOf: Candidate["subjectOf"] = (element) => {
-        if (rest !== "") return isObject(element) ? element : undefined;
-        return test.type === "elemMatch" ? [element] : element;
-      };
+      const atEnd = test.type === "elemMatch" ? "list" : "value";
       const isOwn = `${arrayPath}.`.startsWith(`${names.slice(0, depth).join(".")}.`);
-      (isOwn ? own : others).push({ array, question, subjectOf });
+      (isOwn ? own : others).push({ array, question, subject: rest === "" ? atEnd : "object" });
     }
     return [...own, ...others];
   }
 }
 
-/**
- * The first array on a path that the path does not leave by an index, and the number of names that lead to it.
- *
- * @param entersLast Whether the condition looks into the value at the end of the path, as `$elemMatch` does.
- */
+/** `$elemMatch` looks into the value at the end of its path, so its last name may be a position too. */
+function arrayPathOf({ path, test }: FieldNode): ArrayPath {
+  const names = path.split(".");
+  return { names, indexesEnd: test.type === "elemMatch" ? names.length : names.length - 1 };
+}
+
 function firstArray(
   document: AnyDocument,
-  names: readonly string[],
-  entersLast: boolean,
-): { array: readonly DocumentValue[] | undefined; depth: number } {
+  { names, indexesEnd }: ArrayPath,
+): FoundArray<readonly DocumentValue[]> {
   let value: DocumentValue | undefined = document;
-  const indexesEnd = entersLast ? names.length : names.length - 1;
   let depth = 0;
   for (; depth < names.length; depth++) {
     if (isObject(value)) value = readMember(value, names[depth]!);

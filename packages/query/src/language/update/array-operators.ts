@@ -6,6 +6,7 @@ import {
   type DocumentValue,
   MemberWalk,
   compareValues,
+  decodeExactAt,
   encodeDocument,
   isDocument,
   isEncodedArray,
@@ -17,8 +18,9 @@ import { type Collation, collate } from "../collation/collation.ts";
 import { indexOfName, parsePath } from "../document-path.ts";
 import { isNumber, toDouble } from "../expression/arithmetic.ts";
 import { RUN_ITEMS, sortInTurns } from "../sort/sort-in-turns.ts";
-import { type ElementTest, parsePullCondition, refuseUndefined } from "./conditions.ts";
-import { STEP_WORK } from "./effort.ts";
+import { parsePullCondition, refuseUndefined } from "./conditions.ts";
+import { type Effort, STEP_WORK } from "./effort.ts";
+import { type ElementTest } from "./element-test.ts";
 import { type Operand, type Operation, type Place, describeGiven, wrongType } from "./operation.ts";
 import { type Rewrite } from "./rewrite.ts";
 import { Mongo, describeType, updateError } from "./update-error.ts";
@@ -246,7 +248,7 @@ function* writeSorted(rewrite: Rewrite, push: SortedPush): Steps {
   yield* copyElements(rewrite, kept);
 }
 
-function* checkSortable(rewrite: Rewrite, arrays: readonly Uint8Array[]): Steps {
+function* checkSortable(rewrite: Effort, arrays: readonly Uint8Array[]): Steps {
   const count = arrays.reduce((sum, array) => sum + whole(array).to, 0);
   if (count > UPDATE_SORTED_MAX) {
     throw updateError(
@@ -258,7 +260,7 @@ function* checkSortable(rewrite: Rewrite, arrays: readonly Uint8Array[]): Steps 
   yield* rewrite.checkDecodedSize(arrays);
 }
 
-function* keyed(rewrite: Rewrite, array: Uint8Array, keyOf: Order["keyOf"]): Steps<Keyed[]> {
+function* keyed(rewrite: Effort, array: Uint8Array, keyOf: Order["keyOf"]): Steps<Keyed[]> {
   const elements: Keyed[] = [];
   const walk = new MemberWalk(array);
   while (rewrite.advance(walk) ?? (yield* rewrite.advanceInTurns(walk))) {
@@ -274,7 +276,7 @@ const RUN_BYTES: number = 32 << 10;
 
 /** A stable sort. It sets the rank of each element to its old position. */
 function* sort(
-  rewrite: Rewrite,
+  rewrite: Effort,
   elements: readonly Keyed[],
   compare: Order["compare"],
 ): Steps<Keyed[]> {
@@ -298,8 +300,11 @@ function* copyElements(rewrite: Rewrite, elements: readonly Keyed[]): Steps {
   }
 }
 
+/** A longer element is looked up with pauses between its comparisons. */
+const AT_ONCE_BYTES_MAX = 1024;
+
 /** The values of an operand, for look-up by a binary search. They are sorted when a document first needs them. */
-class ValueList {
+class ValueList implements ElementTest {
   /** Equal values count each. */
   readonly count: number;
   readonly #array: Uint8Array;
@@ -313,7 +318,7 @@ class ValueList {
   }
 
   /** The first of each group of equal values, sorted. */
-  *distinct(rewrite: Rewrite): Steps<readonly Keyed[]> {
+  *distinct(rewrite: Effort): Steps<readonly Keyed[]> {
     if (this.#distinct !== undefined) return this.#distinct;
     yield* checkSortable(rewrite, [this.#array]);
     const values = yield* keyed(rewrite, this.#array, (value) => collate(value, this.#collation));
@@ -326,12 +331,29 @@ class ValueList {
     return (this.#distinct = distinct);
   }
 
-  *has(rewrite: Rewrite, element: Uint8Array): Steps<boolean> {
+  tryAt(effort: Effort, array: Uint8Array, from: number, to: number): boolean | undefined {
+    const values = this.#distinct;
+    if (values === undefined || this.#collation !== undefined || to - from > AT_ONCE_BYTES_MAX)
+      return undefined;
+    const key = decodeExactAt(array, from);
+    effort.count(STEP_WORK + 4 * (to - from));
+    for (let low = 0, high = values.length; low < high;) {
+      effort.count(to - from);
+      const middle = (low + high) >>> 1;
+      const order = compareValues(values[middle]!.key, key);
+      if (order === 0) return true;
+      if (order < 0) low = middle + 1;
+      else high = middle;
+    }
+    return false;
+  }
+
+  *holds(rewrite: Effort, element: Uint8Array): Steps<boolean> {
     return (yield* this.find(rewrite, element)) !== undefined;
   }
 
   /** The value that equals an encoded element. */
-  *find(rewrite: Rewrite, element: Uint8Array): Steps<Keyed | undefined> {
+  *find(rewrite: Effort, element: Uint8Array): Steps<Keyed | undefined> {
     const values = this.#distinct ?? (yield* this.distinct(rewrite));
     const key = collate(yield* rewrite.decode(element), this.#collation);
     for (let low = 0, high = values.length; low < high;) {
@@ -371,6 +393,7 @@ function* addToSet(rewrite: Rewrite, array: Uint8Array, list: ValueList): Steps 
   let count = values.length;
   const walk = new MemberWalk(array);
   while (count > 0 && (rewrite.advance(walk) ?? (yield* rewrite.advanceInTurns(walk)))) {
+    if (list.tryAt(rewrite, array, walk.from, walk.to) === false) continue;
     const found = yield* list.find(rewrite, array.subarray(walk.from, walk.to));
     if (found === undefined || lacking[found.rank] === undefined) continue;
     lacking[found.rank] = undefined;
@@ -407,21 +430,24 @@ export function parsePullAll(operand: Operand): Operation {
 }
 
 function amongValues(operand: Operand, values: readonly unknown[]): ElementTest {
-  const list = new ValueList(operand.encode(values), operand.scope.collation);
-  return (rewrite, element) => list.has(rewrite, element);
+  return new ValueList(operand.encode(values), operand.scope.collation);
 }
 
 function removing(operand: Operand, isRemoved: ElementTest): Operation {
   return onArray(operand, "edit", (rewrite, array) => remove(rewrite, array, isRemoved));
 }
 
-function* remove(rewrite: Rewrite, array: Uint8Array, isRemoved: ElementTest): Steps {
+function* remove(rewrite: Rewrite, array: Uint8Array, test: ElementTest): Steps {
   const header = rewrite.position;
   const walk = new MemberWalk(array);
   let { count } = walk;
   let copied = 0;
   while (rewrite.advance(walk) ?? (yield* rewrite.advanceInTurns(walk))) {
-    if (!(yield* isRemoved(rewrite, array.subarray(walk.from, walk.to)))) continue;
+    const { from, to } = walk;
+    const isRemoved =
+      test.tryAt(rewrite, array, from, to) ??
+      (yield* test.holds(rewrite, array.subarray(from, to)));
+    if (!isRemoved) continue;
     yield* rewrite.copy(array, copied, walk.from);
     copied = walk.to;
     count--;

@@ -1,23 +1,16 @@
 /** The conditions within an update, on elements of arrays: those of `$pull`, and array filters. */
-import { DOCUMENT_DEPTH_MAX, type DocumentObject, isEncodedObject } from "@kvs/codec";
-import { KvsError, type Steps, awaited, isKvsError, withoutCode } from "@kvs/env";
+import { DOCUMENT_DEPTH_MAX } from "@kvs/codec";
+import { KvsError, isKvsError, withoutCode } from "@kvs/env";
 import { givenMembers } from "@kvs/protocol";
 import { type Collation } from "../collation/collation.ts";
-import { type DocumentQuestion } from "../document-path.ts";
-import { compileUnindexed } from "../filter/compile-filter.ts";
 import { FILTER_TESTS_MAX, FILTER_VALUES_MAX, type FilterNode } from "../filter/filter-node.ts";
 import { DOCUMENT_OPERATORS, LOGICAL_OPERATORS } from "../filter/operator-names.ts";
 import { FIELD_OPERATORS } from "../filter/parse-operand.ts";
 import { parseFilter } from "../filter/parse-filter.ts";
 import { isExpression } from "../filter/regular-expression.ts";
-import { AT_ONCE_WORK_MAX, SlicedFilter, costOf } from "../filter/sliced-filter.ts";
-import { STEP_WORK } from "./effort.ts";
+import { ElementCondition, type ElementTest } from "./element-test.ts";
 import { type Operand, describeGiven, tooDeep } from "./operation.ts";
-import { type Rewrite } from "./rewrite.ts";
 import { Mongo, malformed, updateError } from "./update-error.ts";
-
-/** A question about an encoded element of an array. */
-export type ElementTest = (rewrite: Rewrite, element: Uint8Array) => Steps<boolean>;
 
 /** Array filters of one update: each is tried on every element of the arrays that name it. */
 const ARRAY_FILTERS_MAX: number = FILTER_TESTS_MAX / 10;
@@ -37,14 +30,12 @@ export function parsePullCondition(operand: Operand): ElementTest | undefined {
   if (members === undefined) {
     if (!isExpression(value)) return undefined;
   } else if (!isFieldOperator(members[0]?.[0])) {
-    const condition = new Condition(parseCondition(value, at), scope.collation);
+    const node = parseCondition(value, at);
     fieldsAtTop(value, at);
-    return (rewrite, element) => condition.holds(rewrite, element);
+    return new ElementCondition(node, scope.collation, { type: "object" });
   }
-  return asField(
-    ELEMENT,
-    new Condition(parseCondition({ [ELEMENT]: value }, at, `.${ELEMENT}`), scope.collation),
-  );
+  const node = parseCondition({ [ELEMENT]: value }, at, `.${ELEMENT}`);
+  return new ElementCondition(node, scope.collation, { type: "field", name: ELEMENT });
 }
 
 /** MongoDB takes a `$not` in this place for a misplaced logical operator. Here it works as beside a field. */
@@ -72,7 +63,7 @@ export function parseArrayFilters(
       const problem = `another filter is for "${name}" too; join them with $and`;
       throw malformed(at, problem, Mongo.FAILED_TO_PARSE);
     }
-    tests.set(name, asField(name, new Condition(node, collation)));
+    tests.set(name, new ElementCondition(node, collation, { type: "field", name }));
   }
   return tests;
 }
@@ -113,42 +104,6 @@ function parseCondition(filter: unknown, at: string, wrapper = ""): FilterNode {
     if (!isKvsError(error)) throw error;
     const message = withoutCode(error).replace(`at filter${wrapper}`, () => `at ${at}`);
     throw new KvsError(error.code, message, { outcome: "none", details: error.details });
-  }
-}
-
-function asField(name: string, condition: Condition): ElementTest {
-  return (rewrite, element) => condition.holds(rewrite, element, name);
-}
-
-/** A filter that is compiled when an element first needs it, and pauses on long elements. */
-class Condition {
-  readonly #node: FilterNode;
-  readonly #collation: Collation | undefined;
-  #compiled: { readonly matches: DocumentQuestion; readonly cost: number } | undefined;
-
-  constructor(node: FilterNode, collation: Collation | undefined) {
-    this.#node = node;
-    this.#collation = collation;
-  }
-
-  /** @param name The field under which the filter sees the element. Without one the element has to be a document. */
-  *holds(rewrite: Rewrite, element: Uint8Array, name?: string): Steps<boolean> {
-    if (name === undefined && !isEncodedObject(element)) return false;
-    const value = yield* rewrite.decode(element);
-    const document = (name === undefined ? value : { [name]: value }) as DocumentObject;
-    const bytes = element.length;
-    const { turns } = rewrite.context;
-    if (this.#compiled === undefined) {
-      const { matches, lists } = compileUnindexed(this.#node, this.#collation);
-      for (const list of lists) yield list.indexInTurns(turns);
-      this.#compiled = { matches, cost: costOf(this.#node, lists, this.#collation) };
-    }
-    const { matches, cost } = this.#compiled;
-    if (rewrite.isDue(STEP_WORK + cost * (bytes + 8))) yield rewrite.pause();
-    if (cost * bytes <= AT_ONCE_WORK_MAX) return matches(document);
-    return yield* awaited(
-      new SlicedFilter(turns, this.#collation).matches(this.#node, document, bytes),
-    );
   }
 }
 

@@ -62,6 +62,11 @@ export class Effort {
     return true;
   }
 
+  /** Whether the next `isDue` will ask for a pause. */
+  get isPauseDue(): boolean {
+    return this.#work >= this.#pauseAt;
+  }
+
   /** Counts work in code that cannot pause. The next `isDue` takes it into account. */
   count(work: number): void {
     this.#work += work;

@@ -1,14 +1,13 @@
-import { MemberWalk, checkDocumentSoon, documentOf } from "@kvs/codec";
-import { type Steps, awaited, closestName, isKvsError, quote } from "@kvs/env";
+import { checkDocumentSoon } from "@kvs/codec";
+import { type Steps, closestName, isKvsError, quote } from "@kvs/env";
 import { type GivenMember, givenMembers } from "@kvs/protocol";
 import { type Collation } from "../collation/collation.ts";
-import { type FilterNode, fieldsOf } from "../filter/filter-node.ts";
-import { PositionFinder } from "../filter/matching-index.ts";
-import { SlicedFilter, costOf } from "../filter/sliced-filter.ts";
+import { type FilterNode } from "../filter/filter-node.ts";
 import { parseAddToSet, parsePop, parsePull, parsePullAll, parsePush } from "./array-operators.ts";
-import { type ElementTest, parseArrayFilters } from "./conditions.ts";
+import { parseArrayFilters } from "./conditions.ts";
 import { refuseOtherId } from "./document-id.ts";
 import { type UpdateContext } from "./effort.ts";
+import { type ElementTest } from "./element-test.ts";
 import {
   parseArithmetic,
   parseBit,
@@ -29,6 +28,7 @@ import {
   tooDeep,
 } from "./operation.ts";
 import { Rewrite } from "./rewrite.ts";
+import { StoredPositions } from "./stored-positions.ts";
 import { TreeWalk } from "./tree-walk.ts";
 import { Mongo, malformed, updateError } from "./update-error.ts";
 import {
@@ -43,9 +43,6 @@ import {
 
 /** Names in all paths of one update: compiling cannot pause, and takes up to a microsecond for each. */
 const UPDATE_NAMES_MAX = 20_000;
-
-/** Up to this work, the position of `$` is found at once. It is low because regular expressions are not counted in it. */
-const POSITION_WORK_MAX = 8192;
 
 export interface UpdateOptions {
   /** The filter that selects the documents. It gives `$` its position, and an upsert its first fields. */
@@ -94,7 +91,7 @@ export class OperatorUpdate {
   /** Writes a top-level field that begins with `$`. */
   #onlyForInsert: Operation | undefined;
   #names = 0;
-  #finder: PositionFinder | undefined;
+  #finder: StoredPositions | undefined;
 
   constructor(operators: readonly GivenMember[], options: UpdateOptions) {
     const { arrayFilters, collation } = options;
@@ -205,7 +202,7 @@ export class OperatorUpdate {
     const positions =
       this.#positionalPaths.length === 0 || isInsert
         ? undefined
-        : yield* this.#findPositions(rewrite, document);
+        : yield* this.#positions().find(rewrite, document, new Set(this.#positionalPaths));
     const walk = new TreeWalk(
       rewrite,
       { arrayFilters: this.#arrayFilters, positions },
@@ -220,6 +217,10 @@ export class OperatorUpdate {
       yield* checkDepth(result, context);
     }
     return result;
+  }
+
+  #positions(): StoredPositions {
+    return (this.#finder ??= new StoredPositions(this.#options.filter, this.#options.collation));
   }
 
   /** The values that are renamed, by their old paths. One walk finds them all; what it writes is not used. */
@@ -242,38 +243,6 @@ export class OperatorUpdate {
     yield* new TreeWalk(rewrite).write(tree, document);
     rewrite.discard();
     return moved;
-  }
-
-  *#findPositions(
-    rewrite: Rewrite,
-    document: Uint8Array,
-  ): Steps<ReadonlyMap<string, number | undefined>> {
-    const { filter, collation } = this.#options;
-    const fields = fieldsOf(filter);
-    const wanted: [string, Uint8Array][] = [];
-    const walk = new MemberWalk(document);
-    while (rewrite.advance(walk) ?? (yield* rewrite.advanceInTurns(walk))) {
-      const name = walk.name();
-      if (fields === "all" || fields.has(name))
-        wanted.push([name, document.subarray(walk.from, walk.to)]);
-    }
-    const members = documentOf(yield* rewrite.decodeAll(wanted));
-    const finder = (this.#finder ??= new PositionFinder(filter, collation));
-    const work =
-      costOf(filter, [], collation) * wanted.reduce((sum, [, { length }]) => sum + length, 0);
-    const sliced =
-      work > POSITION_WORK_MAX ? new SlicedFilter(rewrite.context.turns, collation) : undefined;
-    const positions = new Map<string, number | undefined>();
-    for (const path of new Set(this.#positionalPaths)) {
-      if (rewrite.isDue(work)) yield rewrite.pause();
-      positions.set(
-        path,
-        sliced === undefined
-          ? finder.find(members, path)
-          : yield* awaited(finder.findInTurns(members, path, sliced)),
-      );
-    }
-    return positions;
   }
 }
 

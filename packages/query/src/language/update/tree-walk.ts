@@ -1,7 +1,7 @@
 import { MemberWalk, encodeDocument, isEncodedArray, isEncodedObject } from "@kvs/codec";
-import { type Steps } from "@kvs/env";
-import { type ElementTest } from "./conditions.ts";
+import { type Steps, awaited } from "@kvs/env";
 import { STEP_WORK } from "./effort.ts";
+import { type ElementTest } from "./element-test.ts";
 import { type Operation, type Place, describeEncoded, pathOf } from "./operation.ts";
 import { type Rewrite } from "./rewrite.ts";
 import { Mongo, updateError } from "./update-error.ts";
@@ -23,6 +23,9 @@ const FEW_NAMES = 8;
 
 const EMPTY_OBJECT = encodeDocument({});
 const NULL = encodeDocument(null)[0]!;
+
+/** The test of `$[]`. */
+const EVERY_ELEMENT: ElementTest = { tryAt: () => true, holds: () => awaited(true) };
 
 /** What the dynamic parts of paths stand for in one document. */
 export interface Selectors {
@@ -204,20 +207,27 @@ export class TreeWalk {
     const rewrite = this.#rewrite;
     const walk = new MemberWalk(array);
     const trace = ElementsTrace.within(this.#trace, parent);
+    const branches = Array.from(node.children, ([identifier, child]) => ({
+      test: this.#selectors.arrayFilters?.get(identifier) ?? EVERY_ELEMENT,
+      child,
+    }));
+    rewrite.count(STEP_WORK * branches.length);
     let copied = 0;
     for (let name = 0; rewrite.advance(walk) ?? (yield* rewrite.advanceInTurns(walk)); name++) {
-      const element = array.subarray(walk.from, walk.to);
+      const { from, to } = walk;
       let selected: UpdateNode | undefined;
-      for (const [identifier, child] of node.children) {
-        const test = this.#selectors.arrayFilters?.get(identifier);
-        if (test !== undefined && !(yield* test(rewrite, element))) continue;
+      for (const { test, child } of branches) {
+        const holds =
+          test.tryAt(rewrite, array, from, to) ??
+          (yield* test.holds(rewrite, array.subarray(from, to)));
+        if (!holds) continue;
         if (selected !== undefined && rewrite.isDue(STEP_WORK * (sizeOf(selected) + sizeOf(child))))
           yield rewrite.pause();
         selected = merged(selected, child);
       }
       if (selected === undefined) continue;
       yield* rewrite.copy(array, copied, walk.from);
-      yield* this.write(selected, element, { parent, name });
+      yield* this.write(selected, array.subarray(from, to), { parent, name });
       trace?.noteWritten(name);
       copied = walk.to;
     }
