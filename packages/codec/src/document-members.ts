@@ -303,11 +303,16 @@ export class MemberWalk {
       const token = bytes[at];
       if (token === undefined) throw truncated(at, 1, bytes.length);
       left--;
+      const length = FIXED_LENGTH_OF[token]!;
+      if (length > 0) {
+        left += INNER_VALUES_OF[token]!;
+        at += length;
+        continue;
+      }
       const shape = SHAPE_OF[token]!;
       const next = at + 1 + WIDTH_OF[token]!;
-      if (shape === Shape.SCALAR) at = next;
-      else if (shape === Shape.STRING || shape === Shape.BYTES) at = next + readLength(bytes, at);
-      else if (shape >= Shape.TIMESTAMP) at = tokenEnd(bytes, at);
+      if (shape === Shape.STRING || shape === Shape.BYTES) at = next + readLength(bytes, at);
+      else if (shape === Shape.EXTENSION) at = tokenEnd(bytes, at);
       else if (shape === Shape.REFUSED) throw malformed("no value begins so", at);
       else {
         left += readLength(bytes, at) * (shape === Shape.MAP ? 2 : 1);

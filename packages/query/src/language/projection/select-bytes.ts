@@ -7,7 +7,6 @@ import {
   ByteWriter,
   SHAPE_OF,
   Shape,
-  Token,
   type Turns,
   decodeUtf8,
   encodeDocument,
@@ -20,6 +19,7 @@ import {
   tokenEnd,
   WIDTH_OF,
 } from "@kvs/codec";
+import { FIXED_LENGTH_OF, INNER_VALUES_OF } from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { queryError } from "../query-error.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
@@ -295,9 +295,11 @@ class Selector {
     let work = this.#work;
     for (; left > 0 && work > 0; left--, work--) {
       const token = bytes[at]!;
-      if (token < Token.MAP) at++;
-      else if (token >= Token.STRING && token < Token.NULL) at += 1 + (token & 0x1f);
-      else {
+      const length = FIXED_LENGTH_OF[token]!;
+      if (length > 0) {
+        left += INNER_VALUES_OF[token]!;
+        at += length;
+      } else {
         const shape = SHAPE_OF[token];
         if (shape === Shape.MAP) left += 2 * readLength(bytes, at);
         else if (shape === Shape.ARRAY) left += readLength(bytes, at);
