@@ -35,10 +35,6 @@ export const SHORTCUTS = {
     savedPercent: 25,
     does: "applies $set and $inc of top-level fields without compiling them",
   },
-  "update-in-place": {
-    savedPercent: 28,
-    does: "updates a document without putting its _id in and taking it out",
-  },
   "encoded-fields": { savedPercent: 52, does: "makes index entries without decoding the document" },
   "first-taken": {
     savedPercent: 20,
@@ -69,7 +65,7 @@ export const SHORTCUTS = {
 } as const;
 
 /** Shortcuts that the general code has replaced. The options still accept their names, which have no effect. */
-const RETIRED_SHORTCUTS = ["byte-filter", "row-grouping"] as const;
+const RETIRED_SHORTCUTS = ["byte-filter", "row-grouping", "update-in-place"] as const;
 
 /** The name of a shortcut that exists. */
 type CurrentShortcutName = keyof typeof SHORTCUTS;

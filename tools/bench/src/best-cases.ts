@@ -94,11 +94,6 @@ export const BEST_CASES: Readonly<Record<keyof typeof SHORTCUTS, BestCase>> = {
       things.updateOne({ _id: idOf(n) }, { ...INCREMENT, $set: { kind: n, text: "new" } }),
     ),
   },
-  "update-in-place": {
-    does: "an updateMany of 1,000 documents",
-    calls: 1,
-    prepare: onThings(FEW, [], (things) => things.updateMany({}, INCREMENT)),
-  },
   "encoded-fields": {
     does: "the build of an index on 20,000 documents",
     calls: 1,

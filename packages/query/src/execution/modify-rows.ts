@@ -1,4 +1,4 @@
-import { type DocumentValue, isShortDocument } from "@kvs/codec";
+import { type DocumentValue } from "@kvs/codec";
 import { type Soon, type Steps, andThen, awaited, finish, throwIfCanceled } from "@kvs/env";
 import { type ModifyAnswer, protocolError } from "@kvs/protocol";
 import {
@@ -9,8 +9,7 @@ import {
   type WriteCall,
 } from "@kvs/txn";
 import { takeGeoRule } from "../indexes/geo/pairs-first.ts";
-import { type StoredDocument, wholeBytes } from "../language/sort/sorted-runs.ts";
-import { type CompiledUpdate } from "../language/update/compile-update.ts";
+import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import {
   checkedIdKey,
   duplicateId,
@@ -18,13 +17,8 @@ import {
   rowKeyOfId,
   versionMismatch,
 } from "../rows/document-id.ts";
-import { documentRow, rowOfWhole, splitCheckedSoon } from "../rows/document-input.ts";
-import {
-  type DocumentRow,
-  decodeDocumentRow,
-  encodeDocumentRow,
-  storedDocument,
-} from "../rows/rows.ts";
+import { documentRow, nextRow, splitCheckedSoon, wholeOfStored } from "../rows/document-input.ts";
+import { decodeDocumentRow, storedDocument } from "../rows/rows.ts";
 import { type DocumentChange } from "../rows/write-parts.ts";
 import type { StoredCollection } from "./collection-resolver.ts";
 import type { DocumentRows } from "./document-rows.ts";
@@ -35,8 +29,6 @@ import { catalogForWrite, mutationsFor } from "./mutations-for.ts";
 import { QueryExecution } from "./query-execution.ts";
 import type { WriteOperation } from "./write-operation.ts";
 
-/** The limit of a document counts its `_id`. A result of this length fits with any `_id`, and is copied within a turn. */
-const WITHOUT_ID_BYTES_MAX: number = 1 << 20;
 /** About what a transaction holds for a key beside its bytes: its lock, and its entry among the writes. */
 const KEY_BYTES = 200;
 /** From this many changed documents on, a commit takes a noticeable part of a timeout. */
@@ -263,41 +255,11 @@ export class ModifyRows implements Modifier {
       if (ifVersion !== undefined && ifVersion !== row.version)
         throw versionMismatch(idOf(storedDocument(key, before)), ifVersion, row.version);
       if (update === undefined) return { type: "delete", key, before };
-      const whole = (): Soon<Uint8Array | undefined> =>
-        this.#updatedWhole(update, storedDocument(key, before), row.version);
-      const { shortcuts, budget } = documents.rows;
-      const shortcut = shortcuts["update-in-place"];
-      const isInPlace =
-        shortcut.isOn && update.ignoresId && isShortDocument(row.data.length, budget);
-      if (isInPlace) shortcut.noteTaken();
-      return andThen(
-        isInPlace ? this.#updatedInPlace(update, row, whole) : whole(),
-        (value) => value && { type: "put", key, value, before, note: update.note },
-      );
-    });
-  }
-
-  #updatedWhole(
-    update: CompiledUpdate,
-    document: StoredDocument,
-    version: number,
-  ): Soon<Uint8Array | undefined> {
-    return andThen(
-      update.apply(wholeBytes(document), this.#call.updateContext()),
-      (updated) => updated && rowOfWhole(version + 1, updated, this.#call.documents.memory),
-    );
-  }
-
-  /** The shortcut `update-in-place`. It updates the stored form of a document, so a text `_id` is not put in and taken out again. */
-  #updatedInPlace(
-    update: CompiledUpdate,
-    { version, data: old, hasId }: DocumentRow,
-    whole: () => Soon<Uint8Array | undefined>,
-  ): Soon<Uint8Array | undefined> {
-    return andThen(update.apply(old, this.#call.updateContext()), (data) => {
-      if (data === undefined) return undefined;
-      if (data.length > WITHOUT_ID_BYTES_MAX) return whole();
-      return encodeDocumentRow({ version: version + 1, data, hasId }, this.#call.documents.memory);
+      const whole = wholeOfStored(storedDocument(key, before));
+      return andThen(update.apply(whole, this.#call.updateContext()), (updated) => {
+        const value = updated && nextRow(row, updated, documents.memory);
+        return value && { type: "put", key, value, before, note: update.note };
+      });
     });
   }
 

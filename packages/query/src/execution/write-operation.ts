@@ -243,7 +243,6 @@ function withVariables(update: CompiledUpdate, variables: Variables): CompiledUp
     variables: variables.valuesIn(context),
   });
   return {
-    ignoresId: update.ignoresId,
     apply: (document, context) => update.apply(document, within(context)),
     upsert: (context) => update.upsert(within(context)),
   };

@@ -1,11 +1,13 @@
 /** Documents on their way into rows: checked, and with their `_id` taken out. */
 import {
-  type ByteSlabs,
+  ByteSlabs,
   ByteWriter,
   type DocumentObject,
   type DocumentValue,
   MemberNames,
   MemberWalk,
+  SHORT_LIVED_SLAB_BYTES,
+  Token,
   type Turns,
   checkDocument,
   checkDocumentInTurns,
@@ -13,12 +15,16 @@ import {
   copyBytes,
   encodeDocument,
   encodeDocumentInto,
+  encodeUtf8,
+  hasBytesAt,
   isEncodedObject,
   isShortDocument,
   prependMember,
+  readLength,
   rewriteCount,
   takeMember,
   takeMemberInTurns,
+  tokenEnd,
   tryEncodeWithout,
   tryWriteFlatWithout,
   writeWithoutMember,
@@ -32,7 +38,8 @@ import {
   isDocumentId,
   protocolError,
 } from "@kvs/protocol";
-import { encodeDocumentRow, writeDocumentHead } from "./rows.ts";
+import type { StoredDocument } from "../language/sort/sorted-runs.ts";
+import { type DocumentRow, encodeDocumentRow, writeDocumentHead } from "./rows.ts";
 
 /** What a row takes at most besides its document. */
 export const ROW_HEAD_BYTES = 16;
@@ -61,27 +68,48 @@ export function documentRow(
   return writer.take();
 }
 
-/** As `documentRow`, with one copy of the bytes. @param whole A valid encoded document whose first member is its `_id`. */
-export function rowOfWhole(version: number, whole: Uint8Array, memory: ByteSlabs): Uint8Array {
-  const walk = new MemberWalk(whole);
-  assert(walk.find() === "found" && walk.name() === "_id", "a whole document begins with its _id");
-  const id = idAt(walk);
-  const isText = isDocumentId(id);
+/**
+ * The row that follows `old`, with one copy of the document's bytes.
+ *
+ * @param whole A valid encoded document whose first member is an `_id` equal to that of the old row.
+ */
+export function nextRow(old: DocumentRow, whole: Uint8Array, memory: ByteSlabs): Uint8Array {
+  const idFrom = tokenEnd(whole, tokenEnd(whole, 0));
+  assert(
+    hasBytesAt(whole, idFrom - ID_NAME.length, ID_NAME),
+    "an updated document begins with its _id",
+  );
   head.reset();
-  writeDocumentHead(head, version, !isText);
+  writeDocumentHead(head, old.version + 1, old.hasId);
+  if (old.hasId) return behindHead(whole, 0, memory);
   const header = head.position;
-  if (isText) head.bytes(EMPTY_OBJECT);
-  else prependMember(head, "_id", id, EMPTY_OBJECT);
-  rewriteCount(head, header, walk.count - Number(isText));
-  const row = memory.take(head.position + whole.length - walk.to);
-  copyBytes(row, 0, head.buffer, 0, head.position);
-  copyBytes(row, head.position, whole, walk.to, whole.length - walk.to);
-  return row;
+  head.u8(Token.MAP);
+  rewriteCount(head, header, readLength(whole, 0) - 1);
+  return behindHead(whole, tokenEnd(whole, idFrom), memory);
 }
 
+/** As `wholeBytes`, for a result that is soon dropped. Memory of its own would cost as much as a small update. */
+export function wholeOfStored({ id, data }: StoredDocument): Uint8Array {
+  if (id === undefined) return data;
+  head.reset();
+  prependMember(head, "_id", id, EMPTY_OBJECT);
+  rewriteCount(head, 0, readLength(data, 0) + 1);
+  return behindHead(data, tokenEnd(data, 0), wholes);
+}
+
+/** The bytes of `head`, followed by those of a document from an offset on. */
+function behindHead(document: Uint8Array, from: number, memory: ByteSlabs): Uint8Array {
+  const bytes = memory.take(head.position + document.length - from);
+  copyBytes(bytes, 0, head.buffer, 0, head.position);
+  copyBytes(bytes, head.position, document, from, document.length - from);
+  return bytes;
+}
+
+const ID_NAME = encodeUtf8("_id");
 const EMPTY_OBJECT = encodeDocument({});
-/** Holds the first bytes of a row within one call of `rowOfWhole`. */
+/** Holds the first bytes of a result within one call. */
 const head = new ByteWriter();
+const wholes = new ByteSlabs(SHORT_LIVED_SLAB_BYTES);
 
 function writeRow(writer: ByteWriter, version: number, id: DocumentValue, rest: Uint8Array): void {
   const isText = isDocumentId(id);

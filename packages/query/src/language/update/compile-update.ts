@@ -17,8 +17,6 @@ export { type UpdateContext } from "./effort.ts";
  * have to wait for a turn, and fail by throwing or by rejecting it. The `buffer` of a result may be wider than the result.
  */
 export interface CompiledUpdate {
-  /** Whether `apply` takes a document without its `_id` as well, and then gives one. */
-  readonly ignoresId: boolean;
   /** What the last `apply` has changed, if the update was made by `traced`. */
   readonly note?: string | undefined;
   /**
@@ -49,7 +47,6 @@ export function compileUpdate(update: unknown, options: UpdateOptions): Compiled
     const pipeline = new PipelineUpdate(update, options);
     const stages = replacing(pipeline.apply.bind(pipeline), options, "all");
     return {
-      ignoresId: false,
       apply: (document, context) => alone(context, () => stages.apply(document, context)),
       upsert: (context) => alone(context, () => stages.upsert(context)),
     };
@@ -62,7 +59,6 @@ export function compileUpdate(update: unknown, options: UpdateOptions): Compiled
   }
   const operators = new OperatorUpdate(members, options);
   return {
-    ignoresId: operators.ignoresId,
     apply: (document, context) =>
       document.length > DECODES_LITTLE_BYTES
         ? alone(context, () => finish(operators.apply(document, context, false)))
@@ -111,7 +107,6 @@ function replacing(
   seedScope: "all" | "id",
 ): CompiledUpdate {
   return {
-    ignoresId: false,
     apply: (document, context) => finish(replace(replacement, document, context)),
     upsert: (context) =>
       finish(upsertByReplacing(replacement, upsertSeed(filter, seedScope, context), context)),

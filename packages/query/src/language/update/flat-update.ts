@@ -35,7 +35,6 @@ interface Assignment {
 }
 
 export class FlatUpdate implements CompiledUpdate {
-  readonly ignoresId = true;
   readonly #assignments: readonly Assignment[];
   readonly #compile: () => CompiledUpdate;
   #general: CompiledUpdate | undefined;

@@ -113,11 +113,6 @@ export class OperatorUpdate {
       refuseUnused(this.#arrayFilters, new Set(this.#usedFilters));
   }
 
-  /** Whether it neither reads nor writes `_id`. A `$` reads whatever the filter names. */
-  get ignoresId(): boolean {
-    return !this.#tree.children.has("_id") && this.#positionalPaths.length === 0;
-  }
-
   #parsePath(path: string, operator: string): readonly string[] {
     const names = parseUpdatePath(path, operator);
     this.#names += names.length;

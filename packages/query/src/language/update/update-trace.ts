@@ -127,7 +127,6 @@ function inOrder(branch: Branch): EditedMembers {
 export function traced(update: CompiledUpdate): CompiledUpdate {
   let trace: UpdateTrace | undefined;
   return {
-    ignoresId: update.ignoresId,
     upsert: (context) => update.upsert(context),
     apply: (document, context) =>
       update.apply(document, { ...context, trace: (trace = new UpdateTrace()) }),

@@ -93,6 +93,5 @@ test("a traced flat update tells its paths, and still upserts", async () => {
   await update.apply(stored({ a: 1 }), contextOf());
 
   expect(update.note).toBe('[["a",1],["n",2]]');
-  expect(update.ignoresId).toBe(true);
   expect(await update.upsert(contextOf())).toEqual(encodeDocument({ a: 2, n: 1 }));
 });
