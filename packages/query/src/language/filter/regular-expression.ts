@@ -141,9 +141,9 @@ function plainEscapes(source: string, isUnicode: boolean): string {
  * A parsed test, compiled: "does the text hold a match?". Unless it may pause, it throws `QUERY_TEXT_TOO_LONG` for
  * a text beyond `REGEX_WORK_MAX`.
  *
- * Cost: time linear in the text, whatever the pattern; about 1 ns a character for a simple one
- * (native-regex.ts), 30 ns for most others, 40 µs for the worst that is allowed. Source: Cox, "Regular Expression Matching
- * Can Be Simple And Fast" (2007).
+ * Cost: time linear in the text, whatever the pattern; some 30 ns a character for most, a fifth of
+ * that for a simple one (native-regex.ts), and 40 µs for the worst that is allowed. Source: Cox,
+ * "Regular Expression Matching Can Be Simple And Fast" (2007).
  */
 export class CompiledRegex {
   /** The most that a character costs, in plain conditions on a byte. */
