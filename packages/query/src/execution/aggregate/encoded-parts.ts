@@ -1,5 +1,6 @@
 /** Puts documents together from encoded parts, without decoding them. */
 import {
+  ByteSlabs,
   ByteWriter,
   DOCUMENT_MAX_BYTES,
   MemberNames,
@@ -61,6 +62,49 @@ export class EncodedPath {
     return parent.setterFor(document)(
       takeMember(parent.valueIn(document)!, this.#names.at(-1)!).rest,
     );
+  }
+}
+
+/** A longer result gets a writer of its own, because each of a thousand stages may keep the shared one. */
+const REUSED_BYTES_MAX = 2048;
+
+/** Replaces, removes and adds top-level members of encoded documents. */
+export class MemberReplacer {
+  readonly #names: MemberNames;
+  readonly #writer = new ByteWriter();
+  readonly #results = new ByteSlabs();
+
+  constructor(names: readonly string[]) {
+    this.#names = new MemberNames(new Set(names));
+  }
+
+  /**
+   * Returns a copy of a document whose members with these names are those of `changed`. A member
+   * that the document has keeps its position, and the others follow in their order.
+   */
+  replace(document: Uint8Array, changed: Uint8Array): Uint8Array {
+    const fresh = new Map<string, readonly [from: number, to: number]>();
+    for (const walk = new MemberWalk(changed); walk.find() === "found";)
+      fresh.set(walk.name(), [walk.memberFrom, walk.to]);
+    const initialBytes = document.length + changed.length;
+    const isShort = initialBytes <= REUSED_BYTES_MAX;
+    const writer = isShort ? this.#writer : new ByteWriter({ initialBytes });
+    const walk = new MemberWalk(document, this.#names);
+    let count = walk.count + fresh.size;
+    let from = 0;
+    writer.reset();
+    for (let left = this.#names.count; left > 0 && walk.find() === "found"; left--, count--) {
+      writer.bytesOf(document, from, walk.memberFrom);
+      from = walk.to;
+      const name = walk.name();
+      const range = fresh.get(name);
+      if (range !== undefined) writer.bytesOf(changed, ...range);
+      fresh.delete(name);
+    }
+    writer.bytesOf(document, from, document.length);
+    for (const range of fresh.values()) writer.bytesOf(changed, ...range);
+    rewriteCount(writer, 0, count);
+    return isShort ? this.#results.copy(writer.buffer, 0, writer.position) : writer.view();
   }
 }
 

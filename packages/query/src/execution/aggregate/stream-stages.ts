@@ -7,7 +7,6 @@ import { parsePath } from "../../language/document-path.ts";
 import { exactLong, isNumber } from "../../language/expression/arithmetic.ts";
 import { Evaluation, type Value, isArray } from "../../language/expression/evaluation.ts";
 import { describe } from "../../language/expression/operator.ts";
-import { reshapingOf } from "../../language/expression/reshape.ts";
 import { type ExternalSorter, sizeOf } from "../../language/sort/external-sorter.ts";
 import { type SortKey, sortKeyOf } from "../../language/sort/sort-key.ts";
 import {
@@ -20,7 +19,7 @@ import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { type FilterNode, type ValueTest } from "../../language/filter/filter-node.ts";
 import { costOf } from "../../language/filter/sliced-filter.ts";
 import { droppingLate } from "../../language/stored/document-sink.ts";
-import { PathReader, type Paths } from "../../language/stored/path-reader.ts";
+import { type Paths } from "../../language/stored/path-reader.ts";
 import { type DecodedStage, passingOn } from "./passing-on.ts";
 import { refuseNear } from "./geo-near.ts";
 import { type PipelineRun } from "./pipeline-run.ts";
@@ -36,6 +35,7 @@ import {
   visitAll,
   wholeOf,
 } from "./stage.ts";
+import { reshapeStage } from "./reshape-stage.ts";
 import { unwind } from "./unwind.ts";
 
 /** The stages that yield exactly one document for each input document. */
@@ -49,7 +49,7 @@ const RESHAPES: readonly string[] = [
 ];
 
 export const STREAM_STAGES: Stages = {
-  ...Object.fromEntries(RESHAPES.map((name) => [name, reshape])),
+  ...Object.fromEntries(RESHAPES.map((name) => [name, reshapeStage])),
   $match: (call) => matching(call, filterOf(call)),
   $skip: (call) => cutting(countOf(call), Infinity),
   $limit: (call) => cutting(0, countOf(call)),
@@ -146,26 +146,6 @@ export function filtering(run: PipelineRun, plan: QueryPlan): Stage {
       if (found.length > 0) yield found;
     }
   };
-}
-
-function reshape(call: StageCall): Stage {
-  const { at, within, run } = call;
-  const { evaluate, keptPaths } = reshapingOf(call);
-  const { paths, steps } = call;
-  // The decoded members are a plain object, which would move a name such as "7" to the front.
-  const keepsOrder = keptPaths?.every(([name]) => !/^\d/u.test(name!)) === true;
-  const reader = paths && keepsOrder ? new PathReader([...paths, ...keptPaths]) : undefined;
-  const change = (root: AnyDocument): Soon<StoredDocument> =>
-    run.encode(evaluate(new Evaluation(root, within.scope))!, at);
-  const apply: DecodedStage["apply"] = (some, evaluation) =>
-    some.map((document) => {
-      evaluation.root = document;
-      evaluation.spend(steps);
-      return evaluate(evaluation) as AnyDocument;
-    });
-  const stage: Stage = (input) =>
-    mapped(input, run, (document) => run.read(document, reader, change));
-  return passingOn(call, stage, { paths, apply });
 }
 
 export function cutting(skip: number, limit: number): Stage {

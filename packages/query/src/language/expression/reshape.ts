@@ -1,7 +1,7 @@
 /** The stages of a pipeline that turn one document into another. */
 import { DocumentBuilder, type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
 import { closestName, quote } from "@kvs/env";
-import { NO_MEMBER } from "../stored/path-reader.ts";
+import { NO_MEMBER, type Paths } from "../stored/path-reader.ts";
 import { isNumber } from "./arithmetic.ts";
 import {
   Evaluation,
@@ -64,11 +64,16 @@ export function compileReshape(
 }
 
 /** A compiled stage. */
-export interface Reshaping {
-  readonly evaluate: Evaluator;
-  /** The paths that it copies from the old document; `undefined` if it copies all that it does not name. */
-  readonly keptPaths: (readonly string[])[] | undefined;
-}
+export type Reshaping = { readonly evaluate: Evaluator } & (
+  | {
+      /** The paths that it copies from the old document. It drops all else. */
+      readonly keptPaths: Paths;
+    }
+  | {
+      /** The top-level members that it sets, changes or removes, in the order in which new ones are added. All others stay. */
+      readonly changedNames: readonly string[];
+    }
+);
 
 /** As `compileReshape`, for a call that names one of these stages. */
 export function reshapingOf(call: Call): Reshaping {
@@ -241,10 +246,10 @@ function overlap({ name, at }: Call, names: readonly string[], isOuter: boolean)
 }
 
 function applying(shape: Shape, others: Others): Reshaping {
-  return {
-    evaluate: (run) => applyToValue(shape, others, run.root, run),
-    keptPaths: others === "kept" ? undefined : includedPaths(shape),
-  };
+  const evaluate: Evaluator = (run) => applyToValue(shape, others, run.root, run);
+  return others === "kept"
+    ? { evaluate, changedNames: [...shape.members.keys()] }
+    : { evaluate, keptPaths: includedPaths(shape) };
 }
 
 /** A nested shape depends on the arrays and objects at its path, even if it includes none of their members. */

@@ -143,7 +143,7 @@ export function needsExactValues(part: FilterNode | ValueTest): boolean {
 }
 
 /** Whether a value may compare otherwise once it is decoded plainly. */
-export function isChangedByPlain(value: DocumentValue): boolean {
+function isChangedByPlain(value: DocumentValue): boolean {
   if (typeof value !== "object" || value === null) return false;
   if (Array.isArray(value)) return value.some(isChangedByPlain);
   const type = bsonTypeOf(value);

@@ -14,7 +14,7 @@ import { queryError } from "../query-error.ts";
 import { CountedMemory, type QueryMemory } from "../query-memory.ts";
 import { type SortPlace, placeComparator } from "./document-sorter.ts";
 import { RUN_ITEMS, sortInTurns } from "./sort-in-turns.ts";
-import { type SortKey, compareSortKeys } from "./sort-key.ts";
+import { type SortKey, compareSortValues } from "./sort-key.ts";
 import { type SortSpec } from "./sort-spec.ts";
 import {
   type EntrySource,
@@ -156,10 +156,20 @@ export class ExternalSorter extends ManyFields {
     return (this.#first?.last ?? this.#cutoff) !== undefined;
   }
 
-  /** Whether a document with this key would not be among those that are asked for. */
+  /**
+   * Whether a document would not be among those that are asked for.
+   *
+   * @param key Its key, or the first values of that.
+   */
   isTooLate(key: SortKey): boolean {
     const last = this.#first?.last ?? this.#cutoff;
-    return last !== undefined && compareSortKeys(key, last.key, this.#options.sort) >= 0;
+    if (last === undefined) return false;
+    const { sort } = this.#options;
+    for (let at = 0; at < key.length; at++) {
+      const order = compareSortValues(key[at], last.key[at]) * sort[at]!.direction;
+      if (order !== 0) return order > 0;
+    }
+    return key.length === sort.length;
   }
 
   /**

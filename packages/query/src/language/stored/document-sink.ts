@@ -59,13 +59,16 @@ export function droppingLate(
   sort: SortSpec,
   sorter: () => ExternalSorter | undefined,
 ): DocumentSink {
+  // A string `_id` is not in the page. So where the `_id` only breaks ties, the other fields decide, and ties are not dropped.
+  const breaksTies = sort.length > 1 && sort.at(-1)!.path.text === "_id";
+  const fields = breaksTies ? sort.slice(0, -1) : sort;
   return {
-    paths: sort.map(({ path }) => path.names),
+    paths: fields.map(({ path }) => path.names),
     prepare: (documents, run) =>
       documents.every((document) => {
         // `$unwind` may have made many copies, and a collation key takes much longer than decoding its string.
         if (documents.length > 1 || sort[0]!.collation !== undefined) run.spend(sizeOf(document));
-        return sorter()?.isTooLate(sortKeyOf(document, sort)) === true;
+        return sorter()?.isTooLate(sortKeyOf(document, fields)) === true;
       }),
     commit: () => undefined,
   };

@@ -25,7 +25,7 @@ export type Paths = readonly (readonly string[])[];
 export const NO_MEMBER = "";
 
 /** A longer document is not passed over without a pause: that takes up to 3 ms. */
-const DOCUMENT_BYTES_MAX: number = 1 << 20;
+export const WALKED_BYTES_MAX: number = 1 << 20;
 /** The members of a branch are found in a map if there are more than this. */
 const FEW_MEMBERS = 16;
 
@@ -69,7 +69,7 @@ export class PathReader {
     found: Record<string, DocumentValue>,
   ): DocumentObject | undefined {
     this.#bytesLeft = SHORT_DOCUMENT_BYTES;
-    if (to - from > DOCUMENT_BYTES_MAX) return undefined;
+    if (to - from > WALKED_BYTES_MAX) return undefined;
     this.#readMembers(bytes, from, this.#root, found);
     return this.#bytesLeft < 0 ? undefined : found;
   }

@@ -1,8 +1,9 @@
 import { type TurnBudget, type Turns, isKvsError } from "@kvs/env";
 import { Evaluation, type ExpressionScope } from "../expression/evaluation.ts";
+import { AT_ONCE_WORK_MAX } from "../filter/sliced-filter.ts";
 
-/** The most work for one document, and between two readings of the clock: 1 to 5 ms. */
-const WORK_MAX: number = 256 << 10;
+/** The work between two readings of the clock. A scan with one plain condition does so much in eight of its steps. */
+const SLICE_WORK: number = 512 << 10;
 /** The work of one step of an expression. */
 const STEP_WORK = 16;
 
@@ -23,7 +24,7 @@ export function readsStoredBytes({ shortDocument }: Turns): boolean {
  */
 export class WorkLimit {
   readonly #budget: TurnBudget | undefined;
-  #left = WORK_MAX;
+  #left = AT_ONCE_WORK_MAX;
   #sinceClock = 0;
 
   constructor(budget: TurnBudget | undefined) {
@@ -32,9 +33,9 @@ export class WorkLimit {
 
   /** Starts on the next document. Returns false if this turn has no time left. */
   begin(): boolean {
-    this.#sinceClock += WORK_MAX - Math.max(0, this.#left);
-    this.#left = WORK_MAX;
-    if (this.#sinceClock < WORK_MAX) return true;
+    this.#sinceClock += AT_ONCE_WORK_MAX - Math.max(0, this.#left);
+    this.#left = AT_ONCE_WORK_MAX;
+    if (this.#sinceClock < SLICE_WORK) return true;
     if (this.#budget?.isSpent() === true) return false;
     this.#sinceClock = 0;
     return true;
@@ -47,7 +48,7 @@ export class WorkLimit {
 
   /** As `spend`, for passing over bytes without decoding them. */
   spendOnWalk(bytes: number): boolean {
-    return this.spend((bytes >>> 3) + 1);
+    return this.spend((bytes >>> 1) + 1);
   }
 }
 

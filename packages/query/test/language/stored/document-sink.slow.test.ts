@@ -72,6 +72,7 @@ function drawPipeline(random: Random): object[] {
     [{ $group: { _id: expression(), ...inputs } }],
     [{ $group: { _id: null, ratio: { $max: { $divide: [1, field()] } } } }],
     [{ $count: "n" }],
+    [{ $set: { 7: field(), [pick(random, ["_id", "c", "a.x"])]: expression(), b: field() } }],
     [{ $sort: { [path()]: pick(random, [1, -1]) } }, { $limit: 1 + random.below(5) }],
     [{ $match: drawFilter(random) }],
   ]);
@@ -81,7 +82,7 @@ function drawPipeline(random: Random): object[] {
 function drawRequest(random: Random): (things: Things) => Promise<unknown> {
   const filter = random.chance(0.5) ? {} : drawFilter(random);
   const path = pick(random, PATHS);
-  const sort = { [path]: pick(random, [1, -1] as const), b: 1 as const };
+  const sort = { [path]: pick(random, [1, -1] as const), [pick(random, ["b", "_id"])]: 1 as const };
   const collation = random.chance(0.2) ? { collation: { locale: "en", strength: 2 } } : {};
   const query = { filter, sort, skip: random.below(3), limit: 4, ...collation };
   const pipeline = drawPipeline(random);
@@ -162,15 +163,19 @@ test("a $group behind $unwind, $set and $match reads no document outside its pag
     expect(stages.map((stage) => stage.documentsReturned)).toEqual([2000, 2000, 1000, 3]);
   }));
 
-test("a sort with a limit is given few of the documents that come too late", () =>
-  withThings(ORDERS, false, async (things) => {
-    using add = vi.spyOn(ExternalSorter.prototype, "add");
+test("a sort with a limit is given few of the documents that come too late, also with string ids", () =>
+  withThings(
+    ORDERS.map(({ _id, total }) => ({ _id: `order ${_id}`, total })),
+    false,
+    async (things) => {
+      using add = vi.spyOn(ExternalSorter.prototype, "add");
 
-    const found = await things.find({ sort: { total: -1 }, limit: 2 }).toArray();
+      const found = await things.find({ sort: { total: -1, _id: 1 }, limit: 2 }).toArray();
 
-    expect(found).toMatchObject([{ total: 999 }, { total: 998 }]);
-    expect(add.mock.calls.length).toBeLessThan(ORDERS.length / 5);
-  }));
+      expect(found).toMatchObject([{ total: 999 }, { total: 998 }]);
+      expect(add.mock.calls.length).toBeLessThan(ORDERS.length / 5);
+    },
+  ));
 
 test("$sampleRate and $rand draw once for each document", () =>
   withThings(ORDERS, false, async (things) => {
