@@ -68,7 +68,7 @@ export class LongValueCopier {
     return this.#fetch(first, 1) && pageType(this.view) === PAGE_OVERFLOW;
   }
 
-  /** Copies the value to `at` in `target`, and checks its checksum. Returns false if it is declined. */
+  /** Copies the value to `at` in `target`. Returns false if it is declined. */
   copyTo(target: Uint8Array, at: number): boolean {
     const descriptor = this.#descriptor;
     const { view } = this;
@@ -83,8 +83,12 @@ export class LongValueCopier {
         done += count;
       }
     }
-    const isWhole = this.#inlineBytes < 0 ? done === end : this.#copyTail(target, done, end);
-    return isWhole && crc32Range(target, at, end, 0) === readU32(descriptor, 4);
+    return this.#inlineBytes < 0 ? done === end : this.#copyTail(target, done, end);
+  }
+
+  /** Whether the copy at `at` has the value's checksum. Each page has been checked against its own when it was read. */
+  isIntact(target: Uint8Array, at: number): boolean {
+    return crc32Range(target, at, at + this.#length, 0) === readU32(this.#descriptor, 4);
   }
 
   #copyTail(target: Uint8Array, from: number, to: number): boolean {

@@ -1,4 +1,4 @@
-import { type ByteWriter, copyBytes, readU32 } from "@kvs/codec";
+import { type ByteWriter, readU32 } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import {
   NO_PAGE,
@@ -131,11 +131,20 @@ export function listBytes(extents: number): number {
 }
 
 /**
- * Reads a descriptor. The result does not refer to `bytes`.
+ * Reads a descriptor.
  *
+ * @returns A value that does not refer to `bytes`.
  * @throws {KvsError} `BTREE_DAMAGED_VALUE` if it is none.
  */
 export function readOverflow(bytes: Uint8Array, from: number, to: number): OverflowValue {
+  const value = viewOverflow(bytes, from, to);
+  const { tail } = value;
+  if (tail === undefined) return value;
+  return { ...value, tail: { ...tail, inline: new Uint8Array(tail.inline) } };
+}
+
+/** As `readOverflow`, but the inline bytes of a tail are a view of `bytes`. */
+export function viewOverflow(bytes: Uint8Array, from: number, to: number): OverflowValue {
   if (to - from < FIXED_BYTES + EXTENT_BYTES) throw damagedValue("a bad descriptor");
   const flagged = readU32(bytes, from);
   const isPacked = flagged >= PACKED_FLAG;
@@ -161,8 +170,7 @@ function readTail(bytes: Uint8Array, from: number, to: number): ValueTail {
   const inlineAt = from + TAIL_HEAD_BYTES;
   const inlineBytes = inlineAt > to ? 0 : readU16(bytes, from + 5);
   if (inlineAt + inlineBytes > to) throw damagedValue("a descriptor whose tail is cut off");
-  const inline = new Uint8Array(inlineBytes);
-  copyBytes(inline, 0, bytes, inlineAt, inlineBytes);
+  const inline = bytes.subarray(inlineAt, inlineAt + inlineBytes);
   return { page: readU32(bytes, from) as PageId, pieceId: bytes[from + 4]!, inline };
 }
 

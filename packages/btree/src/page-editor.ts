@@ -181,7 +181,8 @@ export class PageEditor {
     const { u8, u16, base } = page;
     const entryAt = this.#entryAt;
     const first = 2 * entryWord(page, 0) + 2;
-    for (let entry = first + 4 * entryCount(page); entry > first;) {
+    const count = entryCount(page);
+    for (let entry = first + 4 * count; entry > first;) {
       entry -= 4;
       entryAt[u16[entry]!] = entry - first + 1;
     }
@@ -192,8 +193,9 @@ export class PageEditor {
     for (let at = heapFrom; at < PAGE_BYTES;) {
       const found = entryAt[at]!;
       if (found === 0) {
-        at++;
-        shift--;
+        const next = count <= FEW_ENTRIES ? this.#nextCellAfter(page, at) : at + 1;
+        shift -= next - at;
+        at = next;
         continue;
       }
       const entry = first + found - 1;
@@ -217,6 +219,17 @@ export class PageEditor {
       to -= stretchEnd - stretchStart;
       if (to !== stretchStart) u8.copyWithin(base + to, base + stretchStart, base + stretchEnd);
     }
+  }
+
+  /** While a page is compacted: the offset of the first cell after garbage at `at`, or the page's end. */
+  #nextCellAfter(page: PageView, at: number): number {
+    let next = PAGE_BYTES;
+    for (let slot = entryCount(page) - 1; slot >= 0; slot--) {
+      // Entries that already name their new place do not match `#entryAt` any more.
+      const cell = page.u16[2 * entryWord(page, slot) + 2]!;
+      if (cell > at && cell < next && this.#entryAt[cell] !== 0) next = cell;
+    }
+    return next;
   }
 
   /** Makes the frame an empty tree page whose keys all begin with `prefix`. */
@@ -358,6 +371,9 @@ function appendUnchanged(page: PageView, source: PageView, from: number, to: num
   u16[(base + HEAP_START_OFFSET) >>> 1] = start;
   u16[(base + COUNT_OFFSET) >>> 1] = count;
 }
+
+/** A page with so few entries has long cells, so searching the entries for the next cell beats walking over the garbage. */
+const FEW_ENTRIES = 32;
 
 /** Up to so many words a loop is faster than `copyWithin`, which leaves compiled code. */
 const MOVE_LOOP_WORDS = 32;

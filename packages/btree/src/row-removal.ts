@@ -15,6 +15,7 @@ import {
   bytesInPages,
   listBytes,
   overflowAt,
+  viewOverflow,
   writeOverflow,
 } from "./overflow-value.ts";
 import { OP_REMOVE, writeOpHeader } from "./page-op.ts";
@@ -26,6 +27,8 @@ import {
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
   TREE_KEY_BYTES_MAX,
+  cellValueAt,
+  cellValueLength,
   copyKey,
   entryInfo,
   leafVersion,
@@ -239,7 +242,9 @@ export class RowRemoval {
 }
 
 function longValueAt(page: PageView, slot: number): OverflowValue | undefined {
-  return (entryInfo(page, slot) & INFO_OVERFLOW) === 0 ? undefined : overflowAt(page, slot);
+  if ((entryInfo(page, slot) & INFO_OVERFLOW) === 0) return undefined;
+  const from = cellValueAt(page, slot);
+  return viewOverflow(page.u8, from, from + cellValueLength(page, slot));
 }
 
 /** The value's tail, if part of it lies in a shared page. */

@@ -164,18 +164,26 @@ export class RoomyPages {
   /** Pages with room for a third but not for a half, and those with room for a half. The latest is last. */
   readonly #thirds: PageId[] = [];
   readonly #halves: PageId[] = [];
+  /** Which of the two lists has a page. */
+  readonly #lists = new Map<PageId, PageId[]>();
 
   /** Records how many bytes a page has free. */
   note(page: PageId, free: number): void {
     this.forget(page);
     if (!hasRoomFor(free, THIRD_PIECE_BYTES)) return;
     const pages = hasRoomFor(free, HALF_PIECE_BYTES) ? this.#halves : this.#thirds;
-    if (pages.length === ROOMY_PAGES_MAX) pages.splice(0, ROOMY_PAGES_MAX / 2);
+    if (pages.length === ROOMY_PAGES_MAX) {
+      for (const oldest of pages.splice(0, ROOMY_PAGES_MAX / 2)) this.#lists.delete(oldest);
+    }
     pages.push(page);
+    this.#lists.set(page, pages);
   }
 
   forget(page: PageId): void {
-    if (!removeFrom(this.#thirds, page)) removeFrom(this.#halves, page);
+    const pages = this.#lists.get(page);
+    if (pages === undefined) return;
+    pages.splice(pages.lastIndexOf(page), 1);
+    this.#lists.delete(page);
   }
 
   /** The page that most recently had room for such a piece. It is the most likely to be cached, and dirty already. */
@@ -185,8 +193,8 @@ export class RoomyPages {
   }
 
   hasRoom(page: PageId, pieceBytes: number): boolean {
-    if (this.#halves.lastIndexOf(page) >= 0) return true;
-    return pieceBytes <= THIRD_PIECE_BYTES && this.#thirds.lastIndexOf(page) >= 0;
+    const pages = this.#lists.get(page);
+    return pages === this.#halves || (pages === this.#thirds && pieceBytes <= THIRD_PIECE_BYTES);
   }
 }
 
@@ -217,12 +225,6 @@ export function requirePiece(page: PageView, tail: ValueTail): number {
 
 function pieceIdAt(page: PageView, slot: number): number {
   return page.u32[entryWord(page, slot)]! >>> 24;
-}
-
-function removeFrom(pages: PageId[], page: PageId): boolean {
-  const at = pages.lastIndexOf(page);
-  if (at >= 0) pages.splice(at, 1);
-  return at >= 0;
 }
 
 const NO_PREFIX = new Uint8Array(0);

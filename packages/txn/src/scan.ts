@@ -462,7 +462,10 @@ export class Scan extends ManyFields {
     const copied = this.#copyLong(copier, length, isKept ? gatheredMax : TESTED_VALUE_BYTES_MAX);
     const at = found.reserve(0) + this.#keyBytes;
     if (!isKept && !this.#filter.keeps(found.bytes, at, copied)) return;
-    if (copied > 0 && copied <= gatheredMax) return this.#pushCandidate(copied);
+    // The value's checksum would double the cost of a test. So a dropped value is protected like a short one, by the
+    // checksums of its pages.
+    const isGathered = copied > 0 && copied <= gatheredMax && copier.isIntact(found.bytes, at);
+    if (isGathered) return this.#pushCandidate(copied);
     this.#pushCandidate(0);
     found.noteLong(readOverflow(this.#candidateValue, 0, this.#candidateBytes));
   }
