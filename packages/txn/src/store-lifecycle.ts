@@ -1,10 +1,12 @@
 import { type Environment, TurnBudget, isKvsError, shortcutsOf } from "@kvs/env";
 import { type ValuePacking } from "@kvs/btree";
+import { PAGE_BYTES } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { BatchApplication } from "./commit/batch-application.ts";
 import { BatchQueue, LeafPrefetch } from "./commit/batch-queue.ts";
 import { BatchRun } from "./commit/batch-run.ts";
-import { SpaceReclaimer } from "./maintenance/space-reclaimer.ts";
+import { padLongSegment } from "./commit/log-padding.ts";
+import { SpaceReclaimer, isLogTooLong } from "./maintenance/space-reclaimer.ts";
 import { SpaceReservation } from "./commit/space-reservation.ts";
 import { CheckpointSchedule, Checkpointer } from "./recovery/checkpoint.ts";
 import { CommitStream } from "./commit/commit-stream.ts";
@@ -32,6 +34,7 @@ export interface StoreDependencies {
   readonly path: string;
   /** Its disk keeps changes in memory. Upkeep would fill that, so it has none. */
   readonly isReadOnly: boolean;
+  readonly isReplicated: boolean;
   readonly engine: OpenedEngine;
   readonly publisher: Publisher;
   readonly time: TimestampSource;
@@ -71,8 +74,8 @@ export function assembleStore(foundation: Foundation): StoreDependencies {
   const reading = assembleReading(foundation);
   const writing = assembleWriting(foundation, reading);
   const upkeep = assembleUpkeep(foundation, reading, writing);
-  const { path, readOnly: isReadOnly } = options;
-  return { environment, path, isReadOnly, engine, ...reading, ...writing, ...upkeep };
+  const { path, readOnly: isReadOnly, isReplicated } = options;
+  return { environment, path, isReadOnly, isReplicated, engine, ...reading, ...writing, ...upkeep };
 }
 
 interface ReadingDependencies extends Pick<
@@ -298,6 +301,7 @@ export async function endStore(deps: StoreDependencies): Promise<void> {
   await queue.drain();
   try {
     if (!guard.isPoisoned && !deps.isReadOnly) {
+      await removeSpares(deps, () => leaveLongSegment(deps));
       // The last checkpoint then leaves segments of one length, which earlier releases can open.
       await removeSpares(deps, (wal) => wal.holdSegmentLength());
       await checkpointer.run(true);
@@ -309,6 +313,20 @@ export async function endStore(deps: StoreDependencies): Promise<void> {
     await closeFiles(deps);
     publisher.fail(guard.error("unknown")); // whom a full disk kept waiting
   }
+}
+
+/**
+ * Lets the last checkpoint drop a segment that is too long for the data, because a closed store has no other chance to. A log that
+ * somebody still reads would only grow by the padding. A replica is closed to be replaced or restarted, which must not wait.
+ */
+async function leaveLongSegment(deps: StoreDependencies): Promise<void> {
+  const { environment, engine, compactor, stream, isReplicated } = deps;
+  const { wal, holds } = engine;
+  if (isReplicated || stream !== undefined || holds.isHeld) return;
+  const dataBytes = compactor.usedPages * PAGE_BYTES;
+  // The last checkpoint drops all other segments anyway.
+  if (!isLogTooLong(wal.stats().segmentBytes, dataBytes)) return;
+  await padLongSegment(environment, wal, dataBytes, () => false);
 }
 
 /** A store closes also if spare segments of its log cannot be removed. */

@@ -16,9 +16,9 @@ import { NO_PAGE, PAGE_BYTES, type PageId, type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { type MiniTransaction, attemptMini, repeatUntilDone } from "../commit/mini-transaction.ts";
 import { type BatchQueue } from "../commit/batch-queue.ts";
-import { ensureUrgentLog, preferredSegmentBytes } from "../commit/space-reservation.ts";
+import { ensureUrgentLog } from "../commit/space-reservation.ts";
 import { type Checkpointer } from "../recovery/checkpoint.ts";
-import { RECORD_PADDING } from "../recovery/engine-record.ts";
+import { padLongSegment } from "../commit/log-padding.ts";
 import { type Forest, type TreeHandle, rootLevelOf } from "../forest.ts";
 import { type MutationGuard } from "../commit/mutation-guard.ts";
 import { type Timestamp } from "../timestamp.ts";
@@ -199,17 +199,9 @@ export class Compactor {
   async #shortenLog(): Promise<void> {
     const { environment, wal } = this.#deps;
     await this.shortenFiles();
-    wal.preferSegments(preferredSegmentBytes(this.usedPages * PAGE_BYTES));
-    if (!wal.canShortenSegments || this.#mustEnd) return;
-    let padding: Uint8Array = NO_KEY;
-    await wal.shortenSegments((bytes) => {
-      if (this.#mustEnd) return false;
-      // Zeros would not fill a log that is compressed.
-      if (padding.length < bytes) padding = environment.random.fill(new Uint8Array(bytes));
-      wal.append(RECORD_PADDING, padding, bytes);
-      return true;
-    });
-    if (!this.#mustEnd) await this.shortenFiles();
+    const dataBytes = this.usedPages * PAGE_BYTES;
+    const isPadded = await padLongSegment(environment, wal, dataBytes, () => this.#mustEnd);
+    if (isPadded && !this.#mustEnd) await this.shortenFiles();
   }
 
   /** Removes from every leaf what nobody can need: else full leaves would be full of that. */

@@ -4,7 +4,7 @@
  *   what                       when
  *   vacuum all leaves          `Vacuum` has lost track of many deletes, and they have ended
  *   shorten the page file      a third of it is free, and no more is being freed
- *   shorten the log            its files take more than half as much as the data, and little is written
+ *   shorten the log            its files take more than half as much as the data or 128 MiB, and little is written
  *
  * It also sweeps all leaves for what has left the window of history, and to count what is in it: see history.ts and
  * history-limit.ts.
@@ -37,8 +37,10 @@ const FREE_PAGES_MIN = 512;
 const FALLING_SHARE = 1 / 50;
 /** A log's files are left alone up to this length, */
 const LOG_BYTES_MIN: number = 4 << 20;
-/** and up to this share of the data. */
+/** and up to this share of the data, */
 const LOG_SHARE = 1 / 2;
+/** but not beyond the two longest segments, which is the most that a shortened log keeps. */
+const LOG_BYTES_MAX: number = 128 << 20;
 /** A log is quiet if it would take so many looks, some eight minutes, to fill its files, */
 const QUIET_LOOKS = 256;
 /** or if it gets less than this between two looks. */
@@ -181,6 +183,11 @@ export interface LogUse {
   readonly dataBytes: number;
 }
 
+/** Whether the files of a log at rest take more space than suits the data. */
+export function isLogTooLong(fileBytes: number, dataBytes: number): boolean {
+  return fileBytes > Math.max(LOG_BYTES_MIN, Math.min(dataBytes * LOG_SHARE, LOG_BYTES_MAX));
+}
+
 /** Internal to KVS. Decides when a log has been quiet for long enough, and is long enough, to be shortened. */
 export class IdleLog {
   readonly #delay: ShrinkDelay;
@@ -198,7 +205,7 @@ export class IdleLog {
     const isQuiet = endLsn - this.#endLsn < Math.max(QUIET_BYTES, fileBytes / QUIET_LOOKS);
     this.#endLsn = endLsn;
     this.#dataBytes = dataBytes;
-    const isLong = fileBytes > Math.max(LOG_BYTES_MIN, dataBytes * LOG_SHARE);
+    const isLong = isLogTooLong(fileBytes, dataBytes);
     // Segments of a fixed length, or a follower that lags, may keep a log long. Trying again would gain nothing.
     const hasChanged = fileBytes > 2 * this.#left.fileBytes || 2 * dataBytes < this.#left.dataBytes;
     return this.#delay.isOver(isQuiet && isLong && hasChanged);

@@ -2,7 +2,8 @@ import { sleep } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { type Store, restoreCopy } from "../../src/index.ts";
+import { type Store, type StoreOptions, restoreCopy } from "../../src/index.ts";
+import { isLogTooLong } from "../../src/maintenance/space-reclaimer.ts";
 import { bytes, contentOf, del, newStorage, put, withStore } from "../fixture.ts";
 
 const MIB = 1 << 20;
@@ -134,6 +135,45 @@ test("a store that has closed has segments of one length, as earlier releases ne
   );
 
   expect(segmentLengths(storage).size).toBe(1);
+});
+
+/** Overwrites 1 MiB of data until the log has long segments, closes the store, and returns the lengths of its segments. */
+async function segmentsAfterBurst(options: Partial<StoreOptions>): Promise<number[]> {
+  const storage = newStorage();
+  const store = { ...OPTIONS.store, segmentBytes: 5 * MIB, ...options };
+  const burst = async (opened: Store): Promise<void> => {
+    while (opened.stats().wal.segmentBytes < store.segmentBytes) await fill(opened, 1);
+    await opened.close();
+  };
+  await withStore(storage, burst, { store });
+  const lengths = [...segmentLengths(storage)];
+  const read = async (opened: Store): Promise<unknown> => opened.get(bytes("key 3"));
+  expect(await withStore(storage, read, { store })).toBeDefined();
+  return lengths;
+}
+
+test("a store that closes after a burst of writes keeps only short segments, of one length", async () => {
+  const lengths = await segmentsAfterBurst({});
+
+  expect(lengths).toHaveLength(1);
+  expect(lengths[0]).toBeLessThanOrEqual(MIB);
+});
+
+test("a closing store keeps a segment of 4 MiB, and the log that its commit stream holds", async () => {
+  const commitStream = { holdBytes: 64 * MIB };
+
+  expect(await segmentsAfterBurst({ segmentBytes: 4 * MIB })).toEqual([4 * MIB]);
+  const held = await segmentsAfterBurst({ commitStream });
+  expect(held.at(-1)).toBe(5 * MIB);
+});
+
+test.each([
+  { dataMib: 0, keptMib: 4 },
+  { dataMib: 100, keptMib: 50 },
+  { dataMib: 10_000, keptMib: 128 },
+])("a log at rest may keep $keptMib MiB beside $dataMib MiB of data", ({ dataMib, keptMib }) => {
+  expect(isLogTooLong(keptMib * MIB, dataMib * MIB)).toBe(false);
+  expect(isLogTooLong(keptMib * MIB + 1, dataMib * MIB)).toBe(true);
 });
 
 test("a copy has segments of one length, although the log grew before it and is busy during it", async () => {
