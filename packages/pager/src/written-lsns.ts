@@ -26,6 +26,8 @@ export class WrittenLsns {
   readonly #pages: Uint32Array;
   /** 0: nothing is known. */
   readonly #lsns: Float64Array;
+  /** No page from this one on is known. */
+  #end = 0;
 
   constructor(frameCount: number) {
     let places = PLACES_MIN;
@@ -40,6 +42,7 @@ export class WrittenLsns {
     const place = id & this.#mask;
     this.#pages[place] = id;
     this.#lsns[place] = lsn;
+    this.#end = Math.max(this.#end, id + 1);
   }
 
   /** What the page must have on the disk, or 0 if that is not known. */
@@ -50,6 +53,8 @@ export class WrittenLsns {
 
   /** These pages, and all behind them, are not in the file any more. */
   forgetFrom(first: number): void {
+    if (first >= this.#end) return;
+    this.#end = first;
     for (let place = 0; place <= this.#mask; place++) {
       if (this.#pages[place]! >= first) this.#lsns[place] = 0;
     }
