@@ -183,6 +183,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "cache-48-mb-per-s":
       "270 MB of log replayed after random puts over a million keys, 48 MiB cache",
     "cache-512-mb-per-s": "the same with a cache of 512 MiB",
+    "start-cpu-ms": "CPU time of a program that opens a new folder and stores ten documents",
     "open-ms": "time to open after kill -9 during a checkpoint, with 256 MiB of log",
   }),
   ...prefixed("raft.", {

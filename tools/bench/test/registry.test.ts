@@ -93,6 +93,7 @@ test("the rows that others ask for by name are there", () => {
       "recovery.cache-48-mb-per-s",
       "recovery.cache-512-mb-per-s",
       "recovery.open-ms",
+      "recovery.start-cpu-ms",
       "server.import-docs-per-s",
       "server.import-rss-mb",
       "server.start-ms",

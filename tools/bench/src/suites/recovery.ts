@@ -1,5 +1,9 @@
+import { execFile } from "node:child_process";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { promisify } from "node:util";
+import { builtFile } from "@kvs/chaos-tool/built-package";
 import { EngineProcess } from "../engine/engine-process.ts";
 import { type PutResult } from "../engine/engine-tasks.ts";
 import { dropPageCache, noteOnPageCache } from "../page-cache.ts";
@@ -12,8 +16,8 @@ const ENDLESS = { checkpointLogBytes: 2 ** 40, checkpointIntervalMs: 2 ** 31 - 1
 /** What a crash costs: stores in processes of their own that are killed. */
 export const recoverySuite: Suite = {
   name: "recovery",
-  description: "the storage engine after kill -9: redo of a long log, opening",
-  measures: [replayLong(), replayWide(48), replayWide(512), open()],
+  description: "the storage engine after kill -9: redo of a long log, opening; and a short program",
+  measures: [replayLong(), replayWide(48), replayWide(512), open(), start()],
 };
 
 const REPLAY_LOG_QUICK_BYTES = 1e6;
@@ -156,4 +160,28 @@ function loadToDeath(engine: EngineProcess, context: RunContext): Promise<void> 
     callers: OPEN_CALLERS,
     dueBytes,
   });
+}
+
+/** Plain JavaScript, so that Node.js does not load its stripper of types. */
+const SHORT_PROGRAM = `const { open } = await import(process.argv[1]);
+  const db = await open(process.argv[2]);
+  for (let number = 0; number < 10; number++) await db.collection("people").insert({ number });
+  await db.close();
+  const { user, system } = process.cpuUsage();
+  process.stdout.write(String((user + system) / 1000));`;
+
+/** The CPU time of a whole process that imports the package `kvsdb`, opens a new folder and stores ten documents. */
+function start(): Measure {
+  return {
+    id: "recovery.start-cpu-ms",
+    unit: "ms",
+    better: "less",
+    run: async ({ folder }) => {
+      const entry = pathToFileURL(builtFile("index.js")).href;
+      const data = mkdtempSync(join(folder, "started-"));
+      const parameters = ["--input-type=module", "--eval", SHORT_PROGRAM, entry, data];
+      const { stdout } = await promisify(execFile)(process.execPath, parameters);
+      return { value: Number(stdout) };
+    },
+  };
 }
