@@ -58,7 +58,7 @@ interface Match {
 }
 
 /** How the caller of a query takes matches while they are read. */
-export interface Offer extends Omit<Sink, "take"> {
+export interface Offer extends Omit<Sink, "take" | "paths"> {
   readonly documents?: DocumentSink | undefined;
 }
 
@@ -349,6 +349,7 @@ export class QueryExecution extends ManyFields implements Turns {
     if (sort.length > 0 && limit < Infinity)
       return {
         take: (bytes, from, to) => this.#dropLate?.(bytes, from, to) === true,
+        paths: sort.map(({ path }) => path.names),
         onlyDrops: true,
       };
     const isCut = sort.length > 0 || skip > 0 || limit < Infinity;
@@ -367,6 +368,7 @@ export class QueryExecution extends ManyFields implements Turns {
     };
     return {
       take: feed && ((bytes, from, to) => feed(bytes, from, to) && counted(1) > 0),
+      paths: documents?.paths ?? [],
       onlyDrops,
       takeColumns: takeColumns && ((bucket, indexes) => counted(takeColumns(bucket, indexes))),
     };

@@ -1,4 +1,4 @@
-import { compareBytes, hasBytesAt } from "@kvs/codec";
+import { MemberNames, compareBytes, hasBytesAt } from "@kvs/codec";
 import { ManyFields } from "@kvs/env";
 import type { Bucket } from "@kvs/series";
 import { type Entry, type ScanRange } from "@kvs/txn";
@@ -8,6 +8,9 @@ import { idKeyOfEntry, orderedPrefixOf, rowKeyOfEntry } from "../indexes/index-r
 import { queryError } from "../language/query-error.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
+import { fieldsOf } from "../language/filter/filter-node.ts";
+import { hasMembersWithin } from "../language/stored/encoded-values.ts";
+import { type Paths } from "../language/stored/path-reader.ts";
 import { MAYBE, NO, YES } from "../language/stored/stored-comparison.ts";
 import { type StoredTest, storedTestFor } from "../language/stored/stored-filter.ts";
 import { coveredDocument } from "./covered-document.ts";
@@ -61,6 +64,8 @@ export interface Sink {
    * It keeps no reference to the bytes. Absent in a sink that takes only columns.
    */
   readonly take?: ((bytes: Uint8Array, from: number, to: number) => boolean) | undefined;
+  /** All that `take` reads. The range that it is given may end after the top-level members of these paths. */
+  readonly paths: Paths;
   /** True if it takes only documents that change no result. It is then offered documents ahead of earlier matches too. */
   readonly onlyDrops?: boolean | undefined;
   /** Is offered some points of a time series by their places in a bucket. @returns How many of the first it has taken. */
@@ -75,6 +80,8 @@ export interface PlanReaderDependencies {
   /** One that does more than drop documents needs a query without sort, skip and limit. */
   readonly sink?: Sink | undefined;
 }
+
+type ValueTest = NonNullable<ScanRange["keeps"]>;
 
 /** Rows of the first step: more than most equalities find, and soon read. */
 const FIRST_ROWS = 16;
@@ -365,7 +372,7 @@ export class PlanReader extends ManyFields {
       return !(keepsOrder && this.#rowsUnderWay > 0) && take(bytes, from, to);
     };
     let rows = 0;
-    const keeps: ScanRange["keeps"] = (bytes, from, to) => {
+    const keeps: ValueTest = (bytes, from, to) => {
       rows += 1 + ((to - from) >>> 10);
       if (rows >= returnRows) rows = 0;
       const isLeft =
@@ -376,7 +383,24 @@ export class PlanReader extends ManyFields {
       else examined.documentsExamined++;
       return isKept;
     };
-    return { keeps };
+    return { keeps, keepsStart: this.#onFirstPage(keeps, take && sink) };
+  }
+
+  /** Evaluates a long document on its first page, if that has all members that the filter and the sink read. */
+  #onFirstPage(keeps: ValueTest, sink: Sink | undefined): ScanRange["keepsStart"] {
+    /** Made at the first long document; `"all"` if the filter reads whole documents. */
+    let names: MemberNames | "all" | undefined;
+    const namesRead = (): MemberNames | "all" => {
+      const tested = this.#plan.isExact ? [] : fieldsOf(this.#deps.query.filter);
+      const taken = sink?.paths.map(([first]) => first!) ?? [];
+      return tested === "all" ? tested : new MemberNames(new Set([...tested, ...taken]));
+    };
+    return (bytes, from, to) => {
+      const start = documentStart(bytes, from);
+      names ??= namesRead();
+      const isEnough = start >= 0 && names !== "all" && hasMembersWithin(bytes, start, to, names);
+      return isEnough ? keeps(bytes, from, to) : undefined;
+    };
   }
 
   /** `undefined` if the entry is passed over, or only counted. */

@@ -27,7 +27,7 @@ export interface ReaderOptions {
   readonly inPage?: InPage | undefined;
 }
 
-export type InPage = Pick<ScanRange, "keeps" | "counts">;
+export type InPage = Pick<ScanRange, "keeps" | "keepsStart" | "counts">;
 
 /** A step ends with so many rows, ranges or bytes. */
 const STEP_ROWS = 512;
@@ -201,6 +201,7 @@ class RangeReader implements RowReader {
       reverse,
       firstBatch: this.#stepRows,
       keeps: this.#inPage?.keeps,
+      keepsStart: this.#inPage?.keepsStart,
       counts: this.#inPage?.counts,
     });
     let found: Entry[] = [];

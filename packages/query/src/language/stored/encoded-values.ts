@@ -2,7 +2,7 @@
  * Finds and reads values in an encoded document without decoding it. The first bytes of values are
  * those of msgpack.ts in `@kvs/codec`.
  */
-import { WIDTH_OF, encodedValueEnd } from "@kvs/codec";
+import { type MemberNames, WIDTH_OF, encodedValueEnd, tokenEnd } from "@kvs/codec";
 
 /** In place of the offset of a value that the document does not have. */
 export const MISSING = -1;
@@ -34,6 +34,43 @@ export function memberAt(bytes: Uint8Array, from: number, name: Uint8Array): num
     at = valueEnd(bytes, end);
   }
   return MISSING;
+}
+
+/** The longest header of a value: a token and a length. */
+const HEADER_BYTES_MAX = 5;
+
+/**
+ * Whether all the named members end within [from, to), which holds only the start of an object. A
+ * search for one of them then reads nothing beyond that range.
+ */
+export function hasMembersWithin(
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+  names: MemberNames,
+): boolean {
+  let wanted = names.count;
+  let at = contentAt(bytes, from);
+  for (let left = countAt(bytes, from); left > 0 && wanted > 0; left--) {
+    const valueAt = boundedValueEnd(bytes, at, to);
+    const end = boundedValueEnd(bytes, valueAt, to);
+    if (end > to) return false;
+    if (names.has(bytes, contentAt(bytes, at), valueAt)) wanted--;
+    at = end;
+  }
+  return wanted === 0;
+}
+
+/** As `valueEnd`, but reads nothing from `to` on. Returns an offset beyond `to` if the value may not end before that. */
+function boundedValueEnd(bytes: Uint8Array, from: number, to: number): number {
+  let at = from;
+  for (let left = 1; left > 0; left--) {
+    if (at + HEADER_BYTES_MAX > to) return to + 1;
+    if (isObjectToken(bytes[at]!)) left += 2 * countAt(bytes, at);
+    else if (isArrayToken(bytes[at]!)) left += countAt(bytes, at);
+    at = tokenEnd(bytes, at);
+  }
+  return at;
 }
 
 /** Whether the bytes in [from, to) are this name. */

@@ -8,6 +8,7 @@ import { repeats, seeds } from "../../../../../tools/toolchain/seeds.ts";
 import { PipelineRun } from "../../../src/execution/aggregate/pipeline-run.ts";
 import { openDatabase } from "../../../src/index.ts";
 import { ExternalSorter } from "../../../src/language/sort/external-sorter.ts";
+import { PathReader } from "../../../src/language/stored/path-reader.ts";
 import { newStorage } from "../../fixture.ts";
 
 type Things = ExecutorCollection<object, unknown>;
@@ -34,7 +35,7 @@ function drawDocuments(random: Random): object[] {
   return Array.from({ length: 150 }, (_, n) => ({
     _id: random.chance(0.05) ? `id ${n}` : n,
     a: drawValue(random, 3),
-    padding: "x".repeat(random.chance(0.03) ? pick(random, [1500, 40_000]) : 100),
+    padding: "x".repeat(random.chance(0.06) ? pick(random, [1500, 4000, 9000, 40_000]) : 100),
     b: drawValue(random, 2),
     ...(random.chance(0.1) && { constructor: 1, 7: drawValue(random, 1) }),
   }));
@@ -189,3 +190,23 @@ test("$sampleRate and $rand draw once for each document", () =>
 
     for (const count of counts) expect(Math.abs(count - 500)).toBeLessThan(80);
   }));
+
+test("a long document gives the same answers wherever its first page ends, and is not put together if that page is enough", () => {
+  const documents = Array.from({ length: 120 }, (_, n) => ({
+    _id: n,
+    first: n % 2,
+    before: "x".repeat(3940 + n),
+    list: [{ n }, { n: "y".repeat(20) }],
+    after: "x".repeat(5000),
+  }));
+  return withThings(documents, false, async (things) => {
+    const sums = [{ $unwind: "$list" }, { $group: { _id: null, sum: { $sum: "$list.n" } } }];
+    using read = vi.spyOn(PathReader.prototype, "read");
+
+    expect(await things.count({ $expr: { $eq: ["$first", 1] } })).toBe(60);
+    expect(read.mock.calls.filter(([, from, to]) => to - from < 4096)).toHaveLength(120);
+    expect(await things.count({ "list.n": "y".repeat(20) })).toBe(120);
+    expect(await things.count({ missing: null })).toBe(120);
+    expect(await things.aggregate(sums).toArray()).toEqual([{ _id: null, sum: 60 * 119 }]);
+  });
+});
