@@ -81,6 +81,8 @@ const CHEAP_COST = 2000;
 const INTERSECTED_COST_MIN = 500;
 /** A plan that reads only what it returns, and at most this much, is taken without an estimate. */
 const FEW_ROWS = 1024;
+/** Wanted rows times ranges, up to which the cost of a merged union stays below `CHEAP_COST` for any estimate. */
+const FEW_MERGED_ROWS = 256;
 /** Ranges of a plan that are estimated; the others are taken to be alike. */
 const SAMPLED_RANGES = 8;
 const SHORT_ROWS = 8;
@@ -284,12 +286,30 @@ export class Planner {
     return tight.find(({ isCovered }) => isCovered) ?? tight[0];
   }
 
+  /**
+   * The only union, if it gives the order of the sort and few documents are wanted, as when a scheduler asks for its next job.
+   * Estimates would choose it whatever they are: sorting reads the same ranges to their ends, and a scan costs more.
+   */
+  #evidentUnion(): Plans | undefined {
+    const [branches, other] = this.#unions;
+    if (branches === undefined || other !== undefined || this.#plans.length > 0) return undefined;
+    const plans = branches.flat();
+    const ranges = plans.reduce((sum, { rangeCount }) => sum + rangeCount, 0);
+    const isFew = this.#query.wanted * ranges <= FEW_MERGED_ROWS;
+    return isFew && plans.length === branches.length && canMerge(plans) ? plans : undefined;
+  }
+
   #isTight({ skippedField, isExact, isSorted, testsKeys, rangeCount }: IndexPlan): boolean {
     if (skippedField !== undefined) return !testsKeys;
     return isExact && isSorted && !testsKeys && this.#query.wanted * rangeCount <= FEW_ROWS;
   }
 
-  async #among(): Promise<Choice> {
+  #among(): Choice | Promise<Choice> {
+    const union = this.#evidentUnion();
+    return union === undefined ? this.#cachedOrBest() : { plans: union, isCached: false };
+  }
+
+  async #cachedOrBest(): Promise<Choice> {
     const choices = this.#cache;
     const { filter, sort, wanted, paths } = this.#query;
     // A plan in the order of the sort may be the best for one document, and not for twenty.

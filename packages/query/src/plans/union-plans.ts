@@ -3,8 +3,9 @@
  * If each plan gives the order of the query's sort, the plans are read side by side and merged, so a limit ends them all.
  * Otherwise they are read one after the other.
  */
+import { ByteWriter } from "@kvs/codec";
 import { type Entry } from "@kvs/txn";
-import { idKeyOfEntry } from "../indexes/index-rows.ts";
+import { idKeyOfEntry, invertFrom } from "../indexes/index-rows.ts";
 import { type SortSpec } from "../language/sort/sort-spec.ts";
 import { keyOfRow } from "../rows/rows.ts";
 import { type RowView } from "../rows/row-access.ts";
@@ -127,21 +128,27 @@ export function mergedReaderOf(
 function mergeKeyOf(entry: BranchEntry, sort: SortSpec, idDirection: number): Uint8Array {
   const [{ key }, plan] = [entry, entry.plan!];
   const { fields } = plan.index;
-  const idKey = isIdIndex(plan.index) ? keyOfRow(key) : idKeyOfEntry(entry);
   const failing = plan.testsKeys ? fieldOutside(key, plan) : -1;
-  const bytes: number[] = [];
-  const add = (source: Uint8Array, from: number, to: number, isInverted: boolean): void => {
-    for (let at = from; at < to; at++) bytes.push(isInverted ? source[at]! ^ 0xff : source[at]!);
-  };
+  mergeKey.reset();
   for (const [at, place] of plan.sortPlaces!.entries()) {
     if (failing >= 0 && place >= failing) break;
     const { direction } = sort[at]!;
-    if (place === fields.length) add(idKey, 0, idKey.length, direction === -1);
-    else {
-      const isInverted = fields[place]!.order !== direction;
-      add(key, fieldsEnd(key, plan, place), fieldsEnd(key, plan, place + 1), isInverted);
-    }
+    const start = mergeKey.position;
+    if (place === fields.length) mergeKey.bytes(idKeyOf(entry));
+    else mergeKey.bytesOf(key, fieldsEnd(key, plan, place), fieldsEnd(key, plan, place + 1));
+    if ((fields[place]?.order ?? 1) !== direction) invertFrom(mergeKey, start);
   }
-  if (failing < 0) add(idKey, 0, idKey.length, idDirection === -1);
-  return new Uint8Array(bytes);
+  if (failing < 0) {
+    const start = mergeKey.position;
+    mergeKey.bytes(idKeyOf(entry));
+    if (idDirection === -1) invertFrom(mergeKey, start);
+  }
+  return mergeKey.buffer.slice(0, mergeKey.position);
+}
+
+/** Each merge key is copied out of this writer within its call. */
+const mergeKey = new ByteWriter();
+
+function idKeyOf(entry: BranchEntry): Uint8Array {
+  return isIdIndex(entry.plan!.index) ? keyOfRow(entry.key) : idKeyOfEntry(entry);
 }

@@ -87,7 +87,7 @@ export const mutants = [
     id: "query.union-merges-as-stored",
     breaks: "branches are merged by their keys as they are stored, whichever way each index runs",
     file: "packages/query/src/plans/union-plans.ts",
-    find: "fields[place]!.order !== direction",
+    find: "(fields[place]?.order ?? 1) !== direction",
     replace: "direction === -1",
     tests: UNIONS,
   },

@@ -2,11 +2,12 @@ import { type DocumentObject } from "@kvs/codec";
 import { MemoryBudget, type Random, createRandom, pick } from "@kvs/env";
 import { type Collection, type FindQuery, type HostedDatabase } from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type DatabaseEngine } from "../../src/engine/database-engine.ts";
 import { openEngine } from "../../src/index.ts";
 import { summaryOf } from "../../src/plans/describe-plan.ts";
+import { Planner } from "../../src/plans/planner.ts";
 import { Reader } from "../engine/live/reader.ts";
 import { newStorage } from "../fixture.ts";
 
@@ -96,6 +97,22 @@ test("a branch without matches is read only as far as the limit needs", () =>
     await jobs.insertMany(Array.from({ length: 500 }, (_, n) => job(`j${n}`, 1 + n)));
 
     expect((await jobs.find(POLL).explain()).keysExamined).toBeLessThan(40);
+  }));
+
+test("a poll is planned without estimates up to a limit of 128, and has the same plan beyond it", () =>
+  withWorld(async ({ things: jobs }) => {
+    await addFinishedJobs(jobs, 2000);
+    const few = { ...POLL, limit: 128 };
+    const more = { ...POLL, limit: 129 };
+    using estimate = vi.spyOn(Planner.prototype, "estimate");
+
+    await idsOf(jobs, few);
+    const countForFew = estimate.mock.calls.length;
+    await idsOf(jobs, more);
+
+    expect([countForFew, estimate.mock.calls.length]).toEqual([0, 2]);
+    const plans = await Promise.all([few, more].map((query) => jobs.find(query).explain()));
+    expect(summaryOf(plans[0]!.plan)).toBe(summaryOf(plans[1]!.plan));
   }));
 
 test("sixteen workers take each job once, in the order of the sort", () =>
