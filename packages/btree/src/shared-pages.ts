@@ -26,7 +26,7 @@ import {
 } from "./value-tail.ts";
 
 /** The `treeId` of shared pages. No tree has it, so a descent that strays into one notices. */
-export const SHARED_TREE_ID = 0;
+const SHARED_TREE_ID = 0;
 /** Pages with room that are remembered, for each of the two lengths. Compaction finds the others. */
 const ROOMY_PAGES_MAX = 2048;
 

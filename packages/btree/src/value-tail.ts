@@ -29,7 +29,7 @@ export const THIRD_PIECE_BYTES: number = Math.floor(BODY_BYTES / 3) - PIECE_OVER
 /** Two pieces of this length fill a shared page. No piece is longer. */
 export const HALF_PIECE_BYTES: number = Math.floor(BODY_BYTES / 2) - PIECE_OVERHEAD_BYTES;
 /** The most bytes of a tail in a cell. A tail that would need more fills nearly three quarters of a page of its own. */
-export const INLINE_TAIL_BYTES_MAX = 1000;
+const INLINE_TAIL_BYTES_MAX = 1000;
 
 /**
  * Divides a tail between the cell and a piece.
