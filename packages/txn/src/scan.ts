@@ -380,14 +380,24 @@ export class Scan extends ManyFields {
         this.#takeCandidate();
         return;
       }
+      if (!this.#isKey(cursor.key, cursor.keyBytes) && !this.#beginKey()) continue;
       this.#rowCount++;
-      if (!this.#isKey(cursor.key, cursor.keyBytes)) {
-        this.#takeCandidate();
-        this.#remember();
-        this.#versionCount = 0;
-      }
       this.#passVersion();
     }
+  }
+
+  /**
+   * Reverse: takes the candidate of the previous key, and begins the cursor's key. Returns whether the cursor's leaf is still
+   * at hand. The pages of a long value may have pushed it out of the cache, so the cursor then steps back to find its row again.
+   */
+  #beginKey(): boolean {
+    const cursor = this.#cursor;
+    const isLong = this.#hasCandidate && this.#candidateIsLong;
+    this.#takeCandidate();
+    this.#remember();
+    this.#versionCount = 0;
+    if (isLong) cursor.place(new Probe().set(this.#key, this.#keyBytes, cursor.version - 1));
+    return !isLong;
   }
 
   /** Reverse: the versions of a key come from the oldest on, so each visible one replaces the candidate. */
