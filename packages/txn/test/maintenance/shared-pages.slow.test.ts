@@ -268,6 +268,26 @@ test.each([false, true])(
   },
 );
 
+test.each([false, true])(
+  "a scan continues after a value has pushed its leaf out of the cache; reverse: %s",
+  async (reverse) => {
+    const name = (at: number): string => keyOf(at).padEnd(500, "k");
+    const rows = rowsOf(
+      Array.from({ length: 60 }, (_, at) => [300, 900, 16_000, 5500, 900][at % 5]!),
+      name,
+    );
+    const storage = newStorage();
+    await withStore(storage, (store) => putAll(store, rows).then(() => store.close()));
+
+    const content = await withStore(storage, (store) => contentOf(store, { reverse }), {
+      store: { memoryBytes: 4 * 4096 },
+      world: { disk: { plan: { inMemory: 1 } } }, // so that pages are loaded within a step
+    });
+
+    expect(content).toEqual(rows);
+  },
+);
+
 test("keepsStart decides on the first page of a value, or leaves the whole value to keeps", async () => {
   const rows = rowsOf([4032, 4033, 8000, 9000]);
   await withStore(
