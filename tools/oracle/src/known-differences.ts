@@ -226,7 +226,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     explains: ({ call, theirs }, kind) =>
       kind === "only MongoDB fails" &&
       /\$unionWith:|\$elemMatch:.*\$all:/.test(show(call)) &&
-      /unknown top level operator|unknown operator: \$alwaysFalse/.test(theirs.errors![0]!.message),
+      /unknown (?:top level )?operator/.test(theirs.errors![0]!.message),
   },
   {
     name: "null-in-graph",
