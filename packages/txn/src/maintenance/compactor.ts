@@ -22,12 +22,16 @@ import { padLongSegment } from "../commit/log-padding.ts";
 import { type Forest, type TreeHandle, rootLevelOf } from "../forest.ts";
 import { type MutationGuard } from "../commit/mutation-guard.ts";
 import { type Timestamp } from "../timestamp.ts";
-import { vacuumLeaf } from "./vacuum.ts";
 
 /** Leaves looked at in one turn among the batches: a few milliseconds at most. */
 const LEAVES_PER_TURN = 8;
 /** Log that one turn may write: of each leaf two images, of its parent and a bitmap page one each. */
 const LOG_BYTES_PER_TURN: number = LEAVES_PER_TURN * (24 << 10);
+/** The vacuum of a leaf is interrupted once it has written this much log. Its last step may double that. */
+const PRUNE_LOG_BYTES: number = LOG_BYTES_PER_TURN / LEAVES_PER_TURN / 2;
+
+/** Whether a page is finished, or has to be visited again. */
+type Visit = "done" | "again";
 /** Fewer frames than this are left to the batches. */
 const FRAMES_MIN: number = 8 * PAGE_MOVE_FRAMES;
 /** Long values move below the pages in use and this share more, so that few of them have to be cut into pieces. */
@@ -206,9 +210,15 @@ export class Compactor {
 
   /** Removes from every leaf what nobody can need: else full leaves would be full of that. */
   #prune(tree: TreeHandle, replaced?: ReplacedRows): Promise<void> {
-    const prune = async (probe: Probe): Promise<void> => {
+    const { wal, horizon } = this.#deps;
+    const prune = async (probe: Probe): Promise<Visit> => {
+      // Each row may have a piece in another shared page, which is logged as an image. So a leaf may need more log than a
+      // turn has, and on a full disk only the checkpoint between two turns makes more.
+      const endLsn = wal.endLsn + PRUNE_LOG_BYTES;
       tree.writer.begin(probe);
-      await vacuumLeaf(this.#deps, tree.writer, this.#deps.horizon);
+      while (!(await attemptMini(this.#deps, () => tree.writer.vacuum(horizon()))))
+        if (wal.endLsn >= endLsn) return "again";
+      return "done";
     };
     return this.#eachPage(tree, 0, prune, replaced);
   }
@@ -252,6 +262,7 @@ export class Compactor {
     for (let level = (await rootLevelOf(tree.state, pager)) - 1; level >= 0; level--) {
       await this.#eachPage(tree, level, async (probe, page) => {
         if (page >= this.usedPages && (await this.#move(move, probe, level))) moved++;
+        return "done";
       });
     }
     return moved;
@@ -261,22 +272,24 @@ export class Compactor {
   async #eachPage(
     tree: TreeHandle,
     level: number,
-    visit: (probe: Probe, page: PageId) => Promise<void>,
+    visit: (probe: Probe, page: PageId) => Promise<Visit>,
     replaced?: ReplacedRows,
   ): Promise<void> {
     const { pager } = this.#deps;
     const descent = new Descent(tree.state, pager);
     const probe = new Probe().set(NO_KEY, 0, NEWEST_VERSION);
+    let previous: Visit = "done";
     await this.#inTurns(async () => {
       if (level > 0 && (await rootLevelOf(tree.state, pager)) <= level) return true; // it has become lower
       descent.probe.copyFrom(probe);
       descent.restart();
       const page = await pager.attempt(() => {
         descent.reachWithFences(level);
-        replaced?.visit(descent.view, descent.probe);
+        if (previous === "done") replaced?.visit(descent.view, descent.probe);
         return descent.pageAt(level);
       });
-      await visit(probe, page);
+      previous = await visit(probe, page);
+      if (previous === "again") return false;
       const { high } = descent;
       if (high.isFinite) probe.set(high.bytes, high.length, high.version);
       return !high.isFinite;

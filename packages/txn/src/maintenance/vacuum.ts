@@ -275,7 +275,7 @@ export class Vacuum {
  * Vacuums the leaf at which `writer` was begun. The caller has asked for the log of one step. Each further step asks for its
  * own, because every row of the leaf may have a piece in another shared page, which is then logged as an image.
  */
-export async function vacuumLeaf(
+async function vacuumLeaf(
   deps: MiniRunner & { readonly wal: Wal },
   writer: TreeWriter,
   horizon: () => Timestamp,

@@ -1,5 +1,5 @@
 import { createRandom, sleep, yieldTurn } from "@kvs/env";
-import { type SimStorage } from "@kvs/sim";
+import { SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
 import { type Store } from "../../src/index.ts";
@@ -308,5 +308,66 @@ test("keepsStart decides on the first page of a value, or leaves the whole value
       expect(content).toEqual({ ...rows, [keyOf(2)]: undefined });
     },
     { store: STORE },
+  );
+});
+
+test.each([
+  [16, 1400],
+  [16, 5500],
+  [64, 14_000],
+  [16, 50_000],
+])(
+  "scans find all rows although loading a value evicts its leaf, with %i frames and values of %i bytes",
+  async (frames, length) => {
+    const rows = rowsOf(repeated(length, Math.ceil(600_000 / length)));
+    await withStore(
+      newStorage(),
+      async (store) => {
+        await putAll(store, rows);
+        await store.checkpoint();
+
+        for (const reverse of [true, false]) {
+          expect(await contentOf(store, { reverse })).toEqual(rows);
+          expect(await contentOf(store, { reverse, keeps: () => true })).toEqual(rows);
+        }
+      },
+      // The system has every page in its memory, so pages are loaded in the middle of a step.
+      {
+        store: { ...STORE, memoryBytes: frames * 4096 },
+        world: { disk: { plan: { inMemory: 1 } } },
+      },
+    );
+  },
+);
+
+test("with room for only one more log file, one compaction frees deleted values whose pieces lie in many pages", async () => {
+  const storage = new SimStorage({ random: createRandom(1), totalBytes: 64 << 20 });
+  const store = { memoryBytes: 4 << 20, segmentBytes: 256 << 10 };
+  const count = 900;
+  const scattered = rowsOf(repeated(1400, count), (at) => keyOf((at * 389) % count));
+  await withStore(
+    storage,
+    async (opened, { disk }) => {
+      await putAll(opened, scattered, 3);
+      opened.snapshot(); // keeps the vacuum from freeing the values
+      await opened.batch(Array.from({ length: 0.8 * count }, (_, at) => del(keyOf(at))));
+      await opened.checkpoint({ dropsSpares: true });
+      const ballast = await disk.open("ballast", { create: true });
+      await ballast.allocate(0, (await disk.space(".")).freeBytes - store.segmentBytes);
+      await ballast.close();
+      await opened.close();
+    },
+    { store },
+  );
+
+  await withStore(
+    storage,
+    async (opened) => {
+      const { dataBytes } = opened.stats();
+      await opened.compact();
+
+      expect(opened.stats().dataBytes).toBeLessThan(dataBytes / 3);
+    },
+    { store },
   );
 });
