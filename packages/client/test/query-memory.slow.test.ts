@@ -56,7 +56,7 @@ test("a filter that would decode more of one document is refused", async () => {
     const notes = (await world.connect()).collection("notes");
     await notes.insert({ list: Array.from({ length: 100_000 }, () => ({})) });
 
-    const error = await failureOf(notes.countDocuments({ "list.a": 1 }));
+    const error = await failureOf(notes.countDocuments({ list: [1] }));
 
     expect(error).toMatchObject({ code: "MEMORY_LIMIT", details: { limitBytes: MB } });
   });
