@@ -26,7 +26,7 @@ import {
 import { LongValueCopier } from "@kvs/btree/internal";
 import { compareBytes, copyBytes } from "@kvs/codec";
 import { ManyFields, type TurnBudget, assert } from "@kvs/env";
-import { PAGE_HEADER_BYTES, PageMiss, type PageView, type Pager } from "@kvs/pager";
+import { PAGE_HEADER_BYTES, PageMiss, type PageView, type Pager, pageIdOf } from "@kvs/pager";
 import { type Timestamp } from "./timestamp.ts";
 import { type ReaderMemory } from "./value-memory.ts";
 
@@ -380,24 +380,23 @@ export class Scan extends ManyFields {
         this.#takeCandidate();
         return;
       }
-      if (!this.#isKey(cursor.key, cursor.keyBytes) && !this.#beginKey()) continue;
       this.#rowCount++;
-      this.#passVersion();
+      if (this.#isKey(cursor.key, cursor.keyBytes) || this.#beginKey()) this.#passVersion();
+      else this.#beginSeek();
     }
   }
 
   /**
-   * Reverse: takes the candidate of the previous key, and begins the cursor's key. Returns whether the cursor's leaf is still
-   * at hand. The pages of a long value may have pushed it out of the cache, so the cursor then steps back to find its row again.
+   * Reverse: takes the candidate, and goes on with the cursor's key. Returns false if the cursor's
+   * row can no longer be read, because the pages of a long candidate have evicted its leaf.
    */
   #beginKey(): boolean {
-    const cursor = this.#cursor;
-    const isLong = this.#hasCandidate && this.#candidateIsLong;
+    const { view } = this.#cursor;
+    const leaf = this.#hasCandidate && this.#candidateIsLong ? pageIdOf(view) : undefined;
     this.#takeCandidate();
     this.#remember();
     this.#versionCount = 0;
-    if (isLong) cursor.place(new Probe().set(this.#key, this.#keyBytes, cursor.version - 1));
-    return !isLong;
+    return leaf === undefined || this.#source.pager.peek(leaf, view);
   }
 
   /** Reverse: the versions of a key come from the oldest on, so each visible one replaces the candidate. */
