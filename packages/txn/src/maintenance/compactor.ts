@@ -23,8 +23,8 @@ import { type Forest, type TreeHandle, rootLevelOf } from "../forest.ts";
 import { type MutationGuard } from "../commit/mutation-guard.ts";
 import { type Timestamp } from "../timestamp.ts";
 
-/** Leaves looked at in one turn among the batches: a few milliseconds at most. */
-const LEAVES_PER_TURN = 8;
+/** Leaves looked at in one turn among the batches. Their log must be well below what a small store keeps for a full disk. */
+const LEAVES_PER_TURN = 4;
 /** Log that one turn may write: of each leaf two images, of its parent and a bitmap page one each. */
 const LOG_BYTES_PER_TURN: number = LEAVES_PER_TURN * (24 << 10);
 /** The vacuum of a leaf is interrupted once it has written this much log. Its last step may double that. */
