@@ -34,12 +34,12 @@ test("a tree as text, by level, with or without rows", async () => {
 
   expect(outline).toMatchInlineSnapshot(`
     "page 3 (interior, level 1): tree 7, 5 entries, prefix "", 3929 bytes free, 0 of them garbage, the last of its level
-      page 4 (leaf): tree 7, 3 entries, prefix "", 1254 bytes free, 0 of them garbage, next 5
-      "key 3": page 5 (leaf): tree 7, 4 entries, prefix "key 3", 332 bytes free, 0 of them garbage, next 9
+      page 4 (leaf): tree 7, 2 entries, prefix "", 2172 bytes free, 0 of them garbage, next 6
+      "key 2": page 6 (leaf): tree 7, 1 entries, prefix "key ", 3087 bytes free, 0 of them garbage, next 7
+      "key 3": page 7 (leaf): tree 7, 4 entries, prefix "key 3", 332 bytes free, 0 of them garbage, next 9
       "key 3" @4: page 9 (leaf): tree 7, 2 entries, prefix "key 3", 2166 bytes free, 0 of them garbage, next 8
-      "key 3" @2: page 8 (leaf): tree 7, 2 entries, prefix "key ", 2170 bytes free, 0 of them garbage, next 7
-      "key 4": page 7 (leaf): tree 7, 1 entries, prefix "key ", 3087 bytes free, 0 of them garbage, next 6
-      "key 5": page 6 (leaf): tree 7, 2 entries, prefix "", 2172 bytes free, 0 of them garbage, the last of its level"
+      "key 3" @2: page 8 (leaf): tree 7, 2 entries, prefix "key ", 2170 bytes free, 0 of them garbage, next 5
+      "key 4": page 5 (leaf): tree 7, 3 entries, prefix "", 1254 bytes free, 0 of them garbage, the last of its level"
   `);
   expect(text.split("\n").filter((line) => line.includes(" = "))).toHaveLength(14);
   expect(text).toContain('"key 3" @5');

@@ -104,7 +104,11 @@ function pagerChecks(pager: Pager, hooks: Environment["hooks"]): CallChecks<Page
       trimTail: { options: optionsOf({ keepPages: aCount, stepPages: numberFrom(1) }) },
       flushBefore: {
         lsn: numberFrom(0),
-        options: optionsOf({ sliceFrames: numberFrom(1), syncPages: numberFrom(0) }),
+        options: optionsOf({
+          sliceFrames: numberFrom(1),
+          syncPages: numberFrom(0),
+          lastPage: numberFrom(0),
+        }),
       },
       writeHeader: { header: aHeaderOf(pager, hooks) },
       pagesUnderOldKeys: stretch,

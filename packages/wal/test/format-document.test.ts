@@ -114,7 +114,9 @@ test("the run of the format's document is what the code writes, and opens", asyn
   expect(hexdump(example)).toBe(hexdump(written));
 
   log.segments.get(0)!.set(example, 64);
-  const { fragments } = await log.walk();
+  const fragments = (await log.walk()).fragments.map((each) =>
+    Object.assign(each, { bytes: each.payload, from: 0, to: each.payload.length }),
+  );
   const collector = new BlockCollector();
   expect(collector.add(fragments[0]!)).toBeUndefined();
   const run = collector.add(fragments[1]!)!;
