@@ -76,6 +76,17 @@ export async function openKvs(
   };
 }
 
+/** One server with ten times the keys, whose pages take about ten times its cache. */
+export async function openKvsBeyondCache(context: RunContext): Promise<KvsKeyValues> {
+  const folder = join(context.folder, "kvs-beyond-cache");
+  const isLoaded = existsSync(folder);
+  const keys = 10 * keyCountOf(context);
+  const server = await KvsServer.start(folder, "--memory", "16MB");
+  const database = await connect(server.url("app"));
+  if (!isLoaded) await loadKvs(database, keys);
+  return kvsKeyValues(database, server.pid, keys, () => server.stop());
+}
+
 /**
  * One server, and a connection for each caller, as with many processes of an application. The processor time of a sample
  * is that of the server's main thread.

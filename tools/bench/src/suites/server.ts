@@ -15,6 +15,7 @@ import {
   openAuditedKvs,
   openEtcd,
   openKvs,
+  openKvsBeyondCache,
   openKvsForMany,
   openKvsWithRoles,
   openRedis,
@@ -68,6 +69,7 @@ export const serverSuite: Suite = {
     withThread("put", 6000),
     transactions(1, 2000),
     transactions(64, 20_000),
+    ...beyondCache(),
     ...waits(),
   ],
 };
@@ -217,9 +219,39 @@ function withThread(operation: KeyLoad["operation"], operations: number): Measur
   });
 }
 
-/** Two reads and two writes in a transaction, each a question and an answer. */
+/** Rates and latencies where most calls miss the cache. Each sample touches more pages than the cache holds. */
+function beyondCache(): Measure[] {
+  const open = openKvsBeyondCache;
+  const rates = (["get", "put"] as const).map((operation) =>
+    keyValueLoad({
+      id: `server.uncached-${operation}.512`,
+      unit: "1/s",
+      operation,
+      callers: 512,
+      operations: 50_000,
+      open,
+      peers: {},
+    }),
+  );
+  const lookup = onKvs("server.uncached-latency-get.1", "ms", medianOfGets, open);
+  return [...rates, lookup, onKvs("server.uncached-txn-p99-ms.1", "ms", p99Of(1, 4000), open)];
+}
+
+async function medianOfGets(subject: KvsKeyValues, context: RunContext): Promise<Sample> {
+  const operations = context.operations(15_000);
+  const sample = await subject.run({ operation: "get", callers: 1, operations });
+  return { ...sample, value: sample.p50! };
+}
+
 function transactions(callers: number, count: number): Measure {
-  return onKvs(`server.txn-p99-ms.${callers}`, "ms", async ({ database, keys, pid }, context) => {
+  return onKvs(`server.txn-p99-ms.${callers}`, "ms", p99Of(callers, count));
+}
+
+type Run = (subject: KvsKeyValues, context: RunContext) => Promise<Sample>;
+
+/** Two reads and two writes in a transaction, each a question and an answer. */
+function p99Of(callers: number, count: number): Run {
+  return async ({ database, keys, pid }, context) => {
     const sample = await runCallers(
       callers,
       context.operations(count),
@@ -230,14 +262,15 @@ function transactions(callers: number, count: number): Measure {
       pid,
     );
     return { ...sample, value: sample.p99! };
-  });
+  };
 }
 
 /** A time of one server with the keys, without a peer. */
 function onKvs(
   id: string,
   unit: Measure["unit"],
-  run: (subject: KvsKeyValues, context: RunContext) => Promise<Sample>,
+  run: Run,
+  open: (context: RunContext) => Promise<KvsKeyValues> = openKvs,
 ): Measure {
   let subject: KvsKeyValues;
   return {
@@ -245,7 +278,7 @@ function onKvs(
     unit,
     better: "less",
     prepare: async (context) => {
-      subject = await context.subjects.open(openKvs, context);
+      subject = await context.subjects.open(open, context);
       return { type: "ready", dispose: () => context.subjects.release(subject) };
     },
     run: (context) => run(subject, context),
