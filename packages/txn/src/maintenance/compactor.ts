@@ -82,6 +82,8 @@ export class Compactor {
   #pausedMs = 0;
   #endPause: (() => void) | undefined;
   #running: Promise<CompactionReport> | undefined;
+  /** The data format at the time when that compaction was requested. */
+  #runningFormat = 0;
 
   constructor(deps: CompactorDependencies) {
     this.#deps = deps;
@@ -93,13 +95,21 @@ export class Compactor {
     return pager.pageCount - pager.space.freePages;
   }
 
-  /** Compacts the whole store. A second call while one is under way is the same. */
+  /**
+   * Compacts the whole store. A second call while one is under way is the same, unless the format has been raised since:
+   * then it gets a compaction of its own, which converts what the first one has passed.
+   */
   run(): Promise<CompactionReport> {
-    this.#running ??= this.#jobs
-      .run(() => this.#run())
-      .finally(() => {
-        this.#running = undefined;
-      });
+    const { format } = this.#deps.checkpointer;
+    if (this.#running === undefined || format > this.#runningFormat) {
+      const running: Promise<CompactionReport> = this.#jobs
+        .run(() => this.#run())
+        .finally(() => {
+          if (this.#running === running) this.#running = undefined;
+        });
+      this.#running = running;
+      this.#runningFormat = format;
+    }
     this.#endPause?.();
     return this.#running;
   }

@@ -150,6 +150,24 @@ test("a store of an older format keeps whole pages until its format is raised an
   );
 });
 
+test("a compaction converts the values even if one from before the format was raised is still running", async () => {
+  await withStore(
+    newStorage(),
+    async (store, { clock }) => {
+      await putAll(store, rowsOf(repeated(1400, 120)));
+      const state = { isOver: false };
+      const earlier = store.compact().finally(() => (state.isOver = true));
+      await yieldTurn(clock);
+      await store.raiseFormat(24);
+      expect(state.isOver).toBe(false);
+
+      expect((await store.compact()).pagesAfter).toBeLessThan(55);
+      await earlier;
+    },
+    { store: OLD_STORE },
+  );
+});
+
 test("readers and a snapshot see whole values while a conversion moves their tails", async () => {
   const older = rowsOf([1400, 4100, 5500].flatMap((length) => repeated(length, 12)));
   const newer = rowsOf([6200, 2100, 2800].flatMap((length) => repeated(length, 12)));
