@@ -35,6 +35,37 @@ test("making a store may fail at any disk call; the next open makes or recovers 
   expect(failures).toBeGreaterThan(10);
 });
 
+test.each([
+  ["fails", { type: "error", code: "DISK_IO" }],
+  ["is killed", { type: "halt" }],
+] as const)(
+  "if making a store %s at a sync, what the next process writes survives a power cut",
+  async (_, verdict) => {
+    let syncs = 0;
+    const count = ({ operation }: DiskCall): undefined =>
+      void (operation === "datasync" && syncs++);
+    await withStore(newStorage(), () => Promise.resolve(), { world: { disk: { onCall: count } } });
+
+    expect(syncs).toBeGreaterThan(4);
+    for (let failed = 0; failed < syncs; failed++) {
+      const storage = newStorage(failed);
+      let seen = 0;
+      const onCall = ({ operation }: DiskCall) =>
+        operation === "datasync" && seen++ === failed ? verdict : undefined;
+      await withStore(storage, () => Promise.resolve(), { world: { disk: { onCall } } }).catch(
+        () => undefined,
+      );
+
+      const image = await withStore(storage, async (store) => {
+        await store.batch([put("key", "value")]);
+        return storage.worstCase();
+      });
+
+      expect(await withStore(image, (store) => contentOf(store))).toEqual({ key: "value" });
+    }
+  },
+);
+
 test("a power cut takes no directory away that was made for a store, however deep", async () => {
   const storage = newStorage();
   const store = { path: "one/two/store" };
