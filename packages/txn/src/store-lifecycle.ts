@@ -257,6 +257,16 @@ function assembleUpkeep(
 /** The sequence number of the first header that names a catalog. The two copies of a new page file have 0 and 1. */
 const FIRST_CHECKPOINT_SEQUENCE = 2;
 
+/** Whether a store has recovered from a crash, and can take writes before its next checkpoint. */
+function mayDeferCheckpoint({ engine, history }: StoreDependencies): boolean {
+  const { isClean, sequence } = engine.header;
+  // The process that wrote that header may have ended before its sync. A power cut would then bring back one that says "new",
+  // and the next open would clear the log.
+  const isBeingMade = engine.isNew || sequence === FIRST_CHECKPOINT_SEQUENCE;
+  // Rule 3 of history.ts does not let the checkpoint after a recovery wait.
+  return !isBeingMade && !isClean && !history.isOn;
+}
+
 /**
  * Makes a store ready for its first caller: a new one gets its trees, and each a checkpoint.
  *
@@ -265,12 +275,7 @@ const FIRST_CHECKPOINT_SEQUENCE = 2;
 export async function beginStore(deps: StoreDependencies): Promise<void> {
   const { engine, treeMaker, checkpointer, vacuum, schedule, rotation } = deps;
   if (deps.isReadOnly && !engine.isNew) return;
-  const { isClean, sequence } = engine.header;
-  // The process that wrote this header may have ended before its sync. A power cut would then bring back one that says "new",
-  // and the next open would clear the log.
-  const isBeingMade = engine.isNew || sequence === FIRST_CHECKPOINT_SEQUENCE;
-  // Rule 3 of history.ts does not let the checkpoint after a recovery wait.
-  const defersCheckpoint = !isBeingMade && !isClean && !deps.history.isOn;
+  const defersCheckpoint = mayDeferCheckpoint(deps);
   try {
     if (engine.isNew) {
       await treeMaker.makeFirst(checkpointer);
