@@ -12,7 +12,8 @@ import {
 import { ByteSlabs, copyBytes } from "@kvs/codec";
 import { type Random } from "@kvs/env";
 import { PageMiss, type Pager } from "@kvs/pager";
-import { type Entry, compareKey, loadingPages } from "./scan.ts";
+import { type Entry } from "./entry-batch.ts";
+import { compareKey, loadingPages } from "./scan.ts";
 import { type Timestamp } from "./timestamp.ts";
 
 /** The keys from `gte`, inclusive, to `lt`, exclusive. */

@@ -26,15 +26,8 @@ import { MAIN_TREE, checkKeySize } from "./commit/batch-format.ts";
 import { type Forest } from "./forest.ts";
 import { type History } from "./history.ts";
 import { type Publisher } from "./commit/publisher.ts";
-import {
-  type Entry,
-  type EntryBatch,
-  GathererPool,
-  type KeySpan,
-  Scan,
-  type ScanRange,
-  loadingPages,
-} from "./scan.ts";
+import { type Entry, type EntryBatch, GathererPool } from "./entry-batch.ts";
+import { type KeySpan, Scan, type ScanRange, loadingPages } from "./scan.ts";
 import { type KeyInterval, ShortScan } from "./short-scan.ts";
 import { type Snapshot, SnapshotRegistry } from "./snapshots.ts";
 import { TIMESTAMP_MAX, type Timestamp } from "./timestamp.ts";

@@ -17,7 +17,7 @@ import { type Commit, type LocalCommitLog } from "./commit/commit-log.ts";
 import { type CommitStream } from "./commit/commit-stream.ts";
 import { type CompactionReport } from "./maintenance/compactor.ts";
 import type { BatchWriter, CommitPipe } from "./deprecated.ts";
-import { type Entry, type EntryBatch } from "./scan.ts";
+import { type Entry, type EntryBatch } from "./entry-batch.ts";
 import { CATALOG_TREE } from "./forest.ts";
 import { type KeptHistory } from "./history.ts";
 import { type HistorySize } from "./maintenance/history-limit.ts";

@@ -12,7 +12,7 @@
 import { ByteWriter, copyBytes } from "@kvs/codec";
 import { type Environment, type Hashes, TurnBudget, assert, hashesOf } from "@kvs/env";
 import { CATALOG_TREE } from "../forest.ts";
-import { RowBytes } from "../scan.ts";
+import { RowBytes } from "../entry-batch.ts";
 import { type Snapshot } from "../snapshots.ts";
 import { type Store } from "../store.ts";
 

@@ -21,7 +21,8 @@
 import { hasBytesAt } from "@kvs/codec";
 import { type TurnBudget, isKvsError } from "@kvs/env";
 import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "../commit/batch-format.ts";
-import { type Entry, type EntryBatch, type ScanRange } from "../scan.ts";
+import { type Entry, type EntryBatch } from "../entry-batch.ts";
+import { type ScanRange } from "../scan.ts";
 import { type KeyInterval } from "../short-scan.ts";
 import { type Snapshot } from "../snapshots.ts";
 import { type VersionedValue } from "../store-reads.ts";

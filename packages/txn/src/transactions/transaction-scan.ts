@@ -1,4 +1,5 @@
-import { type Entry, type EntryBatch, type ScanRange, batchOf, isBatchFull } from "../scan.ts";
+import { type Entry, type EntryBatch, batchOf, isBatchFull } from "../entry-batch.ts";
+import { type ScanRange } from "../scan.ts";
 import { MAIN_TREE } from "../commit/batch-format.ts";
 import { type KeyInterval } from "../short-scan.ts";
 import { type Snapshot } from "../snapshots.ts";

@@ -4,7 +4,7 @@ import { MAIN_TREE, checkSizes } from "../commit/batch-format.ts";
 import { type Via, routeOf } from "../deprecated.ts";
 import { type LockOwner } from "./lock-table.ts";
 import { type Requester } from "./lock-wait.ts";
-import { type Entry, type EntryBatch } from "../scan.ts";
+import { type Entry, type EntryBatch } from "../entry-batch.ts";
 import { type KeyInterval } from "../short-scan.ts";
 import { type Snapshot } from "../snapshots.ts";
 import { type VersionedValue } from "../store-reads.ts";

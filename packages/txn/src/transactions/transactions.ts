@@ -19,7 +19,7 @@ import { type TransactionsOptions, type Via, commitLogOf, routeOf } from "../dep
 import { type GuardedKeys } from "./lock-guards.ts";
 import { LockTable } from "./lock-table.ts";
 import { type CallSite, type LockWait, type Requester } from "./lock-wait.ts";
-import { type Entry } from "../scan.ts";
+import { type Entry } from "../entry-batch.ts";
 import { type ReadOptions, type VersionedValue } from "../store-reads.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { type InFlightWrites, UNORDERED, type WriteCall } from "./autocommit-write.ts";
