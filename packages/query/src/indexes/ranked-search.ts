@@ -90,7 +90,7 @@ export interface RankedContext {
 /** The `filter` of a stage. It may name any field, whether the index has it or not. */
 export interface RankedFilter {
   readonly node: FilterNode;
-  /** Whether its texts compare by a collation. */
+  /** The collation by which its strings compare, if any. */
   readonly collation: Collation | undefined;
   /** For the predicate that a serializable search notes. It is `undefined` if every document counts as matching. */
   readonly rowFilter: RowFilter | undefined;

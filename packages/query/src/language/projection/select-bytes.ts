@@ -12,7 +12,6 @@ import {
   encodeDocument,
   encodeDocumentInto,
   encodeUtf8,
-  hasBytesAt,
   isShortDocument,
   readLength,
   rewriteCount,
@@ -23,6 +22,7 @@ import { FIXED_LENGTH_OF, INNER_VALUES_OF } from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { queryError } from "../query-error.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
+import { isNameAt } from "../stored/encoded-values.ts";
 import { type SliceRule, sliceStart } from "./computed-fields.ts";
 import { type Projection, type ProjectionTree } from "./parse-projection.ts";
 import { selectedId } from "./select-members.ts";
@@ -96,7 +96,7 @@ class Branch {
     })));
     for (let at = 0; at < few.length; at++) {
       const { name, action } = few[at]!;
-      if (name.length === to - from && hasBytesAt(bytes, from, name)) return action;
+      if (isNameAt(bytes, from, to, name)) return action;
     }
     return undefined;
   }

@@ -1,7 +1,6 @@
 import {
   type AnyDocument,
   ByteWriter,
-  type DocumentObject,
   type DocumentValue,
   type Turns,
   decodeExactInTurns,
@@ -26,8 +25,6 @@ export interface StoredDocument {
   /** Its `_id`, a text that is not empty; `undefined` if the `_id` is the first member of `data`. */
   readonly id: string | undefined;
   readonly data: Uint8Array;
-  /** The document as a whole, if it was decoded on the way. */
-  readonly whole?: DocumentObject;
 }
 
 /** A new object to decode the members of a document into: it has the `_id`, unless that is among them. */

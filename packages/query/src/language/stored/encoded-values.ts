@@ -2,7 +2,8 @@
  * Finds and reads values in an encoded document without decoding it. The first bytes of values are
  * those of msgpack.ts in `@kvs/codec`.
  */
-import { type MemberNames, WIDTH_OF, encodedValueEnd, tokenEnd } from "@kvs/codec";
+import { type MemberNames, WIDTH_OF, encodedValueEnd, hasBytesAt, tokenEnd } from "@kvs/codec";
+import { FIXED_LENGTH_OF, INNER_VALUES_OF } from "@kvs/codec/internal";
 
 /** In place of the offset of a value that the document does not have. */
 export const MISSING = -1;
@@ -75,10 +76,7 @@ function boundedValueEnd(bytes: Uint8Array, from: number, to: number): number {
 
 /** Whether the bytes in [from, to) are this name. */
 export function isNameAt(bytes: Uint8Array, from: number, to: number, name: Uint8Array): boolean {
-  const { length } = name;
-  if (to - from !== length) return false;
-  for (let at = 0; at < length; at++) if (bytes[from + at] !== name[at]) return false;
-  return true;
+  return to - from === name.length && hasBytesAt(bytes, from, name);
 }
 
 export function isObjectToken(token: number): boolean {
@@ -102,10 +100,8 @@ export function contentAt(bytes: Uint8Array, at: number): number {
   return token < 0xc0 ? at + 1 : at + 1 + WIDTH_OF[token]!;
 }
 
-/** The length of a value by its first byte, where that tells it; else 0. */
-const LENGTHS = new Uint8Array(256).fill(1, 0, 0x80).fill(1, 0xe0).fill(1, 0xc0, 0xc4);
-for (let length = 0; length < 32; length++) LENGTHS[0xa0 + length] = 1 + length;
-LENGTHS.set([5, 9, 2, 3, 5, 9, 2, 3, 5, 9, 0, 0, 6, 10], 0xca);
+/** The length of a whole value by its first byte, where that tells it; else 0. */
+const LENGTHS = FIXED_LENGTH_OF.map((length, token) => (INNER_VALUES_OF[token] === 0 ? length : 0));
 
 /** Where the value that begins at `at` ends. */
 export function valueEnd(bytes: Uint8Array, at: number): number {
