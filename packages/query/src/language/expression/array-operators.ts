@@ -15,6 +15,7 @@ import {
   type Operators,
   binary,
   unary,
+  unaryOnShape,
   unaryOrNull,
   variadic,
 } from "./operator.ts";
@@ -22,8 +23,8 @@ import {
 type List = readonly DocumentValue[];
 
 export const ARRAY_OPERATORS: Operators = {
-  $isArray: unary((value) => isArray(value)),
-  $size: unary((value, call) => call.array(value, 17_124).length),
+  $isArray: unaryOnShape((value) => isArray(value)),
+  $size: unaryOnShape((value, call) => call.array(value, 17_124).length),
   $first: unaryOrNull((value, call) => call.array(value, 28_689)[0]),
   $last: unaryOrNull((value, call) => call.array(value, 28_689).at(-1)),
   $arrayElemAt: binary((array, index, call) =>

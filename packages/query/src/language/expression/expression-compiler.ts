@@ -20,6 +20,7 @@ import { clusterTimeOf } from "@kvs/protocol";
 import { type Collation, collate } from "../collation/collation.ts";
 import { SEARCH_META } from "../document-meta.ts";
 import { emptyNameCode, parsePath } from "../document-path.ts";
+import { NO_MEMBER } from "../stored/path-reader.ts";
 import {
   DECIMAL_STEPS,
   type Evaluation,
@@ -53,6 +54,7 @@ export class ExpressionCompiler implements Compiler {
   readonly #bindings: ReadonlyMap<string, number>[] = [];
   readonly #constants = new Map<Evaluator, { readonly value: Value }>();
   readonly #paths = new Map<Evaluator, readonly string[]>();
+  readonly #withoutMembers = new Set<Evaluator>();
   #fields: Set<string> | "all" = new Set();
   #slots = 0;
   #steps = 0;
@@ -70,7 +72,10 @@ export class ExpressionCompiler implements Compiler {
 
   /** The paths that the expressions so far read; `undefined` if one reads the whole document. */
   get paths(): (readonly string[])[] | undefined {
-    return this.#fields === "all" ? undefined : [...this.#paths.values()];
+    if (this.#fields === "all") return undefined;
+    return Array.from(this.#paths, ([evaluator, names]) =>
+      this.#withoutMembers.has(evaluator) ? [...names, NO_MEMBER] : names,
+    );
   }
 
   /** What one evaluation of all expressions so far costs on small values. */
@@ -111,6 +116,10 @@ export class ExpressionCompiler implements Compiler {
 
   pathOf(evaluator: Evaluator): readonly string[] | undefined {
     return this.#paths.get(evaluator);
+  }
+
+  ignoreMembers(evaluator: Evaluator): void {
+    this.#withoutMembers.add(evaluator);
   }
 
   compare(left: Value, right: Value, run: Evaluation): number {

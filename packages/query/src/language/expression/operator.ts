@@ -21,6 +21,8 @@ export interface Compiler {
   constantOf(evaluator: Evaluator): { readonly value: Value } | undefined;
   /** The names of a part that is only the path of a field. */
   pathOf(evaluator: Evaluator): readonly string[] | undefined;
+  /** Notes that only the type of a part's value is used, and the length of an array. */
+  ignoreMembers(evaluator: Evaluator): void;
   /** The order of values under the collation; a missing value comes before `null`. */
   compare(left: Value, right: Value, run: Evaluation): number;
   /** Notes that an operator costs more than one step on small values. */
@@ -181,6 +183,15 @@ export function unary(apply: (value: Value, call: Call, run: Evaluation) => Valu
   return (call) => {
     const argument = call.list(1, 1)[0]!;
     return (run) => apply(argument(run), call, run);
+  };
+}
+
+/** As `unary`, for an operator that looks at no member of its argument. The members of a field then stay encoded. */
+export function unaryOnShape(apply: (value: Value, call: Call) => Value): Operator {
+  return (call) => {
+    const argument = call.list(1, 1)[0]!;
+    call.compiler.ignoreMembers(argument);
+    return (run) => apply(argument(run), call);
   };
 }
 

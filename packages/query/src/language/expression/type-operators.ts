@@ -46,12 +46,13 @@ import {
   type Operators,
   describe,
   unary,
+  unaryOnShape,
   unaryOrNull,
 } from "./operator.ts";
 import { arrayToVector, vectorToArray } from "./vectors.ts";
 
 export const TYPE_OPERATORS: Operators = {
-  $type: unary((value) => (value === undefined ? "missing" : bsonTypeOf(value))),
+  $type: unaryOnShape((value) => (value === undefined ? "missing" : bsonTypeOf(value))),
   $isNumber: unary((value) => isNumber(value)),
   $subtype: unaryOrNull((value, call) => binaryOf(value, call).subtype),
   $binarySize: unaryOrNull((value, call, run) =>
