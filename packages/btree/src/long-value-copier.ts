@@ -1,4 +1,5 @@
 import { copyBytes, crc32Range, readU32 } from "@kvs/codec";
+import { assert } from "@kvs/env";
 import {
   NO_PAGE,
   PAGE_HEADER_BYTES,
@@ -28,8 +29,9 @@ import { cellValueAt, cellValueLength } from "./tree-page.ts";
  * `OverflowReader` reads those, and reports the damage.
  */
 export class LongValueCopier {
-  /** The page that `viewFirstPage` found. */
-  readonly view: PageView = new PageView();
+  /** The bytes that were asked for since `begin`. */
+  readBytes = 0;
+  readonly #view = new PageView();
   readonly #pages: PageReader;
   #descriptor: Uint8Array = NO_BYTES;
   #extentsAt = 0;
@@ -37,6 +39,8 @@ export class LongValueCopier {
   #length = 0;
   /** -1 if the value has no tail. */
   #inlineBytes = -1;
+  /** Where the tail begins in the value. `read` sets it for `#readTail`. */
+  #tailFrom = 0;
 
   constructor(pages: PageReader) {
     this.#pages = pages;
@@ -55,35 +59,43 @@ export class LongValueCopier {
     const hasTail = flagged >= TAIL_FLAG;
     this.#descriptor = descriptor;
     this.#end = to;
+    this.readBytes = 0;
     this.#length = flagged & (TAIL_FLAG - 1);
     this.#inlineBytes = hasTail ? readU16(descriptor, FIXED_BYTES + 5) : -1;
     this.#extentsAt = FIXED_BYTES + (hasTail ? TAIL_HEAD_BYTES + this.#inlineBytes : 0);
     return this.#extentsAt <= to ? this.#length : 0;
   }
 
-  /** Points `view` at the page whose body is the start of the value. Returns false if the value does not fill that page. */
-  viewFirstPage(): boolean {
-    if (this.#length <= OVERFLOW_PAGE_BYTES || this.#extentsAt === this.#end) return false;
-    const first = readU32(this.#descriptor, this.#extentsAt);
-    return this.#fetch(first, 1) && pageType(this.view) === PAGE_OVERFLOW;
+  get length(): number {
+    return this.#length;
   }
 
-  /** Copies the value to `at` in `target`. Returns false if it is declined. */
-  copyTo(target: Uint8Array, at: number): boolean {
+  /** Copies the bytes [from, to) of the value to `at` in `target`, and fetches only their pages. Returns false if it is declined. */
+  read(from: number, to: number, target: Uint8Array, at: number): boolean {
+    // A page has bytes of other values behind those of this one.
+    assert(from >= 0 && from <= to && to <= this.#length, "the range lies within the value");
     const descriptor = this.#descriptor;
-    const { view } = this;
-    const end = at + this.#length;
-    let done = at;
-    for (let extent = this.#extentsAt; extent < this.#end; extent += EXTENT_BYTES) {
-      let page = readU32(descriptor, extent);
-      for (let left = readU16(descriptor, extent + 4); left > 0; left--) {
-        if (!this.#fetch(page++, left) || pageType(view) !== PAGE_OVERFLOW) return false;
-        const count = Math.min(OVERFLOW_PAGE_BYTES, end - done);
-        copyBytes(target, done, view.u8, view.base + PAGE_HEADER_BYTES, count);
+    const view = this.#view;
+    const shift = at - from;
+    this.readBytes += to - from;
+    let done = from;
+    let extentFrom = 0;
+    for (let extent = this.#extentsAt; extent < this.#end && done < to; extent += EXTENT_BYTES) {
+      const extentTo = extentFrom + readU16(descriptor, extent + 4) * OVERFLOW_PAGE_BYTES;
+      for (const end = Math.min(to, extentTo); done < end;) {
+        const index = Math.floor((done - extentFrom) / OVERFLOW_PAGE_BYTES);
+        const skipped = done - extentFrom - index * OVERFLOW_PAGE_BYTES;
+        const runPages = Math.ceil((end - done + skipped) / OVERFLOW_PAGE_BYTES);
+        if (!this.#fetch(readU32(descriptor, extent) + index, runPages)) return false;
+        if (pageType(view) !== PAGE_OVERFLOW) return false;
+        const count = Math.min(OVERFLOW_PAGE_BYTES - skipped, end - done);
+        copyBytes(target, done + shift, view.u8, view.base + PAGE_HEADER_BYTES + skipped, count);
         done += count;
       }
+      extentFrom = extentTo;
     }
-    return this.#inlineBytes < 0 ? done === end : this.#copyTail(target, done, end);
+    this.#tailFrom = extentFrom;
+    return done === to || this.#readTail(done, to, target, done + shift);
   }
 
   /** Whether the copy at `at` has the value's checksum. Each page has been checked against its own when it was read. */
@@ -91,24 +103,28 @@ export class LongValueCopier {
     return crc32Range(target, at, at + this.#length, 0) === readU32(this.#descriptor, 4);
   }
 
-  #copyTail(target: Uint8Array, from: number, to: number): boolean {
+  /** As `read`, for a range behind the value's own pages. The tail begins in the descriptor, and goes on in a shared page. */
+  #readTail(from: number, to: number, target: Uint8Array, at: number): boolean {
     const descriptor = this.#descriptor;
-    const { view } = this;
-    const pieceBytes = to - from - this.#inlineBytes;
-    if (pieceBytes < 0) return false;
-    copyBytes(target, from, descriptor, FIXED_BYTES + TAIL_HEAD_BYTES, this.#inlineBytes);
-    if (pieceBytes === 0) return true;
+    const view = this.#view;
+    const pieceFrom = this.#tailFrom + this.#inlineBytes;
+    if (this.#inlineBytes < 0 || pieceFrom > this.#length) return false;
+    const inlineBytes = Math.max(0, Math.min(to, pieceFrom) - from);
+    const inlineAt = FIXED_BYTES + TAIL_HEAD_BYTES + from - this.#tailFrom;
+    copyBytes(target, at, descriptor, inlineAt, inlineBytes);
+    if (to <= pieceFrom) return true;
     if (!this.#fetch(readU32(descriptor, FIXED_BYTES), 1)) return false;
     const slot = findPiece(view, descriptor[FIXED_BYTES + 4]!);
-    if (slot < 0 || cellValueLength(view, slot) !== pieceBytes) return false;
-    copyBytes(target, to - pieceBytes, view.u8, cellValueAt(view, slot), pieceBytes);
+    if (slot < 0 || cellValueLength(view, slot) !== this.#length - pieceFrom) return false;
+    const pieceAt = cellValueAt(view, slot) + from + inlineBytes - pieceFrom;
+    copyBytes(target, at + inlineBytes, view.u8, pieceAt, to - from - inlineBytes);
     return true;
   }
 
   #fetch(page: number, runPages: number): boolean {
     if (page === NO_PAGE) return false;
     try {
-      this.#pages.fetch(page as PageId, this.view, runPages);
+      this.#pages.fetch(page as PageId, this.#view, runPages);
       return true;
     } catch (error) {
       if (error instanceof PageMiss) return false;

@@ -7,18 +7,9 @@ import { encodeDocument, encodeDocumentInto, tryWriteShortAscii } from "./docume
 import { SLICE_VALUES, type Turns } from "./document-scan.ts";
 import { type DocumentObject, type DocumentValue } from "./document-value.ts";
 import { readName } from "./member-name.ts";
-import {
-  FIXED_LENGTH_OF,
-  INNER_VALUES_OF,
-  SHAPE_OF,
-  Shape,
-  Token,
-  WIDTH_OF,
-  isLongDateAt,
-  readLength,
-  tokenEnd,
-} from "./msgpack.ts";
+import { SHAPE_OF, Shape, Token, WIDTH_OF, isLongDateAt, readLength, tokenEnd } from "./msgpack.ts";
 import { decodeUtf8, encodeUtf8 } from "./utf8.ts";
+import { ValueSkipper } from "./value-skipper.ts";
 import { setMember } from "./value-type.ts";
 
 /** A document of this many bytes is dealt with in one turn, whatever they are: some 2 ms at worst. */
@@ -147,28 +138,6 @@ export function decodeExactListedInTurns(value: Uint8Array, turns: Turns): Promi
   return new SlicedDecoder(value, 0, new Set(), true).inTurns(turns);
 }
 
-/** The offset behind the value that begins at `offset` of bytes that `checkDocument` accepted. */
-export function encodedValueEnd(bytes: Uint8Array, offset: number): number {
-  let at = offset;
-  for (let left = 1; left > 0; left--) {
-    if (!(at < bytes.length)) throw truncated(at, 1, bytes.length);
-    const token = bytes[at]!;
-    const length = FIXED_LENGTH_OF[token]!;
-    if (length > 0) {
-      left += INNER_VALUES_OF[token]!;
-      at += length;
-    } else if (token === Token.STRING_8) {
-      at += 2 + bytes[at + 1]!;
-    } else {
-      const shape = SHAPE_OF[token]!;
-      if (shape === Shape.MAP) left += 2 * readLength(bytes, at);
-      else if (shape === Shape.ARRAY) left += readLength(bytes, at);
-      at = tokenEnd(bytes, at);
-    }
-  }
-  return at;
-}
-
 /**
  * About how many bytes of the heap a value takes once it is decoded. Nothing is decoded here.
  *
@@ -221,8 +190,8 @@ export class MemberWalk {
   #nameFrom = 0;
   #isWanted = false;
   #membersLeft: number;
-  /** Values still to pass over before the current member ends. */
-  #valuesLeft = 0;
+  /** Passes over the value of the current member. */
+  readonly #skipper = new ValueSkipper();
 
   /**
    * @param names Default: every member is one of them.
@@ -245,12 +214,12 @@ export class MemberWalk {
    */
   find(valuesMax: number = this.#bytes.length + 1): "found" | "end" | "more" {
     for (let allowed = valuesMax; allowed > 0;) {
-      if (this.#valuesLeft === 0) {
+      if (this.#skipper.left === 0) {
         if (this.#membersLeft === 0) return "end";
         this.#begin();
       }
       allowed = this.#pass(allowed);
-      if (this.#valuesLeft === 0 && this.#isWanted) return "found";
+      if (this.#skipper.left === 0 && this.#isWanted) return "found";
     }
     return "more";
   }
@@ -289,40 +258,22 @@ export class MemberWalk {
     this.from = this.#isArray ? at : this.#nameFrom + readLength(this.#bytes, at);
     if (!(this.from < this.#bytes.length)) throw truncated(at, 2, this.#bytes.length);
     this.to = this.from;
-    this.#valuesLeft = 1;
+    this.#skipper.left = 1;
     this.#isWanted = this.#names?.has(this.#bytes, this.#nameFrom, this.from) ?? true;
   }
 
   /** Passes over values of the current member. @returns How many more are allowed. */
   #pass(valuesMax: number): number {
     const bytes = this.#bytes;
-    let at = this.to;
-    let left = this.#valuesLeft;
-    let allowed = valuesMax;
-    for (; left > 0 && allowed > 0; allowed--) {
-      const token = bytes[at];
-      if (token === undefined) throw truncated(at, 1, bytes.length);
-      left--;
-      const length = FIXED_LENGTH_OF[token]!;
-      if (length > 0) {
-        left += INNER_VALUES_OF[token]!;
-        at += length;
-        continue;
-      }
-      const shape = SHAPE_OF[token]!;
-      const next = at + 1 + WIDTH_OF[token]!;
-      if (shape === Shape.STRING || shape === Shape.BYTES) at = next + readLength(bytes, at);
-      else if (shape === Shape.EXTENSION) at = tokenEnd(bytes, at);
-      else if (shape === Shape.REFUSED) throw malformed("no value begins so", at);
-      else {
-        left += readLength(bytes, at) * (shape === Shape.MAP ? 2 : 1);
-        at = next;
-      }
-    }
+    const skipper = this.#skipper;
+    skipper.at = this.to;
+    const allowed = skipper.run(bytes, bytes.length, valuesMax);
+    const { at, left } = skipper;
     // A length that is cut off is no number, and so not within the bytes.
     if (!(at <= bytes.length)) throw truncated(this.from, 1, bytes.length);
+    if (left !== 0 && allowed > 0)
+      throw at < bytes.length ? malformed("no value begins so", at) : truncated(at, 1, at);
     this.to = at;
-    this.#valuesLeft = left;
     return allowed;
   }
 }

@@ -74,7 +74,6 @@ export {
   decodeExactListedInTurns,
   decodeExactMembers,
   decodeExactMembersInTurns,
-  encodedValueEnd,
   decodeMembers,
   decodeMembersInTurns,
   decodeListedInTurns,
@@ -87,6 +86,7 @@ export {
   textMember,
   writeWithoutMember,
 } from "./document-members.ts";
+export { encodedValueEnd } from "./value-skipper.ts";
 export { readName } from "./member-name.ts";
 export {
   type Turns,

@@ -112,24 +112,6 @@ for (const [token, shape, width] of ROWS) {
   WIDTH_OF[token] = width;
 }
 
-/**
- * The length of a value for each first byte that tells it, and else 0. For a short object or array it is that of the
- * header, and `INNER_VALUES_OF` has the number of the names and values that follow. Never written after loading.
- */
-export const FIXED_LENGTH_OF: Uint8Array = new Uint8Array(256);
-export const INNER_VALUES_OF: Uint8Array = new Uint8Array(256);
-
-for (const [token, shape] of SHAPE_OF.entries()) {
-  const width = WIDTH_OF[token]!;
-  if (shape === Shape.SCALAR) FIXED_LENGTH_OF[token] = 1 + width;
-  else if (shape === Shape.TIMESTAMP) FIXED_LENGTH_OF[token] = 2 + width;
-  else if (shape !== Shape.REFUSED && width === 0) {
-    FIXED_LENGTH_OF[token] = shape === Shape.STRING ? 1 + (token & 0x1f) : 1;
-    if (shape !== Shape.STRING)
-      INNER_VALUES_OF[token] = (token & 0x0f) * (shape === Shape.MAP ? 2 : 1);
-  }
-}
-
 /** Whether the value at `offset` is a date in its form of twelve bytes, which has the shape of the other extensions. */
 export function isLongDateAt(bytes: Uint8Array, offset: number): boolean {
   return bytes[offset] === Token.EXTENSION_8 && bytes[offset + 2] === TIMESTAMP_TYPE;

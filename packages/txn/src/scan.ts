@@ -25,7 +25,7 @@ import {
 import { LongValueCopier } from "@kvs/btree/internal";
 import { compareBytes, copyBytes } from "@kvs/codec";
 import { ManyFields, type TurnBudget } from "@kvs/env";
-import { PAGE_HEADER_BYTES, PageMiss, type PageView, type Pager, pageIdOf } from "@kvs/pager";
+import { PageMiss, type PageView, type Pager, pageIdOf } from "@kvs/pager";
 import { BATCH_ENTRIES_MAX, type EntryBatch, type EntryGatherer } from "./entry-batch.ts";
 import { type Timestamp } from "./timestamp.ts";
 import { type ReaderMemory } from "./value-memory.ts";
@@ -48,12 +48,10 @@ export interface ScanRange {
    */
   readonly keeps?: ValueTest | undefined;
   /**
-   * With `keeps`: may be asked first about a value that is longer than a page, and is given only its first 4,032 bytes, in
-   * place. It returns what `keeps` would, or `undefined` if it needs the rest. Only then is `keeps` called for that value.
+   * With `keeps`: may be asked first about a value that is longer than a page, and reads only the parts that it needs. It
+   * returns what `keeps` would, or `undefined` if it needs the whole value. Only then is `keeps` called for that value.
    */
-  readonly keepsStart?:
-    | ((bytes: Uint8Array, from: number, to: number) => boolean | undefined)
-    | undefined;
+  readonly keepsParts?: ((value: ValueParts) => boolean | undefined) | undefined;
   /**
    * Is offered the number of entries in a leaf, and returns whether it has counted them: then they are left out,
    * untested. A reverse scan offers none, and a transaction does not offer its own writes.
@@ -71,6 +69,13 @@ export interface ScanRange {
  * that is compressed, is longer than 128 KiB, or has a page that must be waited for.
  */
 export type ValueTest = (bytes: Uint8Array, from: number, to: number) => boolean;
+
+/** A long value in its pages. It is valid only during the call that gets it. */
+export interface ValueParts {
+  readonly length: number;
+  /** Copies the bytes [from, to) of the value to `at` in `target`. Returns false if one of their pages is not at hand. */
+  read(from: number, to: number, target: Uint8Array, at: number): boolean;
+}
 
 /** What to scan. */
 export interface ScanSource {
@@ -465,7 +470,7 @@ export class Scan extends ManyFields {
     const copier = (this.#copier ??= new LongValueCopier(this.#pages));
     const isInPlace = this.#candidateMoveCount === valueMovesOf(this.#tree);
     const length = isInPlace ? copier.begin(this.#candidateValue, this.#candidateBytes) : 0;
-    const isKept = this.#filter === undefined || this.#testStart(copier, length);
+    const isKept = this.#filter === undefined || this.#testParts(copier, length);
     if (isKept === false) return;
     const gatheredMax = this.#range.roomFor === undefined ? GATHERED_VALUE_BYTES_MAX : 0;
     const copied = this.#copyLong(copier, length, isKept ? gatheredMax : TESTED_VALUE_BYTES_MAX);
@@ -483,20 +488,19 @@ export class Scan extends ManyFields {
   #copyLong(copier: LongValueCopier, length: number, lengthMax: number): number {
     if (length === 0 || length > lengthMax) return 0;
     const at = this.#found.reserve(length) + this.#keyBytes;
-    if (copier.copyTo(this.#found.bytes, at)) return length;
+    if (copier.read(0, length, this.#found.bytes, at)) return length;
     // After a page miss the step ends, so that the next values are tested in a turn with time for their pages.
     if (this.#filter !== undefined) this.#filter.testedBytes += STEP_TESTED_BYTES + 1;
     return 0;
   }
 
-  /** What `keepsStart` says of the copier's value; `undefined` if it is not asked, or needs the rest. */
-  #testStart(copier: LongValueCopier, length: number): boolean | undefined {
-    const { keepsStart } = this.#range;
-    if (keepsStart === undefined || length === 0 || !copier.viewFirstPage()) return undefined;
+  /** What `keepsParts` says of the copier's value; `undefined` if it is not asked, or needs the whole value. */
+  #testParts(copier: LongValueCopier, length: number): boolean | undefined {
+    const { keepsParts } = this.#range;
+    if (keepsParts === undefined || length <= OVERFLOW_PAGE_BYTES) return undefined;
     const filter = this.#filter!;
-    const from = copier.view.base + PAGE_HEADER_BYTES;
-    const isKept = keepsStart(copier.view.u8, from, from + OVERFLOW_PAGE_BYTES);
-    filter.testedBytes += OVERFLOW_PAGE_BYTES;
+    const isKept = keepsParts(copier);
+    filter.testedBytes += OVERFLOW_PAGE_BYTES + copier.readBytes;
     if (isKept === false) filter.droppedCount++;
     return isKept;
   }

@@ -63,7 +63,7 @@ const RANGE_OPTIONS: Checks = {
   limit: numberFrom(0),
   firstBatch: numberFrom(1),
   keeps: aSynchronousFunction,
-  keepsStart: aSynchronousFunction,
+  keepsParts: aSynchronousFunction,
   counts: aSynchronousFunction,
   roomFor: aSynchronousFunction,
 };

@@ -9,7 +9,6 @@ import { queryError } from "../language/query-error.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import { fieldsOf } from "../language/filter/filter-node.ts";
-import { hasMembersWithin } from "../language/stored/encoded-values.ts";
 import { type Paths } from "../language/stored/path-reader.ts";
 import { MAYBE, NO, YES } from "../language/stored/stored-comparison.ts";
 import { type StoredTest, storedTestFor } from "../language/stored/stored-filter.ts";
@@ -24,6 +23,7 @@ import {
   rangeAt,
   scanOf,
 } from "./index-plan.ts";
+import { MemberExcerpt } from "./member-excerpt.ts";
 import { type PlannedQuery } from "./plan-search.ts";
 import type { Choice } from "./planner.ts";
 import {
@@ -64,7 +64,7 @@ export interface Sink {
    * It keeps no reference to the bytes. Absent in a sink that takes only columns.
    */
   readonly take?: ((bytes: Uint8Array, from: number, to: number) => boolean) | undefined;
-  /** All that `take` reads. The range that it is given may end after the top-level members of these paths. */
+  /** All that `take` reads. The document that it is given may have only the top-level members of these paths. */
   readonly paths: Paths;
   /** True if it takes only documents that change no result. It is then offered documents ahead of earlier matches too. */
   readonly onlyDrops?: boolean | undefined;
@@ -383,24 +383,23 @@ export class PlanReader extends ManyFields {
       else examined.documentsExamined++;
       return isKept;
     };
-    return { keeps, keepsStart: this.#onFirstPage(keeps, take && sink) };
+    /** Made at the first long document; `null` if the filter reads whole documents. */
+    let excerpt: MemberExcerpt | null | undefined;
+    const keepsParts: ScanRange["keepsParts"] = (row) => {
+      if (excerpt === undefined) excerpt = this.#excerptFor(take && sink);
+      if (excerpt?.copy(row) !== true) return undefined;
+      rows += excerpt.readBytes >>> 10;
+      return keeps(excerpt.writer.buffer, 0, excerpt.writer.position);
+    };
+    return { keeps, keepsParts };
   }
 
-  /** Evaluates a long document on its first page, if that has all members that the filter and the sink read. */
-  #onFirstPage(keeps: ValueTest, sink: Sink | undefined): ScanRange["keepsStart"] {
-    /** Made at the first long document; `"all"` if the filter reads whole documents. */
-    let names: MemberNames | "all" | undefined;
-    const namesRead = (): MemberNames | "all" => {
-      const tested = this.#plan.isExact ? [] : fieldsOf(this.#deps.query.filter);
-      const taken = sink?.paths.map(([first]) => first!) ?? [];
-      return tested === "all" ? tested : new MemberNames(new Set([...tested, ...taken]));
-    };
-    return (bytes, from, to) => {
-      const start = documentStart(bytes, from);
-      names ??= namesRead();
-      const isEnough = start >= 0 && names !== "all" && hasMembersWithin(bytes, start, to, names);
-      return isEnough ? keeps(bytes, from, to) : undefined;
-    };
+  /** Copies the members that the filter and the sink read out of long documents. */
+  #excerptFor(sink: Sink | undefined): MemberExcerpt | null {
+    const tested = this.#plan.isExact ? [] : fieldsOf(this.#deps.query.filter);
+    if (tested === "all") return null;
+    const taken = sink?.paths.map(([first]) => first!) ?? [];
+    return new MemberExcerpt(new MemberNames(new Set([...tested, ...taken])));
   }
 
   /** `undefined` if the entry is passed over, or only counted. */

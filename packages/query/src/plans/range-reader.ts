@@ -27,7 +27,7 @@ export interface ReaderOptions {
   readonly inPage?: InPage | undefined;
 }
 
-export type InPage = Pick<ScanRange, "keeps" | "keepsStart" | "counts">;
+export type InPage = Pick<ScanRange, "keeps" | "keepsParts" | "counts">;
 
 /** A step ends with so many rows, ranges or bytes. */
 const STEP_ROWS = 512;
@@ -201,7 +201,7 @@ class RangeReader implements RowReader {
       reverse,
       firstBatch: this.#stepRows,
       keeps: this.#inPage?.keeps,
-      keepsStart: this.#inPage?.keepsStart,
+      keepsParts: this.#inPage?.keepsParts,
       counts: this.#inPage?.counts,
     });
     let found: Entry[] = [];

@@ -3,6 +3,7 @@ import { SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
 import { type Store } from "../../src/index.ts";
+import { type ValueParts } from "../../src/scan.ts";
 import { bytes, contentOf, del, newStorage, put, text, withStore } from "../fixture.ts";
 
 const STORE = { memoryBytes: 64 * 4096, segmentBytes: 256 << 10 };
@@ -306,7 +307,43 @@ test.each([false, true])(
   },
 );
 
-test("keepsStart decides on the first page of a value, or leaves the whole value to keeps", async () => {
+function partOf(value: ValueParts, from: number, to: number): string {
+  const target = new Uint8Array(to - from + 4);
+  expect(value.read(from, to, target, 2)).toBe(true);
+  expect([...target.subarray(0, 2), ...target.subarray(-2)]).toEqual([0, 0, 0, 0]);
+  return text(target.subarray(2, -2));
+}
+
+test("keepsParts reads any range of a value, across its pages and its tail", async () => {
+  const random = createRandom(1);
+  const lengths = Array.from({ length: 60 }, (_, at) => 4033 + 211 * at);
+  const rows = rowsOf(lengths);
+  await withStore(
+    newStorage(),
+    async (store) => {
+      await putAll(store, rows);
+      const seen: number[] = [];
+
+      await contentOf(store, {
+        keeps: () => true,
+        keepsParts: (value) => {
+          const whole = rows[keyOf(seen.push(value.length) - 1)]!;
+          for (let draws = 0; draws < 40; draws++) {
+            const from = random.below(value.length);
+            const to = Math.min(from + random.below(draws < 20 ? 300 : 9000), value.length);
+            expect(partOf(value, from, to)).toBe(whole.slice(from, to));
+          }
+          return false;
+        },
+      });
+
+      expect(seen).toEqual(lengths);
+    },
+    { store: { ...STORE, memoryBytes: 4 << 20 } },
+  );
+});
+
+test("keepsParts decides on a part of a value, or leaves the whole value to keeps", async () => {
   const rows = rowsOf([4032, 4033, 8000, 9000]);
   await withStore(
     newStorage(),
@@ -317,7 +354,7 @@ test("keepsStart decides on the first page of a value, or leaves the whole value
       const answers = [true, false, undefined];
 
       const content = await contentOf(store, {
-        keepsStart: (page, from, to) => answers[starts.push(text(page.subarray(from, to))) - 1],
+        keepsParts: (value) => answers[starts.push(partOf(value, 0, 4032)) - 1],
         keeps: (_, from, to) => wholeLengths.push(to - from) > 0,
       });
 

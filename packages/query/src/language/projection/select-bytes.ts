@@ -18,7 +18,7 @@ import {
   tokenEnd,
   WIDTH_OF,
 } from "@kvs/codec";
-import { FIXED_LENGTH_OF, INNER_VALUES_OF } from "@kvs/codec/internal";
+import { ValueSkipper } from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { queryError } from "../query-error.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
@@ -148,8 +148,8 @@ class Selector {
   #at = 0;
   /** The bytes from here to `#at` belong to the result, and are not copied yet. Neighboring values thus take one copy. */
   #keptFrom = 0;
-  /** Values to pass over before the next step, and whether they are left out. */
-  #passLeft = 0;
+  /** Has the values to pass over before the next step. `#isDropping` says whether they are left out. */
+  readonly #skipper = new ValueSkipper();
   #isDropping = false;
   #work = 0;
 
@@ -162,7 +162,7 @@ class Selector {
     this.#bytes = document.data;
     this.#at = 0;
     this.#depth = 0;
-    this.#passLeft = 0;
+    this.#skipper.left = 0;
     const root = this.#open(rootOf(projection), true);
     this.#keptFrom = this.#at;
     root.header = 0;
@@ -175,7 +175,7 @@ class Selector {
   /** Does one slice of the work. Returns whether the result is complete. @throws {KvsError} `QUERY_DAMAGED_ROW`. */
   run(): boolean {
     for (this.#work = SLICE_WORK; this.#work > 0; this.#work -= STEP_WORK) {
-      if (this.#passLeft > 0 && !this.#pass()) return false;
+      if (this.#skipper.left > 0 && !this.#pass()) return false;
       const frame = this.#frames[this.#depth - 1]!;
       if (frame.left === 0) {
         this.#close(frame);
@@ -270,7 +270,7 @@ class Selector {
   }
 
   #keep(values: number): void {
-    this.#passLeft = values;
+    this.#skipper.left = values;
     this.#isDropping = false;
   }
 
@@ -278,7 +278,7 @@ class Selector {
   #drop(frame: Frame, from: number, count: number, values: number): void {
     this.#flush(from);
     frame.kept -= count;
-    this.#passLeft = values;
+    this.#skipper.left = values;
     this.#isDropping = true;
   }
 
@@ -290,26 +290,12 @@ class Selector {
   /** Passes over values. Returns false if the work of this slice is used up first. */
   #pass(): boolean {
     const bytes = this.#bytes;
-    let at = this.#at;
-    let left = this.#passLeft;
-    let work = this.#work;
-    for (; left > 0 && work > 0; left--, work--) {
-      const token = bytes[at]!;
-      const length = FIXED_LENGTH_OF[token]!;
-      if (length > 0) {
-        left += INNER_VALUES_OF[token]!;
-        at += length;
-      } else {
-        const shape = SHAPE_OF[token];
-        if (shape === Shape.MAP) left += 2 * readLength(bytes, at);
-        else if (shape === Shape.ARRAY) left += readLength(bytes, at);
-        at = tokenEnd(bytes, at);
-      }
-    }
-    if (!(at <= bytes.length)) throw damaged();
+    const skipper = this.#skipper;
+    skipper.at = this.#at;
+    this.#work = skipper.run(bytes, bytes.length, this.#work);
+    const { at, left } = skipper;
+    if (!(at <= bytes.length) || (left !== 0 && this.#work > 0)) throw damaged();
     this.#at = at;
-    this.#passLeft = left;
-    this.#work = work;
     if (this.#isDropping) this.#keptFrom = at;
     return left === 0;
   }

@@ -2,8 +2,8 @@
  * Finds and reads values in an encoded document without decoding it. The first bytes of values are
  * those of msgpack.ts in `@kvs/codec`.
  */
-import { type MemberNames, WIDTH_OF, encodedValueEnd, hasBytesAt, tokenEnd } from "@kvs/codec";
-import { FIXED_LENGTH_OF, INNER_VALUES_OF } from "@kvs/codec/internal";
+import { WIDTH_OF, encodedValueEnd, hasBytesAt } from "@kvs/codec";
+import { SKIP_OF } from "@kvs/codec/internal";
 
 /** In place of the offset of a value that the document does not have. */
 export const MISSING = -1;
@@ -30,48 +30,11 @@ export function offsetOfPath(
 /** Returns where the value of a member of the object at `from` begins, or `MISSING`. */
 export function memberAt(bytes: Uint8Array, from: number, name: Uint8Array): number {
   for (let left = countAt(bytes, from), at = contentAt(bytes, from); left > 0; left--) {
-    const end = valueEnd(bytes, at);
+    const end = nameEnd(bytes, at);
     if (isNameAt(bytes, contentAt(bytes, at), end, name)) return end;
     at = valueEnd(bytes, end);
   }
   return MISSING;
-}
-
-/** The longest header of a value: a token and a length. */
-const HEADER_BYTES_MAX = 5;
-
-/**
- * Whether all the named members end within [from, to), which holds only the start of an object. A
- * search for one of them then reads nothing beyond that range.
- */
-export function hasMembersWithin(
-  bytes: Uint8Array,
-  from: number,
-  to: number,
-  names: MemberNames,
-): boolean {
-  let wanted = names.count;
-  let at = contentAt(bytes, from);
-  for (let left = countAt(bytes, from); left > 0 && wanted > 0; left--) {
-    const valueAt = boundedValueEnd(bytes, at, to);
-    const end = boundedValueEnd(bytes, valueAt, to);
-    if (end > to) return false;
-    if (names.has(bytes, contentAt(bytes, at), valueAt)) wanted--;
-    at = end;
-  }
-  return wanted === 0;
-}
-
-/** As `valueEnd`, but reads nothing from `to` on. Returns an offset beyond `to` if the value may not end before that. */
-function boundedValueEnd(bytes: Uint8Array, from: number, to: number): number {
-  let at = from;
-  for (let left = 1; left > 0; left--) {
-    if (at + HEADER_BYTES_MAX > to) return to + 1;
-    if (isObjectToken(bytes[at]!)) left += 2 * countAt(bytes, at);
-    else if (isArrayToken(bytes[at]!)) left += countAt(bytes, at);
-    at = tokenEnd(bytes, at);
-  }
-  return at;
 }
 
 /** Whether the bytes in [from, to) are this name. */
@@ -101,12 +64,18 @@ export function contentAt(bytes: Uint8Array, at: number): number {
 }
 
 /** The length of a whole value by its first byte, where that tells it; else 0. */
-const LENGTHS = FIXED_LENGTH_OF.map((length, token) => (INNER_VALUES_OF[token] === 0 ? length : 0));
+const LENGTHS = Uint8Array.from(SKIP_OF, (skip) => (skip <= 0xff ? skip : 0));
 
 /** Where the value that begins at `at` ends. */
 export function valueEnd(bytes: Uint8Array, at: number): number {
   const length = LENGTHS[bytes[at]!]!;
   return length > 0 ? at + length : encodedValueEnd(bytes, at);
+}
+
+/** As `valueEnd`, for the name of a member. Nearly all names are short strings, which need no table. */
+export function nameEnd(bytes: Uint8Array, at: number): number {
+  const token = bytes[at]!;
+  return token >>> 5 === 5 ? at + token - 0x9f : encodedValueEnd(bytes, at);
 }
 
 /** Where the characters of a string begin; -1 for another value. */

@@ -15,6 +15,7 @@ import {
   isArrayToken,
   isNameAt,
   isObjectToken,
+  nameEnd,
   valueEnd,
 } from "./encoded-values.ts";
 
@@ -90,7 +91,7 @@ export class PathReader {
     // Nothing follows the root, so its walk ends with the last member that is wanted.
     let wanted = branch === this.#root ? branch.members.length : -1;
     for (let left = countAt(bytes, from); left > 0 && wanted !== 0; left--) {
-      const valueAt = valueEnd(bytes, at);
+      const valueAt = nameEnd(bytes, at);
       const member = branch.find(bytes, contentAt(bytes, at), valueAt);
       if (member === undefined) {
         at = valueEnd(bytes, valueAt);

@@ -54,11 +54,21 @@ function drawFilter(random: Random): object {
   ])();
 }
 
+function sizeIfArray(field: string): object {
+  return { $cond: [{ $isArray: field }, { $size: field }, -1] };
+}
+
 function drawPipeline(random: Random): object[] {
   const path = (): string => pick(random, PATHS);
   const field = (): string => `$${path()}`;
   const expression = (): unknown =>
-    pick<unknown>(random, [field(), { p: field(), q: field() }, { $type: field() }, [field()]]);
+    pick<unknown>(random, [
+      field(),
+      { p: field(), q: field() },
+      { $type: field() },
+      [field()],
+      sizeIfArray(field()),
+    ]);
   const passing = (): object =>
     pick<object>(random, [
       { $unwind: { path: field(), preserveNullAndEmptyArrays: random.chance(0.5) } },
@@ -191,20 +201,26 @@ test("$sampleRate and $rand draw once for each document", () =>
     for (const count of counts) expect(Math.abs(count - 500)).toBeLessThan(80);
   }));
 
-test("a long document gives the same answers wherever its first page ends, and is not put together if that page is enough", () => {
+test("a long document gives the same answers wherever its pages end, and only the members that are read are copied", () => {
   const documents = Array.from({ length: 120 }, (_, n) => ({
     _id: n,
     first: n % 2,
     before: "x".repeat(3940 + n),
     list: [{ n }, { n: "y".repeat(20) }],
-    after: "x".repeat(5000),
+    after: "x".repeat(n % 20 === 0 ? 200_000 : 5000),
+    [`name ${"that is long ".repeat(n % 40)}`]: Array.from({ length: 9 * n }, (__, at) => [
+      at * 999,
+      "z",
+    ]),
+    last: n % 4,
   }));
   return withThings(documents, false, async (things) => {
     const sums = [{ $unwind: "$list" }, { $group: { _id: null, sum: { $sum: "$list.n" } } }];
     using read = vi.spyOn(PathReader.prototype, "read");
 
-    expect(await things.count({ $expr: { $eq: ["$first", 1] } })).toBe(60);
-    expect(read.mock.calls.filter(([, from, to]) => to - from < 4096)).toHaveLength(120);
+    expect(await things.count({ $expr: { $eq: ["$first", "$last"] } })).toBe(60);
+    expect(read.mock.calls.filter(([, from, to]) => to - from < 20)).toHaveLength(120);
+    expect(await things.count({ before: { $gte: "x".repeat(4000) } })).toBe(60);
     expect(await things.count({ "list.n": "y".repeat(20) })).toBe(120);
     expect(await things.count({ missing: null })).toBe(120);
     expect(await things.aggregate(sums).toArray()).toEqual([{ _id: null, sum: 60 * 119 }]);
