@@ -3,8 +3,9 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ConnectedDatabase, connect } from "@kvs/client";
 import { type ClusterStatus } from "@kvs/protocol";
-import { VALUE, keyAt } from "../servers/key-values.ts";
+import { VALUE, keyAt, loadKvs } from "../servers/key-values.ts";
 import { KvsCluster, leaderOf } from "../servers/kvs-cluster.ts";
+import { KvsServer } from "../servers/kvs-server.ts";
 import { type Subject } from "../subjects.ts";
 import { type RunContext } from "../suite.ts";
 
@@ -20,31 +21,38 @@ export interface Loss {
   readonly name: string;
   /** Whether it takes a network of its own. */
   readonly needsRelays?: boolean;
+  /** Whether the nodes have ten times the keys, whose pages take about ten times their cache. */
+  readonly isBeyondCache?: boolean;
   /** Takes effect at once. */
   strike(cluster: KvsCluster, leader: string): void;
   mend(cluster: KvsCluster, leader: string): Promise<void> | void;
 }
 
+const KILL: Loss = {
+  name: "kill",
+  strike: (cluster, leader) => void cluster.node(leader).kill(),
+  mend: async (cluster, leader) => {
+    await cluster.node(leader).kill(); // until nothing of it is left
+    await cluster.startNode(leader);
+  },
+};
+const PAUSE: Loss = {
+  name: "pause",
+  strike: (cluster, leader) => cluster.node(leader).pause(),
+  mend: (cluster, leader) => cluster.node(leader).resume(),
+};
+
 export const LOSSES: readonly Loss[] = [
-  {
-    name: "kill",
-    strike: (cluster, leader) => void cluster.node(leader).kill(),
-    mend: async (cluster, leader) => {
-      await cluster.node(leader).kill(); // until nothing of it is left
-      await cluster.startNode(leader);
-    },
-  },
-  {
-    name: "pause",
-    strike: (cluster, leader) => cluster.node(leader).pause(),
-    mend: (cluster, leader) => cluster.node(leader).resume(),
-  },
+  KILL,
+  PAUSE,
   {
     name: "black-hole",
     needsRelays: true,
     strike: (cluster, leader) => cluster.swallow(leader),
     mend: (cluster) => cluster.mend(),
   },
+  { ...KILL, name: "uncached-kill", isBeyondCache: true },
+  { ...PAUSE, name: "uncached-pause", isBeyondCache: true },
 ];
 
 export interface Failovers {
@@ -56,8 +64,7 @@ export interface Failovers {
 
 /** Loses the leader of a cluster again and again while 64 callers write, without a pause. */
 export async function runFailovers(context: RunContext, loss: Loss): Promise<Failovers> {
-  const open = context.isQuick || loss.needsRelays === true ? openWithRelays : openWithout;
-  const subject = await context.subjects.open(open, context);
+  const subject = await context.subjects.open(openerFor(loss, context), context);
   const { cluster, database, writers } = subject;
   const peaceMs = context.isQuick ? 0 : PEACE_MS;
   const outagesMs: number[] = [];
@@ -85,14 +92,27 @@ interface WrittenCluster extends Subject {
   readonly writers: Writers;
 }
 
-const openWithRelays = (context: RunContext): Promise<WrittenCluster> => openWritten(context, true);
-const openWithout = (context: RunContext): Promise<WrittenCluster> => openWritten(context, false);
+type Open = (context: RunContext) => Promise<WrittenCluster>;
+type Setup = Pick<Loss, "needsRelays" | "isBeyondCache">;
 
-async function openWritten(context: RunContext, hasRelays: boolean): Promise<WrittenCluster> {
+const openWithRelays: Open = (context) => openWritten(context, { needsRelays: true });
+
+/** All rows of a quick run share one cluster, which they know by the function that opens it. */
+function openerFor(loss: Loss, { isQuick }: RunContext): Open {
+  return isQuick ? openWithRelays : (context) => openWritten(context, loss);
+}
+
+async function openWritten(context: RunContext, setup: Setup): Promise<WrittenCluster> {
+  const { needsRelays = false, isBeyondCache = false } = setup;
   const folder = mkdtempSync(join(context.folder, "failover-"));
-  const cluster = await KvsCluster.start(folder, hasRelays);
+  const memory = isBeyondCache ? ["--memory", "16MB"] : [];
+  const cluster = await KvsCluster.start(folder, needsRelays, (data, ...flags) =>
+    KvsServer.start(data, ...flags, ...memory),
+  );
   const database = await connect(cluster.url("app"));
-  const writers = new Writers(database);
+  const keys = isBeyondCache ? 10 * KEYS : KEYS;
+  if (isBeyondCache) await loadKvs(database, keys);
+  const writers = new Writers(database, keys);
   return {
     cluster,
     database,
@@ -126,13 +146,15 @@ async function untilWhole(database: ConnectedDatabase): Promise<ClusterStatus> {
 /** Callers who put one key after the other. */
 class Writers {
   readonly #database: ConnectedDatabase;
+  readonly #keys: number;
   readonly #work: Promise<unknown>;
   #isStopped = false;
   #started = 0;
   #wanted: { readonly afterMs: number; readonly found: (nowMs: number) => void } | undefined;
 
-  constructor(database: ConnectedDatabase) {
+  constructor(database: ConnectedDatabase, keys: number) {
     this.#database = database;
+    this.#keys = keys;
     this.#work = Promise.all(Array.from({ length: CALLERS }, () => this.#write()));
   }
 
@@ -152,7 +174,7 @@ class Writers {
   async #write(): Promise<void> {
     while (!this.#isStopped) {
       const beganMs = performance.now();
-      await this.#database.kv.put(keyAt(this.#started++, KEYS), VALUE);
+      await this.#database.kv.put(keyAt(this.#started++, this.#keys), VALUE);
       if (this.#wanted === undefined || beganMs < this.#wanted.afterMs) continue;
       this.#wanted.found(performance.now());
       this.#wanted = undefined;
