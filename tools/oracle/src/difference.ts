@@ -11,6 +11,8 @@ export interface Comparison {
   readonly before: readonly DocumentValue[];
   /** The calls of `createIndex` up to this one. */
   readonly indexes: readonly Call[];
+  /** Whether a write goes to a capped collection. */
+  readonly isCapped?: boolean;
   readonly theirs: Answer;
   readonly ours: Answer;
 }

@@ -46,6 +46,7 @@ export async function judge(
   };
   let before: readonly DocumentValue[] = recording.documents;
   let indexes: readonly Call[] = [];
+  const isCapped = recording.calls.some(({ options }) => options?.["capped"] === true);
   await side.load(before);
   for (const [at, call] of recording.calls.entries()) {
     const theirs = recording.answers[at]!;
@@ -58,7 +59,7 @@ export async function judge(
       continue;
     }
     const ours = await side.write(call);
-    const isSame = compare({ call, before, indexes, theirs, ours }, at);
+    const isSame = compare({ call, before, indexes, isCapped, theirs, ours }, at);
     before = theirs.after ?? before;
     if (isSame || (ours.after !== undefined && show(ours.after) === show(before))) continue;
     // Other indexes accept other writes, and KVS cannot follow with documents that its indexes refuse.

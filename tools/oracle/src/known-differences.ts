@@ -49,6 +49,12 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     explains: (comparison) => isUpsert(comparison.call) && isSameWithoutGeneratedIds(comparison),
   },
   {
+    name: "eviction-by-generated-id",
+    reason: "a generated `_id` is longer than an ObjectId, so a capped collection may evict more",
+    documented: ["updates.md", "A generated `_id` is a UUIDv7 as text"],
+    explains: (comparison) => comparison.isCapped === true && evictsOneMore(comparison),
+  },
+  {
     name: "atomic-many",
     reason: "an updateMany that fails changes nothing; MongoDB keeps what it has changed so far",
     documented: ["updates.md", "An `updateMany` that fails changes no document"],
@@ -155,6 +161,17 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       kind === "result" &&
       /w: \{\$stdDev/.test(show(comparison.call)) &&
       hasSameVariances(comparison),
+  },
+  {
+    name: "sum-after-outlier",
+    reason: "MongoDB subtracts what leaves a window, so a much smaller decimal beside it is lost",
+    documented: ["aggregation.md", "keeps the rounding error of a much larger value"],
+    explains: (comparison) =>
+      /w: \{\$(?:sum|avg):/.test(show(comparison.call)) &&
+      show(comparison.before).includes("1E-400m") &&
+      isSameAs(comparison, (value) =>
+        value instanceof Decimal128 ? `decimal ${Number(value.toString())}` : value,
+      ),
   },
   {
     name: "greatest-of-equals",
@@ -650,6 +667,17 @@ function isSameWithoutGeneratedIds({ ours, theirs, ...rest }: Comparison): boole
     after: answer.after!.map((each) => show(mapDeep(each, mask))).toSorted(),
   }));
   return isSameAs({ ...rest, ours: one!, theirs: other! }, mask);
+}
+
+/** Whether an upsert has generated an `_id`, and KVS lacks only the oldest of MongoDB's documents. */
+function evictsOneMore({ theirs, ...rest }: Comparison): boolean {
+  const newest = rest.ours.after?.at(-1);
+  if (!isUpsert(rest.call) || !isDocument(newest) || theirs.after === undefined) return false;
+  const evicted = { ...theirs, after: theirs.after.slice(1) };
+  return (
+    isGeneratedId(memberOf(newest, "_id")!) &&
+    isSameWithoutGeneratedIds({ ...rest, theirs: evicted })
+  );
 }
 
 /** The ObjectIds that are drawn begin with zeros. */
