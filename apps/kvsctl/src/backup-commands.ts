@@ -1,6 +1,7 @@
-import { type Command, Option } from "commander";
+import { type Command, type CommandOptions, Option } from "commander";
 import type { TargetFlags, VerifyFlags } from "./commands/backups.ts";
 import type { RestoreFlags } from "./commands/restore.ts";
+import { withHelpArgument } from "./help.ts";
 import type { Invocation } from "./invocation.ts";
 import { moment } from "./time-argument.ts";
 
@@ -16,16 +17,30 @@ interface Shared {
 
 /** `kvsctl backup`, `kvsctl backups …` and `kvsctl restore`. */
 export function addBackupCommands(program: Command, shared: Shared): void {
-  const { invocationOf, keyOptions } = shared;
-  program
-    .command("backup <file>")
+  const { invocationOf } = shared;
+  const backup = withHelpArgument(program.command("backup <file>"))
+    .usage("[options] <file>")
     .description("copy all databases of a running server into a file; - is standard output")
     .action(async (file: string, _flags, command: Command) =>
       (await import("./commands/backup.ts")).backup(invocationOf(command), file),
     );
   const backups = program.command("backups").description("the continuous backups in a target");
+  addTargetCommands(backups, shared);
+  addRestoreCommand(program, shared);
+
+  // Without these aliases, `backup verify` would write a file named `verify` and report success.
+  addTargetCommands(backup, shared, { hidden: true });
+  addRestoreCommand(backup, shared, { hidden: true });
+}
+
+/** Adds the commands for continuous backups: `list`, `log`, `verify` and `take`. */
+function addTargetCommands(
+  parent: Command,
+  { invocationOf, keyOptions }: Shared,
+  options: CommandOptions = {},
+): void {
   const reading = (name: string): Command =>
-    keyOptions(backups.command(name).requiredOption("--from <url>", FROM));
+    keyOptions(parent.command(name, options).requiredOption("--from <url>", FROM));
   reading("list")
     .description("print the restore window; exit code 1 if there is none, or an object is missing")
     .action(async (flags: TargetFlags, command: Command) =>
@@ -47,21 +62,21 @@ export function addBackupCommands(program: Command, shared: Shared): void {
     .action(async (flags: VerifyFlags, command: Command) =>
       (await import("./commands/backups.ts")).verify(invocationOf(command), flags),
     );
-  backups
-    .command("take")
+  parent
+    .command("take", options)
     .description("have the server at --url take a full backup now, and wait for it")
     .action(async (_flags, command: Command) =>
       (await import("./commands/backups.ts")).take(invocationOf(command)),
     );
-  addRestoreCommand(program, shared);
 }
 
 function addRestoreCommand(
-  program: Command,
+  parent: Command,
   { invocationOf, keyOptions, count, defaultDataDir }: Shared,
+  options: CommandOptions = {},
 ): void {
-  const restore = program
-    .command("restore [file]")
+  const restore = parent
+    .command("restore [file]", options)
     .description(
       "restore a data directory from a file (- is standard input) or a target, or one collection",
     )

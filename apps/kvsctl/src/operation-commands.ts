@@ -2,6 +2,7 @@ import { durationMsOf } from "@kvs/env";
 import { type Command, InvalidArgumentError } from "commander";
 import type { DiagnoseFlags } from "./commands/diagnose.ts";
 import type * as Commands from "./commands/operations.ts";
+import { withHelpArgument } from "./help.ts";
 import type { Invocation } from "./invocation.ts";
 
 const load = (): Promise<typeof Commands> => import("./commands/operations.ts");
@@ -48,8 +49,7 @@ export function addOperationCommands(
     .action(async (flags: { threshold?: number | "off" }, command: Command) =>
       (await load()).listSlowQueries(invocationOf(command), flags.threshold),
     );
-  program
-    .command("diagnose [file]")
+  withHelpArgument(program.command("diagnose [file]"))
     .description("write an archive about all nodes for a bug report, without data or secrets")
     .option("--data-dir <folder>", "describe this folder, and ask no server")
     .option("--log-dir <folder>", "add the end of the server's log in this folder")

@@ -26,6 +26,7 @@ import {
 } from "./data-commands.ts";
 import type { DemoOptions } from "./demo/demo-cluster.ts";
 import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "@kvs/transfer";
+import { visibleSubcommands, withHelpArgument } from "./help.ts";
 import { type GlobalOptions, type Invocation, newInvocation } from "./invocation.ts";
 import { addLoginCommands, addLoginOptions, credentialsOf } from "./login-commands.ts";
 import { addOperationCommands } from "./operation-commands.ts";
@@ -116,7 +117,9 @@ export function createProgram(version: string): Command {
   addCompletionCommand(program);
   for (const command of [program, ...allCommands(program)]) addGlobalOptions(command);
   for (const command of allCommands(program)) {
-    const below = command.commands.map((each) => each.name()).join("|");
+    const below = visibleSubcommands(command)
+      .map((each) => each.name())
+      .join("|");
     const words = [...parentsOf(command).map((each) => each.name()), subcommandTerm(command)];
     if (below !== "") words.push(`<${below}>`);
     command.showHelpAfterError(`(usage: ${words.join(" ")}; --help has more)`);
@@ -602,7 +605,7 @@ function addCompletionCommand(program: Command): void {
 }
 
 function addCopyCommand(program: Command): void {
-  offline(program.command("copy <file>"))
+  offline(withHelpArgument(program.command("copy <file>")))
     .description("write a backup of it to a file")
     .action(async (file: string, flags: OfflineFlags, command: Command) =>
       (await load.copy()).copy(invocationOf(command), file, flags),

@@ -1,6 +1,7 @@
 import { type Command, Option } from "commander";
 import type { DivergedFlags } from "./commands/standby-export.ts";
 import type { PromoteFlags } from "./commands/standby.ts";
+import { withHelpArgument } from "./help.ts";
 import type { Invocation } from "./invocation.ts";
 
 /** What the commands share with the rest of the program. */
@@ -54,7 +55,7 @@ function addExportCommand(
   standby: Command,
   { invocationOf, offline, extendedJson, count }: Shared,
 ): void {
-  offline(standby.command("export <file>"))
+  offline(withHelpArgument(standby.command("export <file>")))
     .description(
       "write the commits that only a stopped old primary has into a new file; - is standard output",
     )

@@ -3,6 +3,7 @@
  * starts no process. A value is completed with its choices, or with files or folders if its name in the help says so.
  */
 import { type Argument, type Command, Help, type Option } from "commander";
+import { visibleSubcommands } from "../help.ts";
 
 type Value = readonly string[] | "file" | "folder" | "text";
 
@@ -73,7 +74,11 @@ function bashCase(command: Command): string {
   const kinds = command.registeredArguments.map((each) => kindOf(valueOfArgument(each)));
   const rest = command.registeredArguments.at(-1)?.variadic === true ? kinds.at(-1)! : "";
   const settings = [
-    `commands=${quoted(command.commands.map((each) => each.name()).join(" "))}`,
+    `commands=${quoted(
+      visibleSubcommands(command)
+        .map((each) => each.name())
+        .join(" "),
+    )}`,
     `options=${quoted(
       optionsOf(command)
         .map(({ long }) => long)
@@ -101,13 +106,13 @@ function zshFunction(command: Command): string {
     if (!option.required) return `${option.long}${help}`;
     return `*${option.long}=${help}:${valueNameOf(option)}:${zshAction(valueOfOption(option))}`;
   });
-  if (command.commands.length === 0) {
+  if (visibleSubcommands(command).length === 0) {
     const words = command.registeredArguments.map(
       (each) => `${each.variadic ? "*" : ""}:${each.name()}:${zshAction(valueOfArgument(each))}`,
     );
     return `${name}() {\n  _arguments -S ${[...specs, ...words].map(quoted).join(" ")}\n}`;
   }
-  const commands = command.commands.map((each) =>
+  const commands = visibleSubcommands(command).map((each) =>
     quoted(`${each.name()}:${each.summary() || each.description()}`),
   );
   return `${name}() {
@@ -128,7 +133,7 @@ function zshAction(value: Value): string {
 }
 
 function treeOf(command: Command): Command[] {
-  return [command, ...command.commands.flatMap(treeOf)];
+  return [command, ...visibleSubcommands(command).flatMap(treeOf)];
 }
 
 function wordsOf(command: Command): string[] {
