@@ -37,12 +37,16 @@ recogniseAcrossCopies({
 });
 
 /**
- * Opens a database in this process. All opens of a folder share its store, until the last of them is closed.
+ * Opens a database in this process. All opens of a folder share its store, until the last of them
+ * is closed.
  *
- * @param path A directory of its own, made if absent: a path, which may begin with `~`, or a file URL. Or `:memory:`, to keep
- *   everything in memory and lose it at the end.
- * @throws {KvsError} `DISK_LOCKED` if another process or thread has it open, unless both set `shared`; `PAGER_UNKNOWN_VERSION` or
- *   `WAL_UNSUPPORTED` if a newer version wrote it; errors that tell of damage; errors of the disk.
+ * @param path A folder for the database alone, which is created if necessary. It may begin with
+ *   `~/` or be a `file:` URL. Pass `":memory:"` to keep all data in memory, where it is lost at the
+ *   end.
+ * @throws {KvsError} `DISK_LOCKED` if another process or thread has the folder open, unless both
+ *   set `shared` or `readOnly`; `BAD_OPTION` if this process has it open with different settings;
+ *   `TXN_KEYS_REQUIRED` if it is encrypted and you passed no key provider; `PAGER_UNKNOWN_VERSION`
+ *   or `WAL_UNSUPPORTED` if a newer version wrote it; corruption and disk errors.
  *
  * @example
  * ```ts
@@ -65,9 +69,11 @@ const openShared: Parameters<typeof Query.openWith>[0] = async (environment, req
 };
 
 /**
- * Connects to a server or a cluster: `kvs://host:port,host:port/database`.
+ * Connects to a server or a cluster, and reconnects automatically.
  *
- * @throws {KvsError} `CONNECTION_FAILED` if none of the hosts answers, and others that say what is wrong.
+ * @param url The hosts and the database, as in `kvs://a:5000,b:5000/shop`. The port defaults to
+ *   5000, and the database to `default`. Use `kvss://` for TLS.
+ * @throws {KvsError} `BAD_URL`, `BAD_DATABASE_NAME`; `CONNECTION_FAILED` if no host responds.
  *
  * @example
  * ```ts
@@ -83,11 +89,14 @@ export async function connect(url: string, options?: ClientOptions): Promise<Con
 }
 
 /**
- * Describes the collections, queues and migrations of an application. `db.with` takes its types, and `migrate` stores it.
+ * Defines an application's collections, queues and migrations. Pass the definition to `db.with` to
+ * get a typed handle, and to `migrate` to store it.
  *
  * @example
  * ```ts
- * const app = defineDatabase({ collections: { orders: { schema: Order, indexes: [{ key: { number: 1 } }] } } });
+ * const app = defineDatabase({
+ *   collections: { orders: { schema: Order, indexes: [{ key: { number: 1 } }] } },
+ * });
  * await handle.with(app).collection("orders").insert({ number: 1 });
  * ```
  */
@@ -101,10 +110,12 @@ function adviseOnBun(error: unknown): never {
 }
 
 /**
- * Runs a body with a transaction in each database, and commits all of them or none. The databases may be any mix of embedded
- * stores, servers and clusters. The body is repeated after a conflict, as that of `db.transaction` is.
+ * Runs `body` with a transaction in each database, and commits all of them or none. The databases
+ * may be any mix of embedded stores, servers and clusters. After a conflict, `body` runs again, as
+ * in `db.transaction`.
  *
- * @throws {KvsError} as `db.transaction`; `TXN_IN_DOUBT` if a database stops answering during the commit.
+ * @throws {KvsError} The errors of `db.transaction`; `TXN_IN_DOUBT` if a database stops responding
+ *   during the commit.
  *
  * @example
  * ```ts
@@ -123,8 +134,9 @@ export async function transactionAcross<const Databases extends readonly Protoco
 }
 
 /**
- * Finishes what `transactionAcross` has left prepared in these databases when its process died. Call it when a program with
- * an embedded participant starts, with all databases that its transactions span. It is safe at any time.
+ * Finishes the transactions that `transactionAcross` left prepared in these databases when its
+ * process died. If any participant is embedded, call it at startup with all the databases that your
+ * transactions span. It is safe to call at any time.
  */
 export async function resolveAcross(
   databases: readonly Protocol.AnyDatabase[],
@@ -133,8 +145,8 @@ export async function resolveAcross(
 }
 
 /**
- * Stores the schemas and indexes of a definition, and runs the migrations that the database has not seen. Call it at every
- * start. Among processes that call it at once, one does the work and the others wait.
+ * Stores the schemas and indexes of a definition, and runs its new migrations. Call it at every
+ * startup. If several processes call it at once, one does the work and the others wait.
  *
  * @throws {KvsError} `MIGRATION_FAILED`, `MIGRATION_MISMATCH`.
  *
@@ -152,14 +164,17 @@ export async function migrate(
   return (await loadProtocol()).migrate(database, definition, options);
 }
 
-/** Reads how far the migrations of a database have come, and why one has failed. */
+/** Returns the progress of a database's migrations, and the error if one has failed. */
 export async function migrationStatus(
   database: Protocol.AnyDatabase,
 ): Promise<Protocol.MigrationStatus> {
   return (await loadProtocol()).migrationStatus(database);
 }
 
-/** Lifts the declarations of all collections, so that `migrate` accepts the last completed revision again, also if it has changed. */
+/**
+ * Lifts the declarations of all collections, and returns their names. `migrate` then accepts the
+ * last completed revision again, even if its definition has changed.
+ */
 export async function undeclare(database: Protocol.AnyDatabase): Promise<string[]> {
   return (await loadProtocol()).undeclare(database);
 }
@@ -169,18 +184,25 @@ async function loadProtocol(): Promise<typeof Protocol> {
 }
 
 /**
- * Master keys for `open(path, { encryption: { provider } })`, from a text file: a name and 32 bytes in base64 on each
- * line, the newest last. `kvsctl keys new` prints such a line.
+ * Returns a provider that reads master keys from a text file. Each line has a name and 32 bytes in
+ * base64, with the newest key last. `kvsctl keys new` prints such a line.
+ *
+ * @example
+ * ```ts
+ * const db = await open("./data", { encryption: { provider: fileKeyProvider("./master.keys") } });
+ * ```
  */
 export function fileKeyProvider(path: string): KeyProvider {
   return lazily(`the key file ${path}`, (query) => query.fileKeyProvider(path));
 }
 
 /**
- * Master keys for `open(path, { encryption: { provider } })`, from a file, a variable, a command, HashiCorp Vault or
- * AWS KMS. A source that is described wrongly fails when the database is opened.
+ * Returns a provider that gets master keys from a file, a variable, a command, HashiCorp Vault or
+ * AWS KMS. Pass it to `open` as `encryption.provider`. An invalid source fails only when the
+ * database is opened.
  *
- * @param other Opens the data keys that `source` cannot, and wraps none: for a move from one source to another.
+ * @param other A second source, for a move from one source to another. It opens the data keys that
+ *   `source` cannot, and never wraps new ones.
  */
 export function keyProvider(source: KeySource, other?: KeySource): KeyProvider {
   return lazily("the key source", (query) => query.keyProvider(source, other));

@@ -37,24 +37,33 @@ import { type ConnectionTarget, type HostAddress, describeHost } from "./connect
 
 type GivenJwt = string | null | undefined;
 
-/** Who the client is: a user with a password, an API key, or a JWT. With none of them, its certificate says so. */
+/**
+ * The client's credentials: a user with a password, an API key, or a JWT. Without any of them, the
+ * client's TLS certificate identifies it.
+ */
 export interface CredentialOptions {
-  /** Takes the place of the URL's. */
+  /** The user to log in as. It overrides the user in the URL. */
   readonly user?: string | undefined;
-  /** Takes the place of the URL's. */
+  /** The user's password. It overrides the password in the URL. */
   readonly password?: string | undefined;
+  /** An API key to log in with. */
   readonly apiKey?: string | undefined;
   /**
-   * A function is called for each new connection, and before the JWT of an open one expires. It should keep a JWT for
-   * as long as it is fresh, and return nothing while nobody is signed in. Call `reauthenticate` when the user changes.
+   * A JWT to log in with, or a function that returns one. The function is called for each new
+   * connection, and before an open connection's JWT expires. It should cache a JWT while it is
+   * fresh, and return nothing while nobody is signed in. Call `reauthenticate` when the user
+   * changes.
    */
   readonly jwt?: string | (() => GivenJwt | Promise<GivenJwt>) | undefined;
   /**
-   * Creates `user` as the first administrator of a cluster without accounts. The leader's log has the code; where no
-   * login is needed yet, it is empty.
+   * Creates `user` as the first administrator of a cluster without accounts. Take the code from the
+   * leader's log, or pass an empty string if the server needs no login yet.
    */
   readonly setupCode?: string | undefined;
-  /** Sends an API key, a JWT or a setup to other machines without TLS, where others can read and use it. Default: false. */
+  /**
+   * Allows sending an API key, a JWT or a setup code to another machine without TLS, where others
+   * can read and use it. Default: false.
+   */
   readonly allowPlainCredentials?: boolean | undefined;
 }
 

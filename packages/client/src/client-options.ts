@@ -18,39 +18,55 @@ export const REQUESTS_MAX_DEFAULT = 65_536;
 
 /** Options of `connect`. `consistency` is the default for reads that do not set their own. */
 export interface ClientOptions extends ReadOptions, CredentialOptions {
-  /** Receives changes of connections and of the leader, each in a separate turn. */
+  /**
+   * Receives an event when a connection opens or closes, and when the leader changes. Each event is
+   * delivered in its own turn of the event loop.
+   */
   readonly onEvent?: (event: ClientEvent) => void;
   /** The timeout of a request, including connecting and retries: 1 to 2^31 - 1 milliseconds. Default: 10,000. */
   readonly timeoutMs?: number;
   /** How long `connect` waits for any host to respond, and the timeout of a later attempt, in milliseconds. Default: 5000. */
   readonly connectTimeoutMs?: number;
-  /** Connections to the server, 1 to 16. Concurrent requests keep their order only with a single connection. Default: 1. */
+  /**
+   * The number of connections per node, from 1 to 16. Concurrent requests keep their order only
+   * with a single connection. Default: 1.
+   */
   readonly connections?: number;
   /**
-   * Whether linearizable reads also go to all nodes of a cluster. They take one more step on nodes other than the
-   * leader. Default: false.
+   * Sends linearizable reads to other nodes as well as the leader. On those nodes, a read takes one
+   * more step. Default: false.
    */
   readonly spreadReads?: boolean;
   /**
-   * Whether all requests go to the node that the URL names, and not to the leader: for `operations()` and `stats()` of that
-   * node. Unless it leads, writes fail at their deadline. Default: false.
+   * Sends all requests to the node in the URL instead of the leader, for example to get that node's
+   * `operations()` and `stats()`. Writes time out unless that node is the leader. Default: false.
    */
   readonly directConnection?: boolean;
   /**
-   * Where the client runs, as the nodes' `--region` and `--zone` name it. Reads that any node may answer go to nodes of this
-   * zone, or else of this region. Default: what the URL says; without a region, the nodes with the shortest round trips.
+   * The region where the client runs, as in the nodes' `--region`. Reads that any node may serve go
+   * to nodes in the client's `zone`, or else in this region. Without a region, they go to the nodes
+   * with the shortest round trips. Default: the URL's `region`.
    */
   readonly region?: string | undefined;
+  /** The zone where the client runs, as in the nodes' `--zone`. Default: the URL's `zone`. */
   readonly zone?: string | undefined;
   /** A name for the server's log, up to 128 characters. Default: `kvs-client`. */
   readonly name?: string;
-  /** The most pending requests; further ones fail with `OVERLOADED`. Default: 65,536. */
+  /**
+   * The maximum number of pending requests. Further ones fail with `OVERLOADED`. Default: 65,536.
+   */
   readonly requestsMax?: number;
-  /** The most bytes of pending requests. Default: 256 MiB. */
+  /**
+   * The maximum total size of pending requests. Further ones fail with `OVERLOADED`. Default: 256
+   * MiB.
+   */
   readonly bytesMax?: number;
-  /** Whether long requests and answers are compressed if the server is set to that. Default: true. */
+  /** Compresses long requests and responses if the server agrees. Default: true. */
   readonly compression?: boolean;
-  /** For a `kvss://` URL. A function is called for each new connection, so that certificates can be renewed. */
+  /**
+   * The certificates for a `kvss://` URL, or a function that returns them. The function is called
+   * for each new connection, so that certificates can be renewed.
+   */
   readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
 }
 

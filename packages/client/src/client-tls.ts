@@ -2,12 +2,16 @@ import { decodeUtf8 } from "@kvs/codec";
 import { type ClientTls } from "@kvs/env";
 import { KnownOptions, badArgument } from "@kvs/protocol";
 
-/** How a client verifies servers at a `kvss://` URL, and what it shows them. Files are PEM, as text or as bytes. */
+/**
+ * How a client verifies servers at a `kvss://` URL, and which certificate it presents. Each file is
+ * given as its PEM content, in a string or as bytes.
+ */
 export interface TlsOptions {
   /** The authorities that sign the servers' certificates. Default: those that Node.js trusts. */
   readonly authority?: string | Uint8Array | undefined;
   /** The client's own certificate; it needs `key`. */
   readonly certificate?: string | Uint8Array | undefined;
+  /** The private key for `certificate`. */
   readonly key?: string | Uint8Array | undefined;
   /** Lists of revoked certificates; a server that shows one of these is refused. */
   readonly revoked?: string | Uint8Array | undefined;

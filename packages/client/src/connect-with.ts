@@ -37,13 +37,16 @@ export async function connectWith(
 
 /** A database on a server, or on a cluster. */
 export interface ConnectedDatabase extends Database, LoginCalls {
-  /** The nodes that hold it. */
+  /** Returns the calls that inspect and manage the cluster's nodes. */
   cluster(): Cluster;
-  /** The users, roles and API keys of those nodes. */
+  /** Returns the calls that manage users, roles and API keys. */
   users(): Users;
-  /** The tenants of those nodes. */
+  /** Returns the calls that manage tenants. */
   tenants(): Tenants;
-  /** What runs on the leader, or with `directConnection` on the node that the URL names. */
+  /**
+   * Returns the calls that inspect running operations on the leader, or with `directConnection` on
+   * the node in the URL.
+   */
   operations(): Operations;
 }
 

@@ -1,9 +1,9 @@
 /**
- * What is known of the effect of a failed operation.
+ * Whether a failed operation took effect.
  *
- * - `none`: it certainly did not happen, and will not.
- * - `applied`: it certainly happened; only the answer is bad.
- * - `unknown`: nobody can tell. Read before you repeat.
+ * - `none`: it did not take effect, and never will.
+ * - `applied`: it took effect, although the call failed.
+ * - `unknown`: it may have taken effect. Read before you retry.
  */
 export type Outcome = "none" | "applied" | "unknown";
 
@@ -20,22 +20,29 @@ export interface KvsErrorOptions {
 }
 
 /**
- * The one class of operating errors that crosses a package boundary: disk full, not leader,
- * conflict, corrupt page. Branch on `code`, never on the text.
+ * The error for every operational failure, such as a full disk, a lost leader, a conflict or a
+ * corrupt page. Branch on `code`, never on the message. Codes are part of the public interface and
+ * are never renamed.
  *
- * The message says what happened and what to do. It begins with the code, so that a bare log line
- * can be looked up in docs/errors.md.
+ * The message says what happened and what to do. It begins with the code, so that you can look up a
+ * bare log line in docs/errors.md.
  *
- * There is one class because a tree of subclasses would not survive the wire, nor two loaded copies of a package. `outcome`
- * has no default, since a default would be a false promise wherever somebody forgot to set it. Codes are part of the public
- * interface and are never renamed. `details` end up in logs, so keep users' data out of them.
+ * There is only one class, because subclasses would survive neither the network nor two loaded
+ * copies of a package. `outcome` has no default, because a default would be a false promise
+ * wherever somebody forgot to set it. `details` end up in logs, so keep users' data out of them.
  */
 export class KvsError<Code extends string = string> extends Error {
   override readonly name = "KvsError";
-  /** Layer prefix and reason: `WAL_SYNC_FAILED`; or a documented general one: `OVERLOADED`. */
+  /**
+   * Says what happened. A code has a layer's prefix and a reason, as in `WAL_SYNC_FAILED`, or is a
+   * general one such as `OVERLOADED`. docs/errors.md lists them all.
+   */
   readonly code: Code;
+  /** Whether the same call may succeed later. */
   readonly retryable: boolean;
+  /** Whether the failed write took effect. Check it before you retry a write. */
   readonly outcome: Outcome;
+  /** Ids and numbers for logs. They never include your data. */
   readonly details: ErrorDetails;
 
   /** Also true of the errors of another copy of this package, which a bundler or a second installation brings. */

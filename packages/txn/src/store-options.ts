@@ -15,58 +15,78 @@ const CHECKPOINT_LOG_BYTES_DEFAULT: number = 256 << 20;
 const CHECKPOINT_INTERVAL_MS_DEFAULT = 60_000;
 
 export interface StoreOptions {
-  /** The store's directory; made if absent. */
+  /** The store's directory, which is created if necessary. */
   readonly path: string;
   /**
-   * Changes nothing in the directory, which must hold a store, and refuses writes with `TXN_READ_ONLY`. Several processes can
-   * have a store open so. One that was not closed is recovered in memory. Default: false.
+   * Opens an existing store without changing its directory, and refuses writes with
+   * `TXN_READ_ONLY`. Several processes can open a store this way at once. A store that was not
+   * closed cleanly is recovered in memory. Default: false.
    */
   readonly readOnly?: boolean;
-  /** Where a store with `readOnly` has its temporary files. Others may use that directory too. Default: it has none. */
+  /**
+   * The directory for the temporary files of a `readOnly` store, which others may use too. Default:
+   * the store has no temporary files.
+   */
   readonly temporaryPath?: string;
-  /** Page cache: at least four pages of 4 KB. Default 128 MiB. */
+  /**
+   * The size of the page cache, at least 16 KiB (four pages). The default is 128 MiB for a `Store`.
+   * `open` of `kvsdb` derives it from the machine's memory: 1/8 below 1 GiB, 128 MiB up to 4 GiB,
+   * and then 1/32, at most 1 GiB.
+   */
   readonly memoryBytes?: number;
-  /** Length of the segments of a busy log. If it is above 1 MiB, a small or quiet log has shorter ones. Default 64 MiB. */
+  /**
+   * The maximum size of a log file. If it is above 1 MiB, a small or quiet log uses shorter files.
+   * Default: 64 MiB.
+   */
   readonly segmentBytes?: number;
-  /** Log bytes after which a checkpoint begins. Default 256 MiB. */
+  /** Starts a checkpoint after this many bytes of log. Default: 256 MiB. */
   readonly checkpointLogBytes?: number;
-  /** Milliseconds after which a checkpoint begins, if anything was written. Default 60,000. */
+  /** Starts a checkpoint after this many milliseconds, if anything was written. Default: 60,000. */
   readonly checkpointIntervalMs?: number;
   /**
-   * For how many milliseconds `snapshotAt` can read the past; 0 switches that off. Default: as when the store was open
-   * last, so that a tool does not discard the history of a program. It is 0 for a new store.
+   * How many milliseconds into the past `snapshotAt` can read. 0 turns history off. The default is
+   * the value from the store's last open, so that a tool does not discard a program's history. For
+   * a new store, it is 0.
    */
   readonly historyMs?: number;
   /**
-   * The bytes that history may take on the disk; beyond them its window is shortened. `Infinity`: no limit. Default: as many as it
-   * leaves free on the disk, and at least 64 MiB. Without `historyMs`, that comes on top of the history that the store has.
+   * The size limit for past versions on disk. At the limit, the oldest are dropped early.
+   * `Infinity` means no limit.
+   *
+   * By default, history may take as much space as it leaves free on the disk, and at least 64 MiB.
+   * Without `historyMs`, that amount is added to the history that the store already has.
    */
   readonly historyBytes?: number | undefined;
   /**
-   * Seals whatever is written to the disk with AES-256-GCM. A store that was plain is sealed from now
-   * on, and all of it by `rotateKeys`. A sealed store cannot be opened without. Default: plain.
+   * Encrypts everything that is written to disk, with AES-256-GCM. An unencrypted store encrypts
+   * its new writes, and `rotateKeys` encrypts the rest. An encrypted store cannot be opened without
+   * this option. Default: no encryption.
    */
   readonly encryption?: EncryptionOptions;
   /**
-   * Gets every segment of the log that is full, and keeps it from being dropped until it was taken, to
-   * keep the whole log of a store elsewhere. A segment that is not taken stays, so the log grows:
-   * watch `stats().wal.archiveError`. Closing waits for a segment that is being taken. Default: none.
+   * Receives each full log segment, so that you can keep the store's whole log elsewhere. A segment
+   * is not deleted until the archive has taken it, so the log grows while the archive fails: watch
+   * `stats().wal.archiveError`. Closing waits for a segment that is being archived. Default: none.
    */
   readonly archive?: WalArchive;
-  /** Keeps the commits for a reader, such as a continuous backup: see `CommitStream`. Not with `isReplicated`. Default: none. */
+  /**
+   * Retains the commits for a reader, such as a continuous backup. See `CommitStream`. It cannot be
+   * combined with `isReplicated`. Default: none.
+   */
   readonly commitStream?: CommitStreamOptions;
-  /** What is compressed. It can be changed at any open. Default: nothing. */
+  /** Compresses long values, the log, or both. You can change it at any open. Default: none. */
   readonly compression?: CompressionOptions;
   /**
-   * Batches come from a log of others, with timestamps, through `Store.replicated`, and are durable
-   * there: they are visible once applied, and on this store's disk a little later. After a crash those
-   * behind `publishedTs` are applied again. Default: false.
+   * Makes the store apply timestamped batches from an external log, through `Store.replicated`. The
+   * batches are already durable in that log, so they are visible once applied, and reach this
+   * store's disk a little later. After a crash, the batches after `publishedTs` are applied again.
+   * Default: false.
    */
   readonly isReplicated?: boolean;
   /**
-   * Whether the event loop may stand still while the disk writes, if a single caller waits for one batch
-   * after the other, and as long as such writes take less than a millisecond: a third faster. Not for a
-   * program that must answer others while its disk hangs. Default: true.
+   * Lets a lone writer block the event loop during disk writes, which is a third faster. It applies
+   * only while a single caller awaits one batch after another, and such writes take less than a
+   * millisecond. Turn it off to stay responsive when the disk hangs. Default: true.
    */
   readonly mayBlock?: boolean;
   /**
@@ -74,14 +94,15 @@ export interface StoreOptions {
    * Long values then take whole pages. Default: 24, or 1 with `isReplicated`, where the nodes must agree on a format.
    */
   readonly initialFormat?: number;
-  /** Where a new store's log and timestamps begin: for tests of large counters. Default 0. */
+  /** The position at which a new store's log begins, for tests of large counters. Default: 0. */
   readonly startPosition?: number;
+  /** The timestamp at which a new store begins, for tests of large counters. Default: 0. */
   readonly startTimestamp?: number;
-  /** Told how far recovery is, some hundred times; must not throw. */
+  /** Receives the progress of crash recovery, a few hundred times. It must not throw. */
   readonly onProgress?: (progress: RecoveryProgress) => void;
   /**
-   * Told once, with the cause, when a failure ended all writing; the store may still be opening or closing.
-   * Must not throw.
+   * Receives the cause, once, when a failure has stopped all writes. The store may still be opening
+   * or closing. It must not throw.
    */
   readonly onFailure?: (error: unknown) => void;
 }

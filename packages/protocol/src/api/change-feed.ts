@@ -33,31 +33,41 @@ import { QUERY_LIMITS, checkMember } from "../requests/query-document.ts";
 import { checkFlag } from "./collections/write-options.ts";
 
 /**
- * Commits as they happen: whole, in their order, each once. The loop ends with `break`, with `close`, or when its
- * database is closed.
+ * Yields commits as they happen. Each commit is delivered whole, once and in order. The loop ends
+ * on `break`, on `close`, or when the database is closed. After a connection error, you can loop
+ * over the feed again.
  *
- * @throws {KvsError} `HISTORY_LOST`, whose `details.oldestToken` is the oldest that works; `CHANGES_OFF`,
- *   `CLUSTER_VERSION`; `QUERY_…` for the filter. After an error of the connection, loop over it again.
+ * @throws {KvsError} `HISTORY_LOST`, whose `details.oldestToken` is the oldest usable token;
+ *   `CHANGES_OFF`, `CLUSTER_VERSION`; `QUERY_…` for a bad filter.
  */
 export interface ChangeFeed<C> extends AsyncIterable<Commit<C>>, AsyncDisposable {
   /**
-   * The token from which a feed would go on after the commits that were delivered. It also advances past commits that
-   * do not concern this feed. A feed without `from` begins with its first step or with this call.
+   * Returns the token that resumes after the commits delivered so far. The token also advances past
+   * commits that do not concern this feed. A feed without `from` starts at its first step or at
+   * this call, whichever comes first.
    */
   token(): Promise<string>;
+  /** Closes the feed, which ends its loop. */
   close(): Promise<void>;
 }
 
+/** One commit in a change feed. */
 export interface Commit<C> {
-  /** Give it as `from` to go on after this commit, on any node. Later tokens are greater texts. */
+  /**
+   * The position of this commit. Pass it as `from` to resume after the commit, on any node. Later
+   * tokens compare as greater strings.
+   */
   readonly token: string;
+  /** The version of the commit. */
   readonly version: number;
-  /** One for each key or document that the commit has changed. */
+  /** The changes, one for each key or document that the commit changed. */
   readonly changes: readonly C[];
 }
 
+/** One commit in a collection's change feed. */
 export type DocumentCommit<T, Id = string> = Commit<DocumentChange<T, Id>>;
 
+/** A change to a document, or the drop or rename of its collection. */
 export type DocumentChange<T, Id = string> = { readonly collection: string } & (
   | { readonly type: "insert"; readonly id: Id; readonly value: Stored<T, Id> }
   | {
@@ -68,10 +78,11 @@ export type DocumentChange<T, Id = string> = { readonly collection: string } & (
     }
   | { readonly type: "delete"; readonly id: Id; readonly previous: Stored<T, Id> }
   | { readonly type: "drop" }
-  /** It takes the place of a collection that had the name `to`. */
+  /** The collection was renamed to `to`, replacing any collection that had that name. */
   | { readonly type: "rename"; readonly to: string }
 );
 
+/** A change to a key, a document, a collection or the whole database. */
 export type DatabaseChange =
   | DocumentChange<Record<string, unknown>, unknown>
   | {
@@ -81,15 +92,18 @@ export type DatabaseChange =
       readonly previous?: unknown;
     }
   | { readonly type: "delete"; readonly key: Key; readonly previous: unknown }
-  /** It follows the drops of the collections. */
+  /** The database was dropped. This change follows the drops of its collections. */
   | { readonly type: "dropDatabase" };
 
 export interface WatchOptions {
-  /** A token. Default: the moment at which the feed begins. */
+  /** Starts after the commit with this token. Default: the moment when the feed starts. */
   readonly from?: string | undefined;
-  /** The first commit inserts all documents that match. Only for a collection, and without `from`. Default: false. */
+  /**
+   * Starts with one commit that inserts all matching documents. It works only for a collection, and
+   * cannot be combined with `from`. Default: false.
+   */
   readonly snapshot?: boolean | undefined;
-  /** The loop throws its reason. */
+  /** Ends the loop when it is aborted. The loop throws the signal's reason. */
   readonly signal?: CancelSignal | undefined;
 }
 

@@ -68,169 +68,274 @@ import { checkedClaims } from "../data/document-rules.ts";
 import { type RuledDatabase, executorAs } from "./ruled-database.ts";
 
 /**
- * A database: ordered keys with values, and collections of documents. The interface is the same when embedded (`open`
- * of `@kvs/query`), on a server and on a cluster (`connect` of `@kvs/client`).
+ * A database, which holds ordered keys with values, and collections of documents. `open` returns an
+ * embedded one, and `connect` one on a server or a cluster. The interface is the same for all.
  *
  * 1. An acknowledged write is durable, and every later read sees it.
- * 2. A single write, and a batch, is all or nothing.
- * 3. Absent is `undefined`, not an error. Operating errors are `KvsError`; its `outcome` tells whether
- *    the write happened. It may be `unknown` where a server or a connection failed meanwhile: read
- *    before you repeat it.
+ * 2. A single write or a batch is atomic.
+ * 3. A missing value is `undefined`, not an error.
+ * 4. Every failure is a `KvsError`, whose `outcome` says whether the write took effect. The outcome
+ *    may be `unknown` if a server or a connection failed, so read before you retry.
  */
 export interface Database extends AsyncDisposable, HasCollections {
-  /** 1 to 64 characters: letters, digits, `_`, `-`. Made by the first write. */
+  /**
+   * The name of the database, which its first write creates. A name has 1 to 64 bytes, without
+   * spaces, control characters or any of `/\."$`.
+   */
   readonly name: string;
+  /**
+   * Stores values under ordered keys.
+   *
+   * @example
+   * ```ts
+   * await db.kv.put(["user", 1], "Ada");
+   * console.log(await db.kv.get(["user", 1])); // → Ada
+   * ```
+   */
   readonly kv: KeyValue;
   /**
-   * The same database with the names and types of a definition, whose schemas parse what is inserted: docs/typescript.md. It
-   * sends nothing; `migrate` stores the definition. Closing either handle closes both.
+   * Returns a typed handle for the same database. The handle has the definition's names and types,
+   * and parses new documents and jobs with its schemas. See docs/typescript.md.
    *
+   * This call does not contact the database: use `migrate` to store the definition. Closing either
+   * handle closes both.
+   *
+   * @throws {KvsError} `BAD_OPTION` or `QUERY_BAD_NAME` for a malformed definition.
+   *
+   * @example
    * ```ts
    * const db = handle.with(defineDatabase({ collections: { orders: { schema: Order } } }));
    * ```
-   *
-   * @throws {KvsError} `BAD_OPTION`, `QUERY_BAD_NAME`.
    */
   with<App extends DatabaseDefinition, Handle = Database>(
     this: Handle,
     definition: App,
   ): TypedDatabase<App, Handle>;
   /**
-   * Creates an empty collection. Only one with options needs this: any other is made by its first write.
+   * Creates an empty collection. You need this call only to set options, because the first write
+   * also creates a collection.
    *
-   * @returns `false` if it was there with the same options.
-   * @throws {KvsError} `COLLECTION_EXISTS` if it has other options; `QUERY_…`, `BAD_OPTION`, `CLUSTER_VERSION`.
+   * @returns `false` if the collection already exists with the same options.
+   * @throws {KvsError} `COLLECTION_EXISTS` if it exists with other options; `QUERY_…`,
+   *   `BAD_OPTION`, `CLUSTER_VERSION`.
+   *
+   * @example
+   * ```ts
+   * await db.createCollection("drafts", { collation: { locale: "en", strength: 2 } });
+   * ```
    */
   createCollection(name: string, options?: CreateCollectionOptions): Promise<boolean>;
-  /** The collections that the caller may see, sorted by name. With a name: that one, or none. */
+  /**
+   * Lists the collections that the caller may see, sorted by name. If you pass a name, the list has
+   * only that collection, or is empty.
+   */
   collections(name?: string): Promise<CollectionDescription[]>;
   /**
-   * Changes the validator of a collection, or when an index expires documents. Stored documents are not checked.
+   * Changes a collection's options, such as its validator or the expiry time of an index. Stored
+   * documents are not checked.
    *
-   * @returns Whether something differed.
-   * @throws {KvsError} `COLLECTION_NOT_FOUND`, `INDEX_BAD_DEFINITION`; as `createCollection`.
+   * @returns Whether any option changed.
+   * @throws {KvsError} `COLLECTION_NOT_FOUND`, `INDEX_BAD_DEFINITION`, and the errors of
+   *   `createCollection`.
    */
   changeCollection(name: string, changes: CollectionChanges): Promise<boolean>;
   /**
-   * Gives a collection another name, in one commit whatever its size. It keeps documents, indexes and options.
+   * Renames a collection in one commit, whatever its size. The collection keeps its documents,
+   * indexes and options.
    *
-   * @throws {KvsError} `COLLECTION_NOT_FOUND`, `COLLECTION_EXISTS`, `CLUSTER_VERSION`; `TXN_LOCK_TIMEOUT` while a
-   *   prepared transaction uses either collection.
+   * @throws {KvsError} `COLLECTION_NOT_FOUND`, `COLLECTION_EXISTS`, `CLUSTER_VERSION`;
+   *   `TXN_LOCK_TIMEOUT` while a prepared transaction uses either collection.
    */
   renameCollection(name: string, newName: string, options?: RenameOptions): Promise<void>;
   /**
-   * Removes all keys, in batches, and then all collections, as `Collection.drop` does. After a crash, call it again.
+   * Removes all keys in batches, and then drops all collections as `Collection.drop` does. After a
+   * crash, call it again.
    *
-   * @returns Whether there was anything.
+   * @returns Whether the database had any key or collection.
    */
   dropDatabase(): Promise<boolean>;
-  /** Names of the databases of the store that have a collection or a key and that the caller may see, sorted. */
+  /** Returns the sorted names of the store's non-empty databases that the caller may see. */
   databases(): Promise<string[]>;
   /**
-   * The database as it was at a date, or after the commit with a version. It needs the option `history`: docs/history.md.
+   * Returns a read-only view of the database as it was at a date, or after the commit with a
+   * version. It needs the option `history`. See docs/history.md.
    *
+   * @throws {KvsError} `BAD_OPTION`. Each read checks that the moment is available, and throws
+   *   `HISTORY_OFF`, `MOMENT_TOO_OLD` or `MOMENT_IN_FUTURE` if it is not.
+   *
+   * @example
    * ```ts
    * await db.at(new Date(Date.now() - 60_000)).collection("orders").get(id);
    * ```
-   *
-   * @throws {KvsError} `BAD_OPTION`. Whether the moment is kept shows at each read.
    */
   at(moment: Date | number): PastDatabase;
   /**
-   * The database under the rules for a user with these claims: docs/rules.md. It never has more rights than this handle.
+   * Returns a handle that acts as a user with these claims, so that rules apply to its calls. It
+   * never has more permissions than this handle, and needs no closing. See docs/rules.md.
    *
+   * @param claims Facts about the user, as in a JWT, up to 16 KiB.
+   * @throws {KvsError} `BAD_OPTION`. The handle's calls throw `FORBIDDEN` if the rules refuse them.
+   *
+   * @example
    * ```ts
    * await db.as({ sub: "ada" }).collection("tasks").find().toArray();
    * ```
-   *
-   * @throws {KvsError} `BAD_OPTION`. Its calls throw `FORBIDDEN` for what the rules refuse.
    */
   as(claims: object): RuledDatabase;
   /**
-   * Follows up to 64 queries of this handle, and gives all their results at one version: docs/live-queries.md.
+   * Runs up to 64 live queries, and yields their results under the same names, all at one version.
+   * See docs/live-queries.md.
    *
+   * @throws {KvsError} `BAD_OPTION` for cursors of another handle or with different consistencies.
+   *   If any query fails, the loop throws the errors of `Cursor.live`.
+   *
+   * @example
    * ```ts
-   * for await (const page of db.live({ tasks: tasks.find(), teams: teams.find() })) draw(page.tasks.documents, page.teams.documents);
+   * for await (const page of db.live({ tasks: tasks.find(), teams: teams.find() })) {
+   *   draw(page.tasks.documents, page.teams.documents);
+   * }
    * ```
-   *
-   * @throws {KvsError} `BAD_OPTION`. The loop throws as that of `Cursor.live` does, if any query fails.
    */
   live<Documents>(cursors: LiveCursors<Documents>, options?: LiveOptions): LiveLoop<Documents>;
-  /** The commits that change its keys and collections: docs/changes.md. @throws {KvsError} `BAD_OPTION`. */
+  /**
+   * Returns a feed of the commits that change this database's keys and collections. See
+   * docs/changes.md.
+   *
+   * @throws {KvsError} `BAD_OPTION`.
+   *
+   * @example
+   * ```ts
+   * for await (const { token, changes } of db.watch()) console.log(token, changes);
+   * ```
+   */
   watch(options?: Omit<WatchOptions, "snapshot">): ChangeFeed<DatabaseChange>;
-  /** Of the store, and so of all its databases. */
+  /** Returns the settings and the size of the change log, which all databases of a store share. */
   changeRetention(): Promise<ChangeLogStatus>;
-  /** Sets it for the store. What is left out gets its default. @throws {KvsError} `BAD_OPTION`, `CLUSTER_VERSION`. */
+  /**
+   * Configures the change log of the whole store. Omitted options return to their defaults.
+   *
+   * @throws {KvsError} `BAD_OPTION`, `CLUSTER_VERSION`.
+   */
   setChangeRetention(retention: ChangeRetention): Promise<void>;
   /**
-   * Begins a transaction; end it with `commit` or `rollback`, or leave its `await using` block.
+   * Begins a transaction that you end yourself, with `commit` or `rollback`. Leaving its
+   * `await using` block rolls it back. To retry conflicts automatically, use `transaction`.
    *
-   * @throws {KvsError} `TXN_TOO_MANY`, and on a server `TOO_MANY_TRANSACTIONS` (retryable); `BAD_OPTION`.
+   * @throws {KvsError} `TXN_TOO_MANY`, or on a server `TOO_MANY_TRANSACTIONS` (retryable), if too
+   *   many transactions are open; `BAD_OPTION`.
+   *
+   * @example
+   * ```ts
+   * await using tx = await db.begin("snapshot");
+   * await tx.put("visits", 1);
+   * await tx.commit();
+   * ```
    */
   begin(options?: Isolation | TransactionOptions): Promise<Transaction>;
   /**
-   * Runs a body in a transaction and commits it. After a conflict it rolls back, pauses and retries until the deadline,
-   * so the body must be safe to repeat. If the body throws, the transaction is rolled back and the error is rethrown. A
-   * commit with an unknown outcome is not retried. If the body ends with `prepare`, nothing is committed here.
+   * Runs `body` in a transaction and commits it. After a conflict, it rolls back, pauses and runs
+   * `body` again until the deadline, so `body` should have no effects outside `tx`.
    *
-   * @returns What the body returned.
+   * If `body` throws, the transaction is rolled back and the error is rethrown. A commit with an
+   * unknown outcome is not retried. If `body` ends with `prepare`, this call commits nothing.
+   *
+   * @returns The result of `body`.
+   *
+   * @example
+   * ```ts
+   * const visits = await db.transaction(async (tx) => {
+   *   const next = ((await tx.getForUpdate<number>("visits")) ?? 0) + 1;
+   *   await tx.put("visits", next);
+   *   return next;
+   * });
+   * ```
    */
   transaction<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R>;
   /**
-   * Waits until nobody else holds the lease of this name, and acquires it: docs/leases.md.
+   * Waits until nobody else holds the named lease, and acquires it. See docs/leases.md.
    *
+   * @throws {KvsError} `BAD_OPTION`, `FORBIDDEN`; the signal's reason if it is aborted.
+   *
+   * @example
    * ```ts
    * await using lease = await db.lease("billing", { ttlMs: 10_000 });
    * await lease.transaction(bill);
    * ```
-   *
-   * @throws {KvsError} `BAD_OPTION`, `FORBIDDEN`; the signal's reason.
    */
   lease(name: string, options?: LeaseOptions): Promise<Lease>;
-  /** As `lease`, but gives `undefined` if a living holder has it. If the holder seems dead, this waits until that is certain. */
+  /**
+   * Acquires the named lease, or returns `undefined` if a living holder has it. If the holder seems
+   * dead, the call waits until that is certain.
+   */
   tryLease(name: string, options?: LeaseOptions): Promise<Lease | undefined>;
-  /** The queue of jobs with this name, which its first job creates: docs/queues.md. @throws {KvsError} `BAD_OPTION`. */
+  /**
+   * Returns a handle for a job queue, which its first job creates. See docs/queues.md.
+   *
+   * @throws {KvsError} `BAD_OPTION`.
+   *
+   * @example
+   * ```ts
+   * await db.queue<{ to: string }>("mail").add({ to: "ada@example.com" });
+   * ```
+   */
   queue<Data = DocumentValue>(name: string): Queue<Data>;
-  /** The names of the queues that the caller may see, sorted. */
+  /** Returns the sorted names of the queues that the caller may see. */
   queues(): Promise<string[]>;
   /**
-   * Commits a prepared transaction of any session and any database of the store. Repeating the call gives the same
-   * answer.
+   * Commits a prepared transaction, whichever session and database of the store prepared it. It is
+   * safe to retry, and returns the same result each time.
    *
-   * @throws {KvsError} `TXN_UNKNOWN_PREPARED`: nothing was prepared under this id. `TXN_PREPARED_DECIDED`: it
-   *   was rolled back before. With the outcome `unknown`: repeat it.
+   * @throws {KvsError} `TXN_UNKNOWN_PREPARED` if nothing was prepared under this id;
+   *   `TXN_PREPARED_DECIDED` if the transaction was rolled back. If an error's outcome is
+   *   `unknown`, retry the call.
    */
   commitPrepared(globalId: string): Promise<{ readonly version: number }>;
-  /** Rolls back a transaction that was prepared. @throws {KvsError} as `commitPrepared`. */
+  /**
+   * Rolls back a prepared transaction. It is safe to retry.
+   *
+   * @throws {KvsError} `TXN_UNKNOWN_PREPARED` if nothing was prepared under this id;
+   *   `TXN_PREPARED_DECIDED` if the transaction was committed. If an error's outcome is `unknown`,
+   *   retry the call.
+   */
   rollbackPrepared(globalId: string): Promise<void>;
-  /** The transactions of the store that are prepared and not decided, the oldest first. */
+  /** Lists the store's undecided prepared transactions, oldest first. */
   inDoubt(): Promise<readonly PreparedTransaction[]>;
   /** Takes a checkpoint now, which shortens recovery after a crash. Checkpoints also run automatically. */
   checkpoint(): Promise<void>;
   /**
-   * Gives unused disk space back now, for all databases of the store. Readers and writers go on. A store also does this by
-   * itself, a while after much was deleted. In a cluster it waits for the leader, and the other nodes follow.
+   * Releases unused disk space now, for all databases of the store, while reads and writes
+   * continue. A store also does this automatically, some time after large deletions. In a cluster,
+   * the call waits for the leader to compact, and the other nodes follow.
    *
-   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call or than `convert`;
-   *   `CLUSTER_VERSION` with `convert`, if a node is old or down; `CONNECTION_LOST`; errors of the disk. What was done until
-   *   then stays, and the call can be repeated.
+   * If the call fails, its progress is kept and you can retry it.
+   *
+   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` if the server is too old for this call or for
+   *   `convert`; `CLUSTER_VERSION` with `convert`, if a node is old or down; `CONNECTION_LOST`;
+   *   disk errors.
    */
   compact(options?: CompactOptions): Promise<CompactionResult>;
   /**
-   * Reads every page and row of the store, and checks all indexes against their documents, while readers and writers go on. In
-   * a cluster it also compares the copies. Damage is reported, not thrown.
+   * Checks the store for damage, while reads and writes continue. It reads every page and row, and
+   * checks all indexes against their documents. In a cluster, it also compares the nodes' copies.
+   * Damage is reported in the result, not thrown.
    *
+   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` if the server is too old for this call;
+   *   `TXN_CLOSED`; the signal's reason if it is aborted.
+   *
+   * @example
    * ```ts
    * const { verdict, advice } = await db.verify();
    * ```
-   *
-   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call; `TXN_CLOSED`; the signal's reason.
    */
   verify(options?: VerifyOptions): Promise<VerifyReport>;
+  /** Returns statistics about the store that holds this database. See docs/admin-api.md. */
   stats(): Promise<DatabaseStats>;
-  /** Copies of the store that holds this database, including its other databases. */
+  /** Returns the calls that copy the whole store, including its other databases. */
   backup(): Backups;
-  /** Gives up its leases and jobs, waits for pending requests, then closes files and connections. A second call does nothing. */
+  /**
+   * Closes the database. It gives up its leases and jobs, waits for pending requests, and then
+   * closes the files or connections. `await using` calls it for you. A second call does nothing.
+   */
   close(): Promise<void>;
 }
 
@@ -239,16 +344,18 @@ export interface AnyDatabase extends Pick<Database, "name" | "kv" | "with"> {
   transaction(body: (tx: unknown) => Promise<unknown>): Promise<unknown>;
 }
 
-/** Copies of a store while it is used. */
+/** Makes copies of a store while it is in use. */
 export interface Backups {
   /**
-   * Streams a copy, which can be read once. It holds all writes acknowledged before its first chunk was requested, and
-   * a prefix of the later ones. Save it to a file, and `kvsctl restore` turns that into a data directory. Leaving the
-   * loop cancels the copy. A copy is complete only if the loop ran to its end; discard any other.
+   * Streams a copy of the store, which you can iterate over once. The copy holds all writes
+   * acknowledged before its first chunk was requested, and a prefix of the later ones. Save it to a
+   * file, which `kvsctl restore` turns into a data directory.
    *
-   * @throws {KvsError} `TXN_COPY_OUTDATED` (retryable): begin again; `CONNECTION_LOST`, `CURSOR_EXPIRED` after an idle
-   *   minute; `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call; `PAGER_CORRUPT_PAGE`: the store is
-   *   damaged; errors of the disk.
+   * Leaving the loop cancels the copy. Discard the copy unless the loop ran to its end.
+   *
+   * @throws {KvsError} `TXN_COPY_OUTDATED` (retryable) if you must start again; `CONNECTION_LOST`;
+   *   `CURSOR_EXPIRED` after an idle minute; `PROTOCOL_UNKNOWN_CODE` if the server is too old for
+   *   this call; `PAGER_CORRUPT_PAGE` if the store is damaged; disk errors.
    */
   copy(): AsyncIterable<Uint8Array>;
 }

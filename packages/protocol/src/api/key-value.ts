@@ -16,61 +16,128 @@ import {
 import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
 import { type ReadOptions, checkReadOptions, stalenessOf } from "../data/read-options.ts";
 
-/** Ordered keys, each with a value: anything a document may hold. */
+/**
+ * Stores values under ordered keys. A value is anything that a document may hold.
+ *
+ * A key is null, a boolean, a number, a string, a `Uint8Array` or an array of these. Keys are
+ * ordered by type, in that order, and then by value. An encoded key has at most 1,024 bytes.
+ */
 export interface KeyValue {
+  /**
+   * Returns a key's value, or `undefined` if the key is missing or expired.
+   *
+   * @example
+   * ```ts
+   * const name = await db.kv.get<string>(["user", 1]);
+   * ```
+   */
   get<V = DocumentValue>(key: Key, options?: ReadOptions): Promise<V | undefined>;
-  /** The value and its version: the commit timestamp of the write that put it there. */
+  /**
+   * Returns a key's value with its version, or `undefined` if the key is missing or expired. Pass
+   * the version as `ifVersion` to write only if the key has not changed since.
+   */
   getEntry<V = DocumentValue>(key: Key, options?: ReadOptions): Promise<ValueEntry<V> | undefined>;
   /**
-   * Puts a value under a key.
+   * Stores a value under a key, replacing any earlier value.
    *
-   * @throws {KvsError} `VERSION_MISMATCH` if `ifVersion` does not hold; nothing happened.
-   *   `CODEC_KEY_TOO_LARGE`, `CODEC_TOO_LARGE`, `CODEC_TOO_DEEP`, `CODEC_UNSUPPORTED`.
+   * @returns The key's new version.
+   * @throws {KvsError} `VERSION_MISMATCH` if the key's version is not `ifVersion`, in which case
+   *   nothing is written; `CODEC_KEY_TOO_LARGE`, `CODEC_TOO_LARGE`, `CODEC_TOO_DEEP`,
+   *   `CODEC_UNSUPPORTED`.
+   *
+   * @example
+   * ```ts
+   * const { version } = await db.kv.put("stock", 5);
+   * await db.kv.put("stock", 4, { ifVersion: version });
+   * ```
    */
   put(key: Key, value: unknown, options?: PutOptions): Promise<{ readonly version: number }>;
   /**
    * Removes a key.
    *
-   * @returns Whether it was there.
-   * @throws {KvsError} `VERSION_MISMATCH`.
+   * @returns Whether the key existed.
+   * @throws {KvsError} `VERSION_MISMATCH` if the key's version is not `ifVersion`.
    */
   delete(key: Key, options?: VersionCondition): Promise<boolean>;
   /**
-   * Walks over keys in order, as of the moment of the first step. Leave the loop to end early. On a
-   * server it may end with `CURSOR_EXPIRED` or `CONNECTION_LOST`, as a `Cursor` may.
+   * Iterates over the keys that begin with a string, in order, from a snapshot taken at the first
+   * step. Leave the loop to end early. On a server, the loop can fail with `CURSOR_EXPIRED` or
+   * `CONNECTION_LOST`, like a `Cursor`.
    *
-   * @typeParam K The type of the keys: texts after a prefix that is a text, arrays after one that is an array.
+   * @typeParam K The type of the keys, which are strings.
+   *
+   * @example
+   * ```ts
+   * for await (const { key, value } of db.kv.scan({ prefix: "user:" })) console.log(key, value);
+   * ```
    */
   scan<V = DocumentValue, K extends string = string>(
     range: KeyRangeOptions & { readonly prefix: string },
   ): KeyScan<V, NoInfer<K>>;
+  /**
+   * Iterates over the array keys that begin with the given elements, in order, from a snapshot
+   * taken at the first step. On a server, the loop can fail like that of a `Cursor`.
+   *
+   * @typeParam K The type of the keys, which are arrays.
+   *
+   * @example
+   * ```ts
+   * const last = await db.kv.scan({ prefix: ["user"], reverse: true }).first();
+   * ```
+   */
   scan<V = DocumentValue, K extends readonly KeyPart[] = readonly KeyPart[]>(
     range: KeyRangeOptions & { readonly prefix: readonly KeyPart[] },
   ): KeyScan<V, NoInfer<K>>;
+  /**
+   * Iterates over a range of keys in order, from a snapshot taken at the first step. The default
+   * range is all keys. On a server, the loop can fail like that of a `Cursor`.
+   *
+   * @example
+   * ```ts
+   * const entries = await db.kv.scan({ gte: "a", lt: "n", limit: 100 }).toArray();
+   * ```
+   */
   scan<V = DocumentValue>(range?: KeyRangeOptions): KeyScan<V>;
-  /** Applies operations, all or nothing. Of several on one key the last one counts. */
+  /**
+   * Applies puts and deletes atomically. If several operations have the same key, the last one
+   * wins.
+   *
+   * @throws {KvsError} `BATCH_TOO_LARGE` or `TXN_BATCH_TOO_LARGE` beyond 100,000 operations or 64
+   *   MiB.
+   *
+   * @example
+   * ```ts
+   * await db.kv.batch([
+   *   { type: "put", key: "new", value: 1 },
+   *   { type: "delete", key: "old" },
+   * ]);
+   * ```
+   */
   batch(operations: readonly KeyOperation[]): Promise<{ readonly version: number }>;
 }
 
+/** A value with its version. */
 export interface ValueEntry<V> {
   readonly value: V;
+  /** The commit timestamp of the write that stored the value. */
   readonly version: number;
 }
 
+/** A key with its value and version. */
 export interface KeyEntry<V, K = Key> extends ValueEntry<V> {
   readonly key: K;
 }
 
-/** The entries of a range of keys. Use it once: as an async iterable, or through one of the methods. */
+/** The entries in a range of keys. Use it once, with `for await` or one of its methods. */
 export interface KeyScan<V, K = Key> extends AsyncIterable<KeyEntry<V, K>> {
-  /** All entries, in memory at once. */
+  /** Returns all entries in an array. */
   toArray(): Promise<KeyEntry<V, K>[]>;
-  /** The first entry, or `undefined`. */
+  /** Returns the first entry, or `undefined` if the range is empty. */
   first(): Promise<KeyEntry<V, K> | undefined>;
 }
 
 export interface VersionCondition {
-  /** Only if the key has this version; 0: only if it is absent. */
+  /** Throws `VERSION_MISMATCH` unless the key has this version. 0 requires a missing key. */
   readonly ifVersion?: number;
 }
 
@@ -84,19 +151,27 @@ export interface PutOptions extends VersionCondition {
   readonly ttlMs?: number;
 }
 
-/** Which keys to walk over. `prefix` is a text that keys begin with, or the first parts of a key. */
+/** Selects the keys of a scan. A key must satisfy all the bounds that you give. */
 export interface KeyRangeOptions extends ReadOptions {
+  /** Selects keys greater than this key. */
   readonly gt?: Key;
+  /** Selects keys greater than or equal to this key. */
   readonly gte?: Key;
+  /** Selects keys less than this key. */
   readonly lt?: Key;
+  /** Selects keys less than or equal to this key. */
   readonly lte?: Key;
+  /** Selects keys that begin with this string or these array elements. */
   readonly prefix?: Key;
+  /** Scans in descending order, starting at the last key. Default: false. */
   readonly reverse?: boolean;
+  /** Stops after this many keys. A limit of 0 returns none. Default: no limit. */
   readonly limit?: number;
-  /** Leaves values out (`undefined`). */
+  /** Omits the values, so that each `value` is `undefined`. Default: false. */
   readonly keysOnly?: boolean;
 }
 
+/** One put or delete in a `batch`. */
 export type KeyOperation =
   | { readonly type: "put"; readonly key: Key; readonly value: unknown; readonly ttlMs?: number }
   | { readonly type: "delete"; readonly key: Key };

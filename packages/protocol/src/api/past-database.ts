@@ -6,14 +6,17 @@ import { badArgument, describeGiven } from "../base/arguments.ts";
 import { FIRST_VERSION_MS, VERSIONS_PER_MS } from "./cluster-time.ts";
 
 /**
- * A database as it was at one moment: docs/history.md. It holds nothing open between calls, so it is never closed.
+ * A read-only view of a database as it was at one moment. It holds nothing open between calls, so
+ * you do not need to close it. See docs/history.md.
  *
- * Its reads throw {KvsError} `HISTORY_OFF`, `MOMENT_TOO_OLD` and `MOMENT_IN_FUTURE`; writes of its collections throw `BAD_OPTION`.
+ * Its reads can throw `HISTORY_OFF`, `MOMENT_TOO_OLD` and `MOMENT_IN_FUTURE`. Writes to its
+ * collections throw `BAD_OPTION`.
  */
 export interface PastDatabase extends Pick<
   Database,
   "name" | "collection" | "collections" | "databases"
 > {
+  /** Reads keys as they were at that moment. */
   readonly kv: Pick<KeyValue, "get" | "getEntry" | "scan">;
 }
 

@@ -8,12 +8,15 @@ import type { Database } from "./database.ts";
 import type { DatabaseDefinition } from "./typed/definition.ts";
 import type { TypedRuledDatabase } from "./typed/typed-database.ts";
 
-/** A database as one user may use it: docs/rules.md. It holds nothing open between calls, so it is never closed. */
+/**
+ * A handle that acts as one user, so that rules apply to its calls. It holds nothing open between
+ * calls, so you do not need to close it. See docs/rules.md.
+ */
 export interface RuledDatabase extends Pick<
   Database,
   "name" | "collection" | "begin" | "transaction" | "at" | "live"
 > {
-  /** As `Database.with`. */
+  /** Returns a typed handle for the same user, as `Database.with` does. */
   with<App extends DatabaseDefinition, Handle = RuledDatabase>(
     this: Handle,
     definition: App,

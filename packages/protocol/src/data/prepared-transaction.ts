@@ -7,12 +7,13 @@ const PREPARE_OPTIONS: KnownOptions<PrepareOptions> = new KnownOptions("prepare"
   coordinator: true,
 });
 
-/** A transaction that was prepared, and waits for its decision. */
+/** A prepared transaction that waits to be committed or rolled back. */
 export interface PreparedTransaction {
+  /** The id that was passed to `prepare`. */
   readonly globalId: string;
   /** The coordinator that was passed to `prepare`. */
   readonly coordinator: string;
-  /** Milliseconds since 1970. */
+  /** When the transaction was prepared, in milliseconds since 1970. */
   readonly preparedAtMs: number;
   /** How many keys it keeps locked. */
   readonly keyCount: number;

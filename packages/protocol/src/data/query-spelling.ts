@@ -5,24 +5,39 @@ import { KnownOptions } from "../base/known-options.ts";
 
 /** A query in MongoDB's syntax. */
 export interface FindQuery {
-  /** Accepts a JavaScript `RegExp` wherever MongoDB accepts a regular expression. */
+  /**
+   * Selects the documents, as in `{ born: { $gt: 1900 } }`. It accepts a JavaScript `RegExp`
+   * wherever MongoDB accepts a regular expression. Default: all documents.
+   */
   readonly filter?: object;
+  /** The order of the results, as in `{ born: -1 }`. */
   readonly sort?: Sort;
-  /** The `next` of a page: only the results behind that page are found. "" and `null` stand for the beginning. */
+  /**
+   * Continues after a page. Pass that page's `next` token. An empty string or `null` starts at the
+   * first page.
+   */
   readonly after?: string | null | undefined;
+  /** Skips this many results. */
   readonly skip?: number;
-  /** 0 is no limit, and -5 is 5. */
+  /** The maximum number of results. 0 means no limit, and -5 means 5. */
   readonly limit?: number;
+  /** The fields to return, as in `{ name: 1 }`. Default: all fields. */
   readonly projection?: ProjectionSpec;
-  /** How filter and sort compare texts. Default: by their bytes. */
+  /**
+   * How the filter and the sort compare strings. Default: the collection's collation, or else by
+   * their bytes.
+   */
   readonly collation?: CollationOptions;
-  /** Variables for `$expr`, projections and pipelines of updates. Their values are expressions that read no field. */
+  /**
+   * Variables for `$expr`, projections and update pipelines. Each value is an expression that reads
+   * no field.
+   */
   readonly let?: object;
   /** The index to use: its name or its fields. `{ $natural: 1 }` reads every document. */
   readonly hint?: Hint;
   /** Fails with `QUERY_TIME_LIMIT` once the database has worked longer on the query. Default: 0, no limit. */
   readonly maxTimeMS?: number;
-  /** Names the query in the log of slow queries. */
+  /** Names the query in the slow query log. */
   readonly comment?: unknown;
 }
 
@@ -44,6 +59,7 @@ export const FIND_QUERY: KnownOptions<FindQuery> = new KnownOptions(
   (name) => `conditions belong in the filter: find({filter: {${name.slice(0, 40)}: …}})`,
 );
 
+/** The name or the fields of the index that a query must use. */
 export type Hint =
   | string
   | Readonly<Record<string, 1 | -1 | "hashed" | "2dsphere" | "2d">>

@@ -4,21 +4,25 @@ import type { Freshness } from "./numbered-write.ts";
 import { FIND_QUERY } from "./query-spelling.ts";
 
 /**
- * How fresh the data of a read in a cluster are.
+ * How fresh a read's data must be in a cluster.
  *
- * - `linearizable`: it sees every write that was acknowledged before it began, from any client.
- * - `bounded`: it may miss what was written within the last `maxStalenessMs`.
- * - `local`: it sees the data of the node that answers, however stale.
+ * - `linearizable`: the read sees every write that was acknowledged before it began, from any
+ *   client.
+ * - `bounded`: the read may miss writes from the last `maxStalenessMs`.
+ * - `local`: the read sees the data of the node that responds, however stale.
  *
- * In all of them a client sees its own writes, and never goes back to older data than it has seen.
+ * At every level, a client sees its own writes, and never reads older data than it has seen.
  */
 export type Consistency = "linearizable" | "bounded" | "local";
 
-/** Without replication every read is `linearizable`, whatever the options say. */
+/** Options for reads in a cluster. Without replication, every read is `linearizable`. */
 export interface ReadOptions {
-  /** Default: the client's option, else `linearizable`. */
+  /**
+   * How fresh the data must be. `bounded` and `local` allow stale reads. Default: the client's
+   * option, or else `linearizable`.
+   */
   readonly consistency?: Consistency | undefined;
-  /** For `bounded`: 1 to 2^31 - 1. Default: 5000. */
+  /** The maximum age of the data in a `bounded` read, from 1 to 2^31 - 1 ms. Default: 5000. */
   readonly maxStalenessMs?: number | undefined;
 }
 

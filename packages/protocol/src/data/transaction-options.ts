@@ -5,23 +5,32 @@ import { TRANSACTION_TIMEOUT_MS_MAX } from "../base/limits.ts";
 import type { Claims } from "./document-rules.ts";
 
 /**
- * What a transaction sees of others.
+ * The isolation level, which decides what a transaction sees of other transactions.
  *
- * - `read-committed`: each call sees what was committed before it. Writes of one key wait for each
- *   other; two calls may see different things.
- * - `snapshot`: all reads see one snapshot. A key that another wrote since cannot be written.
- * - `serializable`: as if all had run one after the other, in an order that agrees with real time.
+ * - `read-committed`: each call sees what was committed before that call, so two calls may see
+ *   different data. Writes to the same key wait for each other.
+ * - `snapshot`: all reads see one snapshot. The transaction cannot write a key that another has
+ *   written since that snapshot.
+ * - `serializable`: transactions behave as if they had run one at a time, in an order that agrees
+ *   with real time.
  */
 export type Isolation = "read-committed" | "snapshot" | "serializable";
 
+/** Options for `db.begin` and `db.transaction`. */
 export interface TransactionOptions {
-  /** Default: `serializable`. */
+  /** The isolation level. Default: `serializable`. */
   readonly isolation?: Isolation;
-  /** Whether a write locks its key at once, or at commit. Default: `pessimistic`. */
+  /**
+   * When a write locks its key: at once (`pessimistic`), or only at the commit (`optimistic`).
+   * Default: `pessimistic`.
+   */
   readonly mode?: "pessimistic" | "optimistic";
-  /** A read-only transaction never waits, and never fails because of other transactions. Default: false. */
+  /** Makes the transaction read-only, so that it never waits or conflicts. Default: false. */
   readonly readOnly?: boolean;
-  /** The idle time in milliseconds after which it is rolled back, 1 to 3,600,000. Default: 60,000. */
+  /**
+   * Rolls the transaction back after this many idle milliseconds: from 1 to an hour, or to 10
+   * minutes on a server. Default: 60,000.
+   */
   readonly timeoutMs?: number;
 }
 
@@ -29,7 +38,7 @@ export interface TransactionOptions {
 export interface RetryOptions extends TransactionOptions {
   /** No new attempt begins after this many milliseconds. Default: 30,000. */
   readonly deadlineMs?: number;
-  /** The most attempts. Default: as many as the deadline allows. */
+  /** The maximum number of attempts. Default: as many as the deadline allows. */
   readonly attempts?: number;
 }
 

@@ -34,7 +34,10 @@ export interface Aggregation extends Pick<
   readonly pipeline: readonly object[];
   /** Variables for all stages. Their values are expressions that read no field. */
   readonly let?: object;
-  /** Whether `$out` and `$merge` ignore the schema and the validator of their collection. It needs an admin's right. */
+  /**
+   * Makes `$out` and `$merge` skip the schema and the validator of their target collection. It
+   * requires `admin` access.
+   */
   readonly bypassValidation?: boolean;
   /** Whether `$out` and `$merge` give a document without an `_id` an `ObjectId`, as MongoDB does, and not a text. */
   readonly makesObjectIds?: boolean;

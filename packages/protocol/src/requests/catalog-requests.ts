@@ -27,19 +27,30 @@ export interface ValidatorOptions extends Pick<ValidationOptions, "validationAct
 }
 
 export interface CreateCollectionOptions extends ValidatorOptions {
-  /** How its queries, updates, new indexes and ids compare texts, unless they name a collation. It never changes. */
+  /**
+   * The default collation, which decides how queries, updates, new indexes and ids compare strings.
+   * It cannot be changed later.
+   */
   readonly collation?: CollationOptions;
-  /** Whether a query without a sort gives documents as they were inserted, and not by `_id`. It never changes. Default: false. */
+  /**
+   * Makes queries without a sort return documents in insertion order instead of by `_id`. It cannot
+   * be changed later. Default: false.
+   */
   readonly insertionOrder?: boolean;
-  /** Whether an insert removes the oldest documents beyond `size` and `max`. It implies `insertionOrder`. Default: false. */
+  /**
+   * Makes a capped collection, in which an insert evicts the oldest documents beyond `size` and
+   * `max`. It implies `insertionOrder`. Default: false.
+   */
   readonly capped?: boolean;
-  /** The most bytes of a capped collection's documents, counted as BSON. */
+  /** The maximum total size of a capped collection's documents, in bytes of BSON. */
   readonly size?: number;
-  /** The most documents of a capped collection. Default: no limit. */
+  /** The maximum number of documents in a capped collection. Default: no limit. */
   readonly max?: number;
-  /** Makes it a time series, whose documents are points that are stored compressed, by series and time. */
+  /**
+   * Makes a time series, whose documents are points that are stored compressed, by series and time.
+   */
   readonly timeseries?: TimeSeriesOptions;
-  /** How long after its time a point of a time series is deleted. Default: never. */
+  /** Deletes each point of a time series this many seconds after its time. Default: never. */
   readonly expireAfterSeconds?: number;
 }
 
@@ -48,11 +59,11 @@ export interface TimeSeriesOptions {
   readonly timeField: string;
   /** The top-level field whose value names the series of a point, such as its sensor. */
   readonly metaField?: string;
-  /** About the time between two points of one series. Default: `seconds`. */
+  /** The approximate interval between two points of one series. Default: `seconds`. */
   readonly granularity?: "seconds" | "minutes" | "hours";
-  /** In place of `granularity`: the longest time that a bucket covers. */
+  /** The longest time that a bucket covers. Use it instead of `granularity`. */
   readonly bucketMaxSpanSeconds?: number;
-  /** Must equal `bucketMaxSpanSeconds`. */
+  /** Accompanies `bucketMaxSpanSeconds` as in MongoDB, and must equal it. */
   readonly bucketRoundingSeconds?: number;
 }
 
@@ -79,14 +90,17 @@ export interface GatewayCollectionOptions extends ViewOptions, ListedOptions {
   readonly uuid?: string;
 }
 
-/** What is left out stays as it is. */
+/** The changes for `db.changeCollection`. Omitted options keep their values. */
 export interface CollectionChanges
   extends ValidatorOptions, Pick<CreateCollectionOptions, "size" | "max"> {
-  /** Of a time series. `off` keeps its points for ever. */
+  /** How many seconds a time series keeps its points. `off` keeps them forever. */
   readonly expireAfterSeconds?: number | "off";
-  /** Accepted as in MongoDB. The buckets keep the span that the collection was created with. */
+  /**
+   * Changes the granularity of a time series, as in MongoDB. The buckets keep the span that the
+   * collection was created with.
+   */
   readonly timeseries?: Omit<TimeSeriesOptions, "timeField" | "metaField">;
-  /** An index, by its name or its fields, and the options that it has from now on. */
+  /** Selects an index by `name` or `keyPattern`, and sets its `expireAfterSeconds` or `hidden`. */
   readonly index?: {
     readonly name?: string;
     readonly keyPattern?: object;
@@ -100,17 +114,19 @@ export interface RenameOptions {
   readonly dropTarget?: boolean;
 }
 
+/** A collection, as `db.collections` lists it. */
 export interface CollectionDescription {
   readonly name: string;
-  /** No other collection of the store has it. A collection keeps it when it is renamed. */
+  /** An id that is unique within the store, and survives renames. */
   readonly id: number;
-  /** Those that were set. The collation lacks what is its default. */
+  /** The options that were set. The collation omits settings that have their default value. */
   readonly options: Omit<CreateCollectionOptions, "collation"> &
     GatewayCollectionOptions & { readonly collation?: object };
-  /** Present if `migrate` has declared it. */
+  /** The collection's declaration, if `migrate` has declared it. */
   readonly declared?: Declaration;
+  /** The collection's access rules, if it has any. */
   readonly rules?: DocumentRules;
-  /** Present if the request asked for sizes, unless the caller may not learn them. */
+  /** The collection's sizes, if the request asked for them and the caller may see them. */
   readonly sizes?: CollectionSizes | undefined;
 }
 

@@ -19,19 +19,23 @@ import { SHOWS_DOCUMENTS } from "./targets.ts";
 /** The longest that a request waits for a commit. A server or a client that closes waits for its answer. */
 export const CHANGES_WAIT_MS = 1000;
 
-/** What a store keeps of its changes. */
+/** The settings of a store's change log. */
 export interface ChangeRetention {
-  /** `auto`, the default: the first `watch` turns the log on, and it turns off when nobody reads it any more. */
+  /**
+   * When the log is on. With `auto`, the first `watch` turns it on, and it turns off when it has no
+   * more readers. `on` and `off` force it. Default: `auto`.
+   */
   readonly mode?: "auto" | "on" | "off";
-  /** At least 1000. Default: a day. */
+  /** Removes changes older than this many milliseconds, at least 1000. Default: a day. */
   readonly maxAgeMs?: number;
-  /** At least 64 KiB. Default: 256 MiB. */
+  /** Removes the oldest changes beyond this size, at least 64 KiB. Default: 256 MiB. */
   readonly maxBytes?: number;
 }
 
 export interface ChangeLogStatus extends Required<ChangeRetention> {
+  /** Whether the log is recording changes now. */
   readonly isOn: boolean;
-  /** About what the log holds. */
+  /** The approximate size of the log. */
   readonly bytes: number;
 }
 

@@ -18,7 +18,7 @@ export type IndexFields =
   | readonly (string | readonly [string, IndexOrder])[];
 
 export interface IndexOptions {
-  /** Default: the paths and orders, joined by `_`. */
+  /** The name of the index. Default: the paths and orders joined by `_`, as in `born_1_name_-1`. */
   readonly name?: string;
   /** Refuses two documents with the same key. A missing field counts as null. Default: false. */
   readonly unique?: boolean;
@@ -28,39 +28,57 @@ export interface IndexOptions {
   readonly partialFilter?: object;
   /** MongoDB's name for `partialFilter`. */
   readonly partialFilterExpression?: object;
-  /** Removes a document so long after the date in the field, or the earliest date in its array. */
+  /**
+   * Removes a document this many seconds after the date in the field. If the field is an array, its
+   * earliest date counts.
+   */
   readonly expireAfterSeconds?: number;
-  /** How texts compare. Default: by code point. */
+  /** How the index compares strings. Default: the collection's collation, or else by code point. */
   readonly collation?: object;
-  /** Writes maintain it, and queries do not use it. `changeCollection` changes this. Default: false. */
+  /**
+   * Keeps queries from using the index, while writes still maintain it. Use `changeCollection` to
+   * change this later. Default: false.
+   */
   readonly hidden?: boolean;
-  /** Of a text or search index: how much a word counts in each field, up to 99,999. Default: 1. */
+  /** How much a word counts in each field of a text or search index, up to 99,999. Default: 1. */
   readonly weights?: Readonly<Record<string, number>>;
-  /** Of a text index: `english` or `none`. Default: `english`. */
+  /** The language of a text index: `english` or `none`. Default: `english`. */
   readonly default_language?: string;
-  /** Of a text index: the member in which a document names its own language. Default: `language`. */
+  /** The field in which a document names its own language for a text index. Default: `language`. */
   readonly language_override?: string;
-  /** Of an index on `"$**"`: the only paths to index, as in `{ attrs: 1 }`, or those to leave out, as in `{ body: 0 }`. */
+  /**
+   * Selects the paths of an index on `"$**"`: either the only paths to index, as in `{ attrs: 1 }`,
+   * or the paths to skip, as in `{ body: 0 }`.
+   */
   readonly wildcardProjection?: Readonly<Record<string, number | boolean | object>>;
-  /** Of a search index: the language of its texts, such as `german`. Default: none, so words are not stemmed. */
+  /** The language of a search index, such as `german`. Default: none, so words are not stemmed. */
   readonly language?: string;
-  /** Of a search index on `"$**"`, or a vector index: its definition as Atlas has it, with `mappings` or `fields`. `indexes()` always shows one. */
+  /**
+   * Defines a search index on `"$**"`, or a vector index, in Atlas's format, with `mappings` or
+   * `fields`. `indexes()` always shows a definition for these indexes.
+   */
   readonly definition?: object;
-  /** Of a search index: the version of the analyzers that make its terms. Default: the newest. */
+  /** The version of the analyzers that produce a search index's terms. Default: the newest. */
   readonly analyzerVersion?: number;
-  /** Of a vector index: how many numbers each vector has, from 1 to 8,192. */
+  /** The length of each vector in a vector index, from 1 to 8,192. */
   readonly dimensions?: number;
-  /** Of a vector index: how vectors are compared. Default: `cosine`. */
+  /** How a vector index compares vectors. Default: `cosine`. */
   readonly similarity?: "cosine" | "dotProduct" | "euclidean";
-  /** Of a vector index: the share of the true nearest vectors that searches find on average, from 0.5 to 1. Default: 0.95. */
+  /**
+   * The average fraction of the true nearest vectors that a vector index finds, from 0.5 to 1.
+   * Default: 0.95.
+   */
   readonly recall?: number;
-  /** Of a `2d` index: the least coordinate that a point may have. Default: -180. */
+  /** The lowest coordinate that a point in a `2d` index may have. Default: -180. */
   readonly min?: number;
-  /** Of a `2d` index: the greatest coordinate that a point may have. Default: 180. */
+  /** The highest coordinate that a point in a `2d` index may have. Default: 180. */
   readonly max?: number;
-  /** Of a `2d` index, from 1 to 32. It is listed and has no effect: the index holds exact coordinates. */
+  /**
+   * The precision of a `2d` index in MongoDB, from 1 to 32. KVS lists the option but ignores it,
+   * because the index holds exact coordinates.
+   */
   readonly bits?: number;
-  /** Has no effect: every index is built while writes go on. */
+  /** Has no effect, because writes always continue while an index is built. */
   readonly background?: boolean;
 }
 

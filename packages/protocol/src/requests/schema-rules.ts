@@ -20,9 +20,15 @@ import { deriveSchema, isStandardSchema } from "../data/standard-schema.ts";
 export type JsonSchema = object;
 
 export interface ValidationOptions {
-  /** `moderate` lets a document that breaks the schema already be changed in any way. Default: `strict`. */
+  /**
+   * Which writes are checked. `moderate` allows any change to a document that is already invalid.
+   * Default: `strict`.
+   */
   readonly validationLevel?: "strict" | "moderate";
-  /** `warn` writes the document all the same, and logs the rule. Default: `error`. */
+  /**
+   * What happens to an invalid write. `error` refuses it. `warn` accepts it, and logs the violated
+   * rule. Default: `error`.
+   */
   readonly validationAction?: "error" | "warn";
 }
 
@@ -41,11 +47,13 @@ export interface Declaration {
   readonly hasRules?: true;
 }
 
-/** The documents that break a schema. */
+/** A report of the stored documents that violate a schema. */
 export interface SchemaReport<Id = string> {
+  /** The number of documents that were checked. */
   readonly checkedCount: number;
+  /** The number of documents that violate the schema. */
   readonly invalidCount: number;
-  /** The first `REPORTED_VIOLATIONS_MAX` in the order of their ids, each with the first rule that it breaks. */
+  /** The first 100 invalid documents in id order, each with the first rule that it violates. */
   readonly violations: readonly ReportedViolation<Id>[];
 }
 

@@ -14,13 +14,19 @@ import { adviseOnMisnamedCalls } from "../misnamed-calls.ts";
 import { protocolError } from "../../base/protocol-error.ts";
 
 /**
- * The results of a pipeline, which runs when the cursor is used. Use it once, as a `Cursor`. A pipeline that ends in
- * `$out` or `$merge` has no results; its cursor ends once the write is durable.
+ * The results of a pipeline, which runs when you first use the cursor. Use it once, like a
+ * `Cursor`. A pipeline that ends in `$out` or `$merge` has no results, and its cursor ends once the
+ * write is durable.
  */
 export interface AggregateCursor<T> extends AsyncIterable<T> {
+  /** Returns all results in an array. */
   toArray(): Promise<T[]>;
+  /** Returns the first result, or `undefined` if there is none. */
   first(): Promise<T | undefined>;
-  /** Runs the pipeline without its `$out` or `$merge`, drops its results, and tells what each stage did. */
+  /**
+   * Runs the pipeline without its `$out` or `$merge`, discards the results, and reports what each
+   * stage did.
+   */
   explain(): Promise<PipelineExplanation>;
 }
 

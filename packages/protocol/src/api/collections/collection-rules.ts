@@ -3,15 +3,31 @@ import type { DocumentRules, RulesAdvice, RulesExplanation } from "../../data/do
 /** The calls of a collection that manage its rules. */
 export interface CollectionRules<Id> {
   /**
-   * Opens the collection to ruled callers, and creates it if it is absent: docs/rules.md.
+   * Sets the access rules, which decide the documents that ruled callers may read and write. It
+   * creates the collection if necessary. See docs/rules.md.
    *
-   * @returns The indexes that the rules need, and what they may allow by mistake.
-   * @throws {KvsError} `BAD_OPTION` and `QUERY_…` for malformed rules; `CLUSTER_VERSION`, `COLLECTION_DECLARED`.
+   * @returns The indexes that the rules need, and warnings about what they may allow by mistake.
+   * @throws {KvsError} `BAD_OPTION` and `QUERY_…` for malformed rules; `CLUSTER_VERSION`,
+   *   `COLLECTION_DECLARED`.
+   *
+   * @example
+   * ```ts
+   * await tasks.setRules({ read: { owner: "$$user.sub" }, write: { owner: "$$user.sub" } });
+   * ```
    */
   setRules(rules: DocumentRules): Promise<RulesAdvice>;
+  /** Returns the rules that `setRules` has stored, or `undefined` if there are none. */
   rules(): Promise<DocumentRules | undefined>;
-  /** Tells whether a user may read and write a document, and names the clause that fails. @throws {KvsError} `BAD_OPTION` if there are no rules. */
+  /**
+   * Explains whether a user with these claims may read and write a document, and names the clause
+   * that denies access.
+   *
+   * @throws {KvsError} `BAD_OPTION` if the collection has no rules.
+   */
   explainRules(id: Id, claims: object): Promise<RulesExplanation>;
-  /** Closes the collection to ruled callers. Returns whether it had rules. */
+  /**
+   * Removes the rules, which closes the collection to ruled callers. Returns whether the collection
+   * had rules.
+   */
   dropRules(): Promise<boolean>;
 }

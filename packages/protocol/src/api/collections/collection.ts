@@ -101,103 +101,186 @@ import {
 import type { CollectionRules } from "./collection-rules.ts";
 import { encodeDocumentRules } from "../../requests/rules-requests.ts";
 
-/** A document as it was stored: the caller's members and its `_id`. */
+/** A stored document: your fields and its `_id`. */
 export type Stored<T, Id = string> = T & { readonly _id: Id };
 
-/** A document as a write takes it: it may have an `_id` that its type does not name. */
+/** A document to write. It may have an `_id` even if its type does not declare one. */
 export type Written<T, Id = string> = T | Stored<T, Id>;
 
 /** A document with its metadata. */
 export interface DocumentEnvelope<T, Id = string> {
   readonly _id: Id;
-  /** How often it was written: 1 after the insert. */
+  /** The document's version, which starts at 1 and counts its writes. */
   readonly _version: number;
-  /** When it was last written, as ISO 8601 in UTC. */
+  /** The time of the document's last write, in ISO 8601 format and UTC. */
   readonly _timestamp: string;
+  /** The document itself. */
   readonly data: T;
 }
 
-/** What a handle makes sure of, once, before its first call. A failure reaches that call, and the next one tries again. */
+/**
+ * Options for `db.collection`. The handle applies its schema and indexes once, before its first
+ * call. If that fails, the call throws the error, and the next call tries again.
+ */
 export interface CollectionOptions<_T extends object, Id = string> extends ValidationOptions {
-  /** A zod schema or a JSON Schema, which replaces the stored one unless that is declared. Default: the collection keeps what it has. */
+  /**
+   * A zod schema or a JSON Schema to enforce. It replaces the stored schema, unless `migrate` has
+   * declared that one. Default: the collection keeps its schema.
+   */
   readonly schema?: JsonSchema;
-  /** Is called if this handle has changed the schema. Without it, the stored documents are not checked. */
+  /**
+   * Receives the report of `setSchema` if this handle changes the schema. Without this callback,
+   * the stored documents are not checked.
+   */
   readonly onSchemaChange?: (report: SchemaReport<Id>) => void;
-  /** Those that are missing are created. Others stay. */
+  /** The indexes to create if they are missing. Other existing indexes are kept. */
   readonly indexes?: readonly (IndexOptions & { readonly key: IndexFields })[];
-  /** Has the compiler check filters and updates against the type argument, as it does with a zod schema. Default: false. */
+  /**
+   * Makes the compiler check filters and updates against the type argument, as it does with a zod
+   * schema. Default: false.
+   */
   readonly strictTypes?: boolean;
 }
 
 /**
- * Documents stored by id, and queried and updated with MongoDB's syntax and semantics. Each call is one serializable
- * transaction, unless it says otherwise.
+ * A collection of documents, which are stored by `_id`. Queries and updates have MongoDB's syntax
+ * and semantics. Each call is one serializable transaction, unless it says otherwise.
  *
- * Every write but a delete may throw `SCHEMA_VIOLATION` if the collection has a schema.
- * Every write may throw `DUPLICATE_KEY` and `INDEX_BAD_DOCUMENT` if the collection has indexes. The methods that take a
- * filter, and those of indexes, throw `PROTOCOL_UNKNOWN_CODE` with a server that is older than they are.
+ * If the collection has a schema, any write but a delete can throw `SCHEMA_VIOLATION`. If it has
+ * indexes, any write can throw `DUPLICATE_KEY` or `INDEX_BAD_DOCUMENT`. Methods that take a filter
+ * or manage indexes throw `PROTOCOL_UNKNOWN_CODE` if the server is too old for them.
  *
- * @typeParam Id The type of `_id`, if the program gives ids that are no texts.
+ * @typeParam Id The type of `_id`, if your ids are not strings.
  */
 export interface Collection<T extends object, Id = string> extends CollectionRules<Id> {
+  /** The name of the collection. */
   readonly name: string;
   /**
    * Stores a new document.
    *
-   * @returns Its `_id`: the one given, or a new UUIDv7 as text.
-   * @throws {KvsError} `DUPLICATE_ID` if there is one with this `_id`; `QUERY_BAD_ID`; `CODEC_…` if it cannot be
-   *   encoded.
+   * @returns The document's `_id`. A document without one gets a UUIDv7 string.
+   * @throws {KvsError} `DUPLICATE_ID` if the `_id` exists; `QUERY_BAD_ID`; `CODEC_…` if the
+   *   document cannot be encoded.
+   *
+   * @example
+   * ```ts
+   * const id = await people.insert({ name: "Ada", born: 1815 });
+   * ```
    */
   insert(document: Written<T, Id>): Promise<Id>;
-  /** As `insert`, with the result of MongoDB's driver. */
+  /** Stores a new document like `insert`, and returns `{ insertedId }` as MongoDB's driver does. */
   insertOne(
     document: Written<T, Id>,
     options?: BypassOptions,
   ): Promise<{ readonly insertedId: Id }>;
-  /** Stores new documents: all or none, or with the option `ordered` as `bulkWrite` does. */
+  /**
+   * Stores up to 100,000 documents or 64 MiB atomically, and returns their ids. If you pass
+   * `ordered`, it keeps the documents that succeed, like `bulkWrite`.
+   *
+   * @example
+   * ```ts
+   * const ids = await people.insertMany([{ name: "Ada" }, { name: "Grace" }]);
+   * ```
+   */
   insertMany(documents: readonly Written<T, Id>[], options?: BulkOptions): Promise<Id[]>;
+  /**
+   * Returns the document with this `_id`, or `undefined` if there is none.
+   *
+   * @example
+   * ```ts
+   * const ada = await people.get("ada");
+   * ```
+   */
   get(id: Id, options?: DocumentReadOptions): Promise<Stored<T, Id> | undefined>;
+  /**
+   * Returns the document with this `_id` as `data`, with its `_version` and the time of its last
+   * write. Returns `undefined` if there is no such document.
+   */
   getDocument(id: Id, options?: DocumentReadOptions): Promise<DocumentEnvelope<T, Id> | undefined>;
   /**
-   * Replaces a document; given update operators, it updates it.
+   * Replaces the document with this `_id`, or applies update operators to it.
    *
-   * @returns Whether there was one, or `upsert` made it.
-   * @throws {KvsError} `VERSION_MISMATCH` if `ifVersion` is not its `_version`.
+   * @returns Whether the document existed, or was inserted because of `upsert`.
+   * @throws {KvsError} `VERSION_MISMATCH` if the document's `_version` is not `ifVersion`.
+   *
+   * @example
+   * ```ts
+   * await people.update("ada", { $set: { born: 1815 } });
+   * ```
    */
   update(
     id: Id,
     replacement: Written<T, Id> | Readonly<Record<`$${string}`, object>>,
     options?: UpdateOptions,
   ): Promise<boolean>;
-  /** Removes a document. Returns whether there was one. @throws {KvsError} `VERSION_MISMATCH`. */
+  /**
+   * Removes the document with this `_id`, and returns whether it existed.
+   *
+   * @throws {KvsError} `VERSION_MISMATCH` if the document's `_version` is not `ifVersion`.
+   */
   delete(id: Id, options?: DocumentCondition): Promise<boolean>;
   /**
-   * Removes the collection with its documents, indexes and options. The next write creates it again. That is one commit,
-   * and the space is freed afterwards. docs/api.md says when the documents are removed in batches instead.
+   * Removes the collection with its documents, indexes and options. The next write creates it
+   * again. A drop is normally one commit, and the space is freed afterwards. docs/api.md says when
+   * the documents are removed in batches instead.
    *
-   * @returns Whether there was one.
-   * @throws {KvsError} `BAD_OPTION` within a transaction; `PROTOCOL_UNKNOWN_CODE` from a server that is older than this
-   *   call.
+   * @returns Whether the collection existed.
+   * @throws {KvsError} `BAD_OPTION` within a transaction; `PROTOCOL_UNKNOWN_CODE` if the server is
+   *   too old for this call.
    */
   drop(): Promise<boolean>;
-  /** @throws {KvsError} `QUERY_…`, when the cursor is first used. */
+  /**
+   * Returns a cursor over the matching documents. The query runs when you first use the cursor.
+   * Unlike the other methods, `find` takes its filter as `{ filter }`.
+   *
+   * @throws {KvsError} `QUERY_…`, when the cursor is first used.
+   *
+   * @example
+   * ```ts
+   * const query = { filter: { born: { $gt: 1900 } }, limit: 10 };
+   * for await (const person of people.find(query)) console.log(person.name);
+   * ```
+   */
   find(query?: FindQuery, options?: DocumentReadOptions): Cursor<Stored<T, Id>>;
-  /** The first document that matches. A filter that is given as `undefined` is refused. */
+  /**
+   * Returns the first matching document, or `undefined`. An explicit `undefined` filter is refused.
+   *
+   * @example
+   * ```ts
+   * const youngest = await people.findOne({ name: "Ada" }, { sort: { born: -1 } });
+   * ```
+   */
   findOne(filter?: object, options?: FindOneOptions): Promise<Stored<T, Id> | undefined>;
+  /**
+   * Counts the matching documents, or all documents if you omit the filter.
+   *
+   * @example
+   * ```ts
+   * const count = await people.count({ born: 1906 });
+   * ```
+   */
   count(filter?: object, options?: ReadOptions): Promise<number>;
-  /** As `count`, with `skip`, `limit` and the other members of a query among the options. */
+  /**
+   * Counts the matching documents like `count`, but also takes `skip`, `limit` and the other
+   * options of `find`.
+   */
   countDocuments(
     filter?: object,
     options?: Omit<FindQuery, "filter"> & ReadOptions,
   ): Promise<number>;
-  /** The number of all documents. It is exact. */
+  /** Counts all documents. The count is exact, so its cost grows with the collection. */
   estimatedDocumentCount(options?: ReadOptions): Promise<number>;
   /**
-   * The different values of a field in the documents that match, in ascending order. Each element of an array counts
-   * as a value.
+   * Returns the distinct values of a field in the matching documents, in ascending order. Each
+   * element of an array counts as a value.
    *
-   * @param field A name, or a dotted path.
-   * @throws {KvsError} `QUERY_…`; `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
+   * @param field A field name or a dotted path.
+   * @throws {KvsError} `QUERY_…`; `PROTOCOL_UNKNOWN_CODE` if the server is too old for this call.
+   *
+   * @example
+   * ```ts
+   * const years = await people.distinct<number>("born");
+   * ```
    */
   distinct<V = DocumentValue>(
     field: string,
@@ -205,19 +288,30 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
     options?: DocumentReadOptions & Pick<FindQuery, "collation">,
   ): Promise<V[]>;
   /**
-   * Passes the documents through the stages of a pipeline: docs/aggregation.md. All collections that it reads are of one
-   * moment.
+   * Returns a cursor over the results of an aggregation pipeline, which runs when you use the
+   * cursor. The pipeline reads all collections from one snapshot. See docs/aggregation.md.
    *
-   * @typeParam R The type of the results, which nothing checks.
-   * @throws {KvsError} When the cursor is used: `QUERY_…`, `MEMORY_LIMIT`; with `$out` and `$merge` the errors of writes;
-   *   `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
+   * @typeParam R The type of the results, which is not checked.
+   * @throws {KvsError} When the cursor is used: `QUERY_…`, `MEMORY_LIMIT`; the errors of writes for
+   *   `$out` and `$merge`; `PROTOCOL_UNKNOWN_CODE` if the server is too old for this call.
+   *
+   * @example
+   * ```ts
+   * const byYear = await people.aggregate([{ $sortByCount: "$born" }]).toArray();
+   * ```
    */
   aggregate<R = DocumentObject>(
     pipeline: readonly object[],
     options?: AggregateOptions,
   ): AggregateCursor<R>;
   /**
-   * Finds documents by their words or their nearness to a vector, the best first. It sees every commit that was answered, and a transaction's own writes.
+   * Finds documents by their words or their nearness to a vector, best match first. It needs a
+   * search index or a vector index. A search sees every acknowledged commit, and its transaction's
+   * own writes.
+   *
+   * @throws {KvsError} `INDEX_NOT_FOUND`, `INDEX_NOT_READY` or `INDEX_AMBIGUOUS` if it cannot
+   *   choose a usable index; `BAD_OPTION`, `QUERY_…`; `PROTOCOL_UNKNOWN_CODE` if the server is too
+   *   old for this call.
    *
    * @example
    * ```ts
@@ -229,15 +323,14 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
    *   facets: ["genre"],
    * });
    * ```
-   * @throws {KvsError} `INDEX_NOT_FOUND`, `INDEX_NOT_READY`, `INDEX_AMBIGUOUS`; `BAD_OPTION`, `QUERY_…`;
-   *   `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
    */
   search<Facet extends string = never, Total extends boolean = false>(
     textOrVector: string | readonly number[] | Float32Array,
     options?: SearchOptions & Counting<Facet, Total> & DocumentReadOptions,
   ): Promise<SearchResult<Stored<T, Id>, FacetValues<T, Facet>, Total>>;
   /**
-   * The same with all arguments in one object. With both words and a vector, it joins the two rankings.
+   * Finds documents by `text`, by `vector` or by both, with all arguments in one object. If you
+   * pass both, the two rankings are merged.
    *
    * @example
    * ```ts
@@ -250,104 +343,186 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
     query: SearchQuery & Counting<Facet, Total> & DocumentReadOptions,
   ): Promise<SearchResult<Stored<T, Id>, FacetValues<T, Facet>, Total>>;
   /**
-   * Completes the last word of a text that a user is typing, with words of the documents that match it.
+   * Suggests completions for the last word that a user is typing, drawn from the matching
+   * documents.
+   *
+   * @throws {KvsError} The errors of `search`.
    *
    * @example
    * ```ts
    * await books.complete("white wh"); // [{ text: "white whale", count: 12 }, …]
    * ```
-   * @throws {KvsError} as `search`.
    */
   complete(text: string, options?: CompleteOptions & ReadOptions): Promise<Completion[]>;
   /**
-   * The commits that change the collection of this name: docs/changes.md. With a filter, a document that begins to match
-   * is told as inserted, and one that ceases to as deleted.
+   * Returns a feed of the commits that change the collection with this name. With a filter, a
+   * document that starts to match is reported as inserted, and one that stops matching as deleted.
+   * See docs/changes.md.
    *
-   * @throws {KvsError} `BAD_OPTION`, also within a transaction.
+   * @throws {KvsError} `BAD_OPTION` for a bad option, and within a transaction.
+   *
+   * @example
+   * ```ts
+   * for await (const { changes } of people.watch({ born: 1906 })) console.log(changes);
+   * ```
    */
   watch(filter?: object, options?: WatchOptions): ChangeFeed<DocumentChange<T, Id>>;
   /**
-   * Updates the first document that matches.
+   * Updates the first matching document.
    *
    * @param update Update operators, or a pipeline.
    * @throws {KvsError} `QUERY_…`, `UPDATE_…`, `VERSION_MISMATCH`.
+   *
+   * @example
+   * ```ts
+   * await people.updateOne({ name: "Ada" }, { $set: { born: 1815 } }, { upsert: true });
+   * ```
    */
   updateOne(filter: object, update: object, options?: UpdateOneOptions): Promise<UpdateResult<Id>>;
-  /** @throws {KvsError} as `updateOne`; `TXN_TOO_LARGE` if the changes exceed one commit and `atomic` is not `false`. */
+  /**
+   * Updates all matching documents atomically, unless `atomic` is `false`.
+   *
+   * @throws {KvsError} The errors of `updateOne`; `TXN_TOO_LARGE` if the changes exceed one commit
+   *   and `atomic` is not `false`.
+   *
+   * @example
+   * ```ts
+   * const { modifiedCount } = await people.updateMany({ born: 1906 }, { $inc: { born: 1 } });
+   * ```
+   */
   updateMany(
     filter: object,
     update: object,
     options?: UpdateManyOptions,
   ): Promise<UpdateResult<Id>>;
-  /** Replaces the first document that matches. It keeps its `_id`. */
+  /** Replaces the first matching document, keeping its `_id`. */
   replaceOne(
     filter: object,
     replacement: Written<T, Id>,
     options?: ReplaceOneOptions,
   ): Promise<UpdateResult<Id>>;
+  /**
+   * Removes the first matching document.
+   *
+   * @example
+   * ```ts
+   * const { deletedCount } = await people.deleteOne({ name: "Ada" });
+   * ```
+   */
   deleteOne(filter: object, options?: DeleteOneOptions): Promise<DeleteResult>;
-  /** @throws {KvsError} as `updateMany`. */
+  /**
+   * Removes all matching documents atomically, unless `atomic` is `false`. The filter `{}` matches
+   * every document.
+   *
+   * @throws {KvsError} The errors of `updateMany`.
+   *
+   * @example
+   * ```ts
+   * const { deletedCount } = await people.deleteMany({ born: { $lt: 1900 } });
+   * ```
+   */
   deleteMany(filter: object, options?: DeleteManyOptions): Promise<DeleteResult>;
-  /** As `updateOne`, and returns the document; `undefined` if there is none in the state that is asked for. */
+  /**
+   * Updates the first matching document, and returns it as it was before the update. Pass
+   * `returnDocument: "after"` to get the updated document instead.
+   *
+   * @returns The document, or `undefined` if it did not exist in the requested state.
+   *
+   * @example
+   * ```ts
+   * const update = { $set: { born: 1815 } };
+   * const ada = await people.findOneAndUpdate({ name: "Ada" }, update, { returnDocument: "after" });
+   * ```
+   */
   findOneAndUpdate(
     filter: object,
     update: object,
     options?: UpdateOneOptions & ReturnOptions,
   ): Promise<Stored<T, Id> | undefined>;
+  /**
+   * Replaces the first matching document, and returns it as it was before. Pass
+   * `returnDocument: "after"` to get the new document instead.
+   *
+   * @returns The document, or `undefined` if it did not exist in the requested state.
+   */
   findOneAndReplace(
     filter: object,
     replacement: Written<T, Id>,
     options?: ReplaceOneOptions & ReturnOptions,
   ): Promise<Stored<T, Id> | undefined>;
+  /** Removes the first matching document and returns it, or `undefined` if none matches. */
   findOneAndDelete(
     filter: object,
     options?: DeleteOneOptions & Omit<ReturnOptions, "returnDocument">,
   ): Promise<Stored<T, Id> | undefined>;
   /**
-   * Executes writes in their order, in one commit. Each sees those before it, and one that fails has no effect.
+   * Executes up to 100,000 writes in order, in one commit. Each write sees the earlier ones, and a
+   * failed write has no effect. For all or nothing, call it in a transaction.
    *
-   * @throws {BulkWriteError} if some have failed; the others are committed.
+   * @throws {BulkWriteError} If any write failed. The successful writes are still committed.
+   *
+   * @example
+   * ```ts
+   * const { insertedCount, modifiedCount } = await people.bulkWrite([
+   *   { insertOne: { document: { name: "Ada" } } },
+   *   { updateOne: { filter: { name: "Ada" }, update: { $set: { born: 1815 } } } },
+   * ]);
+   * ```
    */
   bulkWrite(
     operations: readonly BulkOperation<Written<T, Id>>[],
     options?: BulkOptions,
   ): Promise<BulkResult<Id>>;
   /**
-   * Creates an index, unless it exists, and waits until it is built. Writes go on meanwhile.
+   * Creates an index unless it exists, and waits until it is built. Writes continue meanwhile.
    *
-   * @returns Its name.
-   * @throws {KvsError} `INDEX_…`, `DUPLICATE_KEY`: there is no such index then. `CLUSTER_VERSION`. `BAD_OPTION` within a
-   *   transaction.
+   * @returns The name of the index.
+   * @throws {KvsError} `INDEX_…` or `DUPLICATE_KEY`, in which case the index is not created;
+   *   `CLUSTER_VERSION`; `BAD_OPTION` within a transaction.
+   *
+   * @example
+   * ```ts
+   * await people.createIndex({ email: 1 }, { unique: true });
+   * ```
    */
   createIndex(fields: IndexFields, options?: IndexOptions): Promise<string>;
-  /** Removes an index, or cancels its build. Returns whether there was one. */
+  /** Removes an index or cancels its build, and returns whether the index existed. */
   dropIndex(name: string): Promise<boolean>;
-  /** That of `_id`, then the others in the order of their creation. */
+  /** Lists the indexes: first the index on `_id`, and then the others in creation order. */
   indexes(options?: ReadOptions): Promise<IndexDescription[]>;
   /**
-   * Makes every later write keep a zod schema or a JSON Schema, and then reports the stored documents that break it. They stay as they are.
+   * Enforces a zod schema or a JSON Schema on later writes, and reports the stored documents that
+   * violate it. Those documents are not changed.
    *
-   * @throws {KvsError} `QUERY_BAD_OPERAND`, `QUERY_BAD_REGEX`, `QUERY_TOO_LARGE`, `CLUSTER_VERSION`, `COLLECTION_DECLARED`;
-   *   `BAD_OPTION`, also within a transaction.
+   * @throws {KvsError} `QUERY_BAD_OPERAND`, `QUERY_BAD_REGEX`, `QUERY_TOO_LARGE`,
+   *   `CLUSTER_VERSION`, `COLLECTION_DECLARED`; `BAD_OPTION` for a bad option, and within a
+   *   transaction.
+   *
+   * @example
+   * ```ts
+   * const { violations } = await people.setSchema({ required: ["name", "born"] });
+   * ```
    */
   setSchema(schema: JsonSchema, options?: ValidationOptions): Promise<SchemaReport<Id>>;
-  /** The schema as the database enforces it; `undefined` if there is none. */
+  /** Returns the stored schema as JSON Schema, or `undefined` if the collection has none. */
   schema(options?: ReadOptions): Promise<SchemaRules | undefined>;
   /**
-   * Reports the documents that break a schema, and changes nothing. It reads the collection in parts, each as it is then.
+   * Reports the documents that violate a schema, without changing anything. It reads the collection
+   * in batches, not from one snapshot.
    *
-   * @param schema Default: that of the collection.
-   * @throws {KvsError} as `setSchema`; `BAD_OPTION` if there is no schema to check.
+   * @param schema The schema to check. Default: the collection's stored schema.
+   * @throws {KvsError} The errors of `setSchema`; `BAD_OPTION` if there is no schema to check.
    */
   checkSchema(schema?: JsonSchema): Promise<SchemaReport<Id>>;
-  /** Removes the schema. Returns whether there was one. */
+  /** Removes the schema, and returns whether the collection had one. */
   dropSchema(): Promise<boolean>;
 }
 
 export interface DocumentReadOptions extends ReadOptions {
   /**
-   * Gives values that are stored again exactly as they are: a `bigint` for every long, a `Double` for a double that
-   * looks like an integer, a `Map` where an object would reorder names. Default: false.
+   * Preserves stored types, so that a value can be written back unchanged. It returns a `bigint`
+   * for every long, a `Double` for a whole double, and a `Map` where an object would reorder
+   * fields. Default: false.
    */
   readonly exact?: boolean | undefined;
 }
@@ -358,12 +533,15 @@ export type AggregateOptions = Omit<Aggregation, "pipeline" | "explain" | "makes
 export type FindOneOptions = Omit<FindQuery, "filter" | "limit"> & DocumentReadOptions;
 
 export interface DocumentCondition {
-  /** Only if the document's `_version` is this; 0: only if there is none. */
+  /**
+   * Throws `VERSION_MISMATCH` unless the document has this `_version`. 0 requires a missing
+   * document.
+   */
   readonly ifVersion?: number;
 }
 
 export interface UpdateOptions extends DocumentCondition {
-  /** Inserts the replacement if there is no document. Default: false. */
+  /** Inserts the document if it is missing. Default: false. */
   readonly upsert?: boolean;
 }
 

@@ -41,65 +41,86 @@ import {
 import type { Projected } from "../typed/typed-collection.ts";
 
 /**
- * The documents that a query finds, as of the moment of the first step. Use it once: as an async
- * iterable, or through one of the methods; a second use is `BAD_OPTION`.
+ * The results of a query. A cursor runs its query when you first use it, and reads a snapshot taken
+ * then. Use it once, with `for await` or one of its methods. A second use throws `BAD_OPTION`.
  *
- * On a server, a cursor fails with `CURSOR_EXPIRED` after 30 idle minutes, and with `CONNECTION_LOST` if its connection
- * breaks. Leaving the loop releases its resources.
+ * On a server, a cursor fails with `CURSOR_EXPIRED` after 30 idle minutes, and with
+ * `CONNECTION_LOST` if its connection breaks. Leaving the loop releases its resources.
  */
 export interface Cursor<T> extends AsyncIterable<T> {
+  /** Returns all documents in an array. */
   toArray(): Promise<T[]>;
+  /** Returns the first document, or `undefined` if none matches. */
   first(): Promise<T | undefined>;
   /**
-   * Gives the first `limit` results (default: 100) that follow `after`, and the token for the next page. Pages neither lose
-   * nor repeat an unchanged document. The database keeps nothing between them.
+   * Returns one page of results, and the token for the next page. `limit` sets the page size, which
+   * defaults to 100. To get the next page, run the query again with `after: next`.
+   *
+   * Paging neither skips nor repeats an unchanged document. The database keeps no state between
+   * pages.
+   *
+   * @throws {KvsError} `BAD_OPTION` for a token that is damaged or belongs to another collection,
+   *   sort or collation, and for `skip`, `$near` and a time series; `PROTOCOL_UNKNOWN_CODE` if the
+   *   server is too old for this call.
    *
    * @example
    * ```ts
    * const { documents, next } = await posts.find({ sort: { at: -1 }, limit: 20, after }).page();
    * ```
-   * @throws {KvsError} `BAD_OPTION` for a token that is damaged or belongs to another collection, sort or collation, and
-   *   for `skip`, `$near` and a time series; `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
    */
   page(): Promise<Page<T>>;
-  /** The number of results, after skip and limit. */
+  /** Counts the results, after `skip` and `limit`. */
   count(): Promise<number>;
   /**
-   * Runs the query, drops its results, and tells how they were found.
+   * Runs the query, discards its results, and returns its plan and the work that it did.
    *
-   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
+   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` if the server is too old for this call.
+   *
+   * @example
+   * ```ts
+   * const { plan, documentsExamined } = await people.find({ filter: { born: 1906 } }).explain();
+   * ```
    */
   explain(): Promise<Explanation>;
   /**
-   * Gives the matching documents of a capped collection in the order of their insertion, and then waits for new ones. It
-   * goes on after a failover. The loop ends when you leave it, or within a second after the signal is aborted.
+   * Yields the matching documents of a capped collection in insertion order, and then waits for new
+   * ones. It continues after a failover. The loop ends when you leave it, or within a second after
+   * the signal is aborted.
+   *
+   * @throws {KvsError} `HISTORY_LOST` if documents were evicted before the cursor reached them, or
+   *   if a forced promotion or a restore has lost documents that it has read;
+   *   `COLLECTION_NOT_FOUND`; `BAD_OPTION` for a collection that is not capped, for a sort, skip or
+   *   limit, and within a transaction.
    *
    * @example
    * ```ts
    * for await (const line of log.find({ filter: { level: "error" } }).tail()) console.log(line);
    * ```
-   * @throws {KvsError} `HISTORY_LOST` if documents were evicted before the cursor reached them, or if a forced promotion or a
-   *   restore has lost documents that it has read; `COLLECTION_NOT_FOUND`;
-   *   `BAD_OPTION` for a collection that is not capped, a sort, skip or limit, and within a transaction.
    */
   tail(options?: {
     readonly signal?: { readonly aborted: boolean };
   }): AsyncGenerator<T, void, undefined>;
   /**
-   * Gives the result of the query, and then a new one for each commit that changes it. Once the first result is there,
-   * it outlasts any loss of the connection or the leader; it then gives the missed commits as one. The loop ends when you
-   * leave it, when the signal is aborted, or when the database is closed.
+   * Yields the query's result, and then a new result for each commit that changes it. The loop ends
+   * when you leave it, when the signal is aborted, or when the database is closed.
+   *
+   * After its first result, the loop survives any loss of the connection or the leader. It then
+   * yields one result for all the commits that it missed.
+   *
+   * @throws {KvsError} The errors of `find`; `FORBIDDEN` once the permission to read is revoked;
+   *   `BAD_OPTION` within a transaction; `PROTOCOL_UNKNOWN_CODE` if the server is too old for this
+   *   call.
    *
    * @example
    * ```ts
-   * for await (const { documents } of scores.find({ sort: { points: -1 }, limit: 10 }).live()) draw(documents);
+   * const best = scores.find({ sort: { points: -1 }, limit: 10 });
+   * for await (const { documents } of best.live()) draw(documents);
    * ```
-   * @throws {KvsError} as `toArray`; `FORBIDDEN` once the right to read is revoked; `BAD_OPTION` within a transaction;
-   *   `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
    */
   live(options?: LiveOptions): AsyncGenerator<LiveResult<T>, void, undefined>;
   /**
-   * Sets `FindQuery.filter`. Like the methods that follow, it replaces what the query had, and comes before the cursor is used.
+   * Sets the query's filter. Like the other chained methods, it replaces the earlier setting, and
+   * must be called before you use the cursor.
    *
    * @example
    * ```ts
@@ -107,33 +128,38 @@ export interface Cursor<T> extends AsyncIterable<T> {
    * ```
    */
   filter(filter: object): this;
-  /** Sets `FindQuery.sort`. */
+  /** Sets the order of the results, as in `sort({ born: -1 })`. */
   sort(sort: Sort): this;
+  /** Sorts the results by one field, as in `sort("born", -1)`. */
   sort(field: string, direction: SortDirection): this;
-  /** Sets `FindQuery.skip`. */
+  /** Skips this many results. */
   skip(count: number): this;
-  /** Sets `FindQuery.limit`. */
+  /** Returns at most this many results. A limit of 0 means no limit. */
   limit(count: number): this;
-  /** Sets `FindQuery.projection`. The type of the results has what the projection leaves, or is the type argument. */
+  /** Selects the fields to return, and narrows the type of the results to match. */
   project<Found, const Given extends ProjectionSpec>(
     this: AsyncIterable<Found>,
     projection: Given,
   ): Cursor<Projected<Found, Given>>;
+  /** Selects the fields to return, and gives the results the type `Result`. */
   project<Result extends object>(projection: ProjectionSpec): Cursor<Result>;
-  /** Sets `FindQuery.collation`. */
+  /** Sets how the filter and the sort compare strings. */
   collation(collation: CollationOptions): this;
-  /** Sets `FindQuery.hint`. */
+  /** Selects the index to use, by its name or its fields. */
   hint(hint: Hint): this;
-  /** Sets `FindQuery.maxTimeMS`. */
+  /** Makes the query fail with `QUERY_TIME_LIMIT` after this many milliseconds of work. */
   maxTimeMS(maxTimeMS: number): this;
-  /** Sets `FindQuery.comment`. */
+  /** Names the query in the slow query log. */
   comment(comment: unknown): this;
 }
 
-/** What `Cursor.page` gives. */
+/** One page of results from `Cursor.page`. */
 export interface Page<T> {
   readonly documents: T[];
-  /** The `after` of the next page, which needs no escaping in a URL. `undefined` on the last page. */
+  /**
+   * The token to pass as `after` for the next page, or `undefined` on the last page. It needs no
+   * escaping in a URL.
+   */
   readonly next: string | undefined;
 }
 

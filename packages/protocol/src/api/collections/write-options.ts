@@ -23,16 +23,21 @@ import { protocolError } from "../../base/protocol-error.ts";
 import { noFilter } from "../../requests/query-document.ts";
 import { refuseUndefined } from "./update-input.ts";
 
-/** How the documents of a write are found. */
+/** The options of `find` that also apply to a write with a filter. */
 export type MatchOptions = Pick<FindQuery, "collation" | "hint" | "comment" | "maxTimeMS" | "let">;
 
 export interface BypassOptions {
-  /** Lets the documents break the schema and the validator. It needs the right to change those. Default: false. */
+  /**
+   * Skips the schema and the validator. It requires the permission to change them. Default: false.
+   */
   readonly bypassValidation?: boolean;
 }
 
 export interface DeleteOneOptions extends MatchOptions, Pick<FindQuery, "sort"> {
-  /** Only if the document that matches has this `_version`; 0: only if none matches. */
+  /**
+   * Throws `VERSION_MISMATCH` unless the matching document has this `_version`. 0 requires that no
+   * document matches.
+   */
   readonly ifVersion?: number;
 }
 
@@ -47,30 +52,37 @@ export interface UpdateOneOptions extends ReplaceOneOptions {
 }
 
 export interface DeleteManyOptions extends MatchOptions {
-  /** `false` allows several commits, for changes that are too large for one. Default: true. */
+  /**
+   * Whether all changes are one commit. Pass `false` for a write that is too large for that: it
+   * then commits in parts of 1,000 documents or 4 MiB. Default: true.
+   */
   readonly atomic?: boolean;
 }
 
 export interface UpdateManyOptions
   extends DeleteManyOptions, BypassOptions, Pick<UpdateOneOptions, "upsert" | "arrayFilters"> {}
 
-/** Of the methods that return the document that they write. */
+/** Options that shape the document returned by the `findOneAnd…` methods. */
 export interface ReturnOptions extends Pick<FindQuery, "projection"> {
-  /** Default: `before`. */
+  /** Whether to return the document as it was before or after the write. Default: `before`. */
   readonly returnDocument?: "before" | "after";
-  /** As in reads. */
+  /** Preserves stored types in the returned document, as `exact` does in reads. Default: false. */
   readonly exact?: boolean;
 }
 
 export interface UpdateResult<Id = string> {
+  /** The number of documents that matched the filter. */
   readonly matchedCount: number;
-  /** Documents that differ now. The others keep their `_version`. */
+  /** The number of documents that changed. An unchanged document keeps its `_version`. */
   readonly modifiedCount: number;
+  /** The number of documents that `upsert` inserted. */
   readonly upsertedCount: number;
+  /** The `_id` of the document that `upsert` inserted, or `undefined`. */
   readonly upsertedId: Id | undefined;
 }
 
 export interface DeleteResult {
+  /** The number of documents that were removed. */
   readonly deletedCount: number;
 }
 
@@ -86,14 +98,19 @@ export type BulkOperation<T> =
   | { readonly deleteMany: Filtered<DeleteManyOptions> };
 
 export interface BulkOptions extends BypassOptions {
-  /** Whether the first operation that fails ends the list. The operations that succeed are kept in either case. */
+  /**
+   * Stops at the first failed operation. The successful operations are committed either way.
+   * Default: true for `bulkWrite`. Without this option, `insertMany` stores all documents or none.
+   */
   readonly ordered?: boolean;
 }
 
 export interface BulkResult<Id = string> extends Omit<UpdateResult, "upsertedId">, DeleteResult {
+  /** The number of documents that `insertOne` operations stored. */
   readonly insertedCount: number;
-  /** By the place of the operation in the list. */
+  /** The ids of the inserted documents, by the index of their operation. */
   readonly insertedIds: Readonly<Record<number, Id>>;
+  /** The ids of the upserted documents, by the index of their operation. */
   readonly upsertedIds: Readonly<Record<number, Id>>;
 }
 

@@ -34,11 +34,15 @@ import {
  * reads do not see them. If one fails, the transaction is rolled back, and the commit throws that error.
  */
 export interface AtCommit {
+  /** Returns a collection's write methods, which run at the commit and return nothing. */
   collection<T extends object = object, Id = string>(
     name: string,
   ): WritesAtCommit<Collection<T, Id>>;
+  /** Stores a value under a key when the transaction commits. */
   put(key: Key, value: unknown, options?: PutOptions): void;
+  /** Removes a key when the transaction commits. */
   delete(key: Key, options?: VersionCondition): void;
+  /** Applies puts and deletes when the transaction commits. */
   batch(operations: readonly KeyOperation[]): void;
 }
 

@@ -28,62 +28,110 @@ import { ExecutorQueueWriter, type QueueWriter } from "../queues/queue.ts";
 import { RawView } from "../deprecated.ts";
 import type { ReadOptions } from "../../data/read-options.ts";
 
-/** A moment of a transaction to go back to with `rollbackTo`. */
+/** A point in a transaction that `rollbackTo` can return to. */
 export interface Savepoint {
   readonly transaction: string;
   readonly mark: number;
-  /** The calls of `atCommit` before it, if there were any. */
+  /** The number of `atCommit` calls before the savepoint, if there were any. */
   readonly atCommit?: number;
 }
 
 /**
- * Reads and writes that take effect at one moment, or not at all: the same calls as `kv` and collections have, within
- * the transaction. A write is visible to the transaction's own reads at once, and to others after `commit`.
+ * A group of reads and writes that take effect atomically. It offers the calls of `db.kv` and of
+ * collections. A write is visible to the transaction's own reads at once, and to others after
+ * `commit`. Until then, the transaction's own writes have version 0.
  *
- * A call that conflicts with another transaction throws a retryable error, `TXN_CONFLICT`, `TXN_DEADLOCK` or
- * `TXN_LOCK_TIMEOUT`, and the transaction is rolled back: begin it again, or let `transaction` do it. Versions of what
- * the transaction wrote itself are 0 until it is committed.
+ * A call that conflicts with another transaction throws a retryable error: `TXN_CONFLICT`,
+ * `TXN_DEADLOCK` or `TXN_LOCK_TIMEOUT`. The transaction is then rolled back. Begin a new one, or
+ * use `db.transaction`, which retries for you.
  */
 export interface Transaction extends AsyncDisposable, HasCollections, Pick<KeyValue, "scan"> {
+  /**
+   * Identifies the transaction in error messages. In `db.transaction`, the id can change until the
+   * first call has completed.
+   */
   readonly id: string;
-  /** The keys within the transaction, with the interface of `db.kv`: for code that takes either. */
+  /**
+   * Offers the transaction's key calls with the interface of `db.kv`, for code that accepts either.
+   * Its writes return version 0.
+   */
   readonly kv: KeyValue;
-  /** Writes that return nothing, and take no round trip of their own: they run when the transaction commits. */
+  /**
+   * Queues writes that run when the transaction commits. They return nothing, and need no round
+   * trip of their own.
+   *
+   * @example
+   * ```ts
+   * await db.transaction(async (tx) => {
+   *   const visits = (await tx.getForUpdate<number>("visits")) ?? 0;
+   *   tx.atCommit.put("visits", visits + 1);
+   * });
+   * ```
+   */
   readonly atCommit: AtCommit;
+  /** Returns a key's value, or `undefined` if the key is missing or expired. */
   get<V = DocumentValue>(key: Key): Promise<V | undefined>;
+  /**
+   * Returns a key's value with its version, or `undefined` if the key is missing or expired. The
+   * transaction's own writes have version 0.
+   */
   getEntry<V = DocumentValue>(key: Key): Promise<ValueEntry<V> | undefined>;
-  /** As `get`, and no other transaction writes the key before this transaction ends. */
+  /**
+   * Returns a key's value like `get`, and locks the key so that no other transaction writes it
+   * before this one ends. Use it for a value that you will change, to avoid retries.
+   */
   getForUpdate<V = DocumentValue>(key: Key): Promise<V | undefined>;
+  /** Stores a value under a key. It takes the options of `db.kv.put`, but returns nothing. */
   put(
     key: Key,
     value: unknown,
     options?: { readonly ttlMs?: number; readonly ifVersion?: number },
   ): Promise<void>;
+  /** Removes a key and returns whether it existed. It takes `ifVersion`, like `db.kv.delete`. */
   delete(key: Key, options?: { readonly ifVersion?: number }): Promise<boolean>;
+  /** Applies puts and deletes like `db.kv.batch`, but returns nothing. */
   batch(operations: readonly KeyOperation[]): Promise<void>;
-  /** Adds jobs that exist only if the transaction commits: docs/queues.md. */
+  /** Returns a queue whose new jobs exist only if the transaction commits. See docs/queues.md. */
   queue<Data = DocumentValue>(name: string): QueueWriter<Data>;
+  /**
+   * Marks the current point in the transaction, so that `rollbackTo` can undo later writes.
+   *
+   * @example
+   * ```ts
+   * const savepoint = await tx.savepoint();
+   * await tx.put("draft", 1);
+   * await tx.rollbackTo(savepoint);
+   * ```
+   */
   savepoint(): Promise<Savepoint>;
-  /** Undoes the writes since the savepoint; locks stay. */
+  /** Undoes the writes since the savepoint, but keeps their locks. */
   rollbackTo(savepoint: Savepoint): Promise<void>;
   /**
-   * @returns The version of everything it wrote.
-   * @throws {KvsError} `TXN_CONFLICT` (retryable): nothing happened. With the outcome `unknown`: read
-   *   before you repeat it.
+   * Makes all of the transaction's writes durable and visible at once.
+   *
+   * @returns The version of those writes.
+   * @throws {KvsError} `TXN_CONFLICT` (retryable), in which case nothing is written. If an error's
+   *   outcome is `unknown`, read before you retry.
    */
   commit(): Promise<{ readonly version: number }>;
   /**
-   * The first phase of a two-phase commit. Afterwards nothing can prevent the commit: the writes are durable, and the
-   * keys stay locked until any client calls `commitPrepared` or `rollbackPrepared`, even if this session or the server
-   * ends. The call always ends this transaction; if it fails, the transaction is rolled back.
+   * Performs the first phase of a two-phase commit. Afterwards, nothing can prevent the commit: the
+   * writes are durable, and the keys stay locked until any client calls `commitPrepared` or
+   * `rollbackPrepared`, even if this session or the server ends.
    *
-   * @param globalId 1 to 200 bytes, unique in the store: reusing an id is an error.
-   * @throws {KvsError} `BAD_OPTION`: it is still open. `TXN_PREPARED_EXISTS`, `TXN_VALUE_TOO_LARGE`,
-   *   `TXN_PREPARE_UNSUPPORTED`; `TXN_TOO_MANY_PREPARED`, and as `commit` (retryable). With the outcome
-   *   `unknown`: look for the id in `inDoubt`.
+   * The call ends this transaction. If it fails with any error but `BAD_OPTION`, the transaction is
+   * rolled back. If the error's outcome is `unknown`, look for the id in `db.inDoubt()`.
+   *
+   * @param globalId An id of 1 to 200 bytes that the store has not seen before.
+   * @throws {KvsError} `BAD_OPTION`, which leaves the transaction open; `TXN_PREPARED_EXISTS`,
+   *   `TXN_VALUE_TOO_LARGE`, `TXN_PREPARE_UNSUPPORTED`; `TXN_TOO_MANY_PREPARED` and the errors of
+   *   `commit` (retryable).
    */
   prepare(globalId: string, options?: PrepareOptions): Promise<void>;
-  /** Ends it without any effect. Leaving an `await using` block does the same. */
+  /**
+   * Ends the transaction and discards its writes. It is safe to call twice. Leaving an
+   * `await using` block does the same.
+   */
   rollback(): Promise<void>;
 }
 

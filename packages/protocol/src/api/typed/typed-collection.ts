@@ -499,26 +499,48 @@ export interface TypedCollection<
   D = Found<T, Id>,
   Change = Update<D>,
 > extends Omit<Collection<T, Id>, TypedMethod> {
+  /**
+   * Replaces the document with this `_id`, or applies update operators to it. Returns whether the
+   * document existed, or was inserted because of `upsert`.
+   */
   update(
     id: Id,
     replacement: Written<T, Id> | Change,
     options?: Parameters<Collection<T, Id>["update"]>[2],
   ): Promise<boolean>;
+  /**
+   * Returns a cursor over the matching documents. The query runs when you first use the cursor.
+   * Unlike the other methods, `find` takes its filter as `{ filter }`.
+   *
+   * @example
+   * ```ts
+   * const recent = await people.find({ filter: { born: { $gt: 1900 } }, limit: 10 }).toArray();
+   * ```
+   */
   find<const Given = Whole>(
     query?: Typed<FindQuery, D, Index> & Projecting<D, Given> & { readonly filter?: Filter<D> },
     options?: DocumentReadOptions,
   ): TypedCursor<Projected<D, Given>, D, Index>;
+  /**
+   * Returns the first matching document, or `undefined`. An explicit `undefined` filter is refused.
+   */
   findOne<const Given = Whole>(
     filter?: Filter<D>,
     options?: Typed<Omit<FindQuery, "limit">, D, Index> &
       Projecting<D, Given> &
       DocumentReadOptions,
   ): Promise<Projected<D, Given> | undefined>;
+  /** Counts the matching documents, or all documents if you omit the filter. */
   count(filter?: Filter<D>, options?: ReadOptions): Promise<number>;
+  /** Counts the matching documents like `count`, but also takes the options of `find`. */
   countDocuments(
     filter?: Filter<D>,
     options?: Typed<FindQuery, D, Index> & ReadOptions,
   ): Promise<number>;
+  /**
+   * Returns the distinct values of a field in the matching documents, in ascending order. Each
+   * element of an array counts as a value.
+   */
   distinct<At extends Path<D>>(
     field: At,
     filter?: Filter<D>,
@@ -528,53 +550,86 @@ export interface TypedCollection<
     textOrVector: string | readonly number[] | Float32Array,
     options?: Searching<D, Given> & Counting<Facet, Total>,
   ): Promise<SearchResult<Projected<D, Given>, ValuesAt<D, Facet>, Total>>;
+  /**
+   * Finds documents by `text`, by `vector` or by both, with all arguments in one object. If you
+   * pass both, the two rankings are merged.
+   */
   search<const Given = Whole, Facet extends Path<D> = never, Total extends boolean = false>(
     query: Searching<D, Given> & Counting<Facet, Total> & { readonly text?: string },
   ): Promise<SearchResult<Projected<D, Given>, ValuesAt<D, Facet>, Total>>;
+  /** Suggests completions for the last word that a user is typing. */
   complete(
     text: string,
     options?: Omit<CompleteOptions, keyof Searched<D>> & Searched<D> & ReadOptions,
   ): Promise<Completion[]>;
+  /** Returns a feed of the commits that change the collection. See docs/changes.md. */
   watch(filter?: Filter<D>, options?: WatchOptions): ChangeFeed<DocumentChange<T, Id>>;
+  /**
+   * Updates the first matching document.
+   *
+   * @example
+   * ```ts
+   * await people.updateOne({ name: "Ada" }, { $set: { born: 1815 } });
+   * ```
+   */
   updateOne(
     filter: Filter<D>,
     update: Change,
     options?: Typed<UpdateOneOptions, D, Index>,
   ): Promise<UpdateResult<Id>>;
+  /** Updates all matching documents atomically, unless `atomic` is `false`. */
   updateMany(
     filter: Filter<D>,
     update: Change,
     options?: Typed<UpdateManyOptions, D, Index>,
   ): Promise<UpdateResult<Id>>;
+  /** Replaces the first matching document, keeping its `_id`. */
   replaceOne(
     filter: Filter<D>,
     replacement: Written<T, Id>,
     options?: Typed<ReplaceOneOptions, D, Index>,
   ): Promise<UpdateResult<Id>>;
+  /** Removes the first matching document. */
   deleteOne(filter: Filter<D>, options?: Typed<DeleteOneOptions, D, Index>): Promise<DeleteResult>;
+  /** Removes all matching documents atomically, unless `atomic` is `false`. */
   deleteMany(
     filter: Filter<D>,
     options?: Typed<DeleteManyOptions, D, Index>,
   ): Promise<DeleteResult>;
+  /**
+   * Updates the first matching document, and returns it as it was before, or `undefined`. Pass
+   * `returnDocument: "after"` to get the updated document instead.
+   */
   findOneAndUpdate<const Given = Whole>(
     filter: Filter<D>,
     update: Change,
     options?: Typed<UpdateOneOptions & ReturnOptions, D, Index> & Projecting<D, Given>,
   ): Promise<Projected<D, Given> | undefined>;
+  /**
+   * Replaces the first matching document, and returns it as it was before, or `undefined`. Pass
+   * `returnDocument: "after"` to get the new document instead.
+   */
   findOneAndReplace<const Given = Whole>(
     filter: Filter<D>,
     replacement: Written<T, Id>,
     options?: Typed<ReplaceOneOptions & ReturnOptions, D, Index> & Projecting<D, Given>,
   ): Promise<Projected<D, Given> | undefined>;
+  /** Removes the first matching document and returns it, or `undefined` if none matches. */
   findOneAndDelete<const Given = Whole>(
     filter: Filter<D>,
     options?: Typed<DeleteOneOptions & Omit<ReturnOptions, "returnDocument">, D, Index> &
       Projecting<D, Given>,
   ): Promise<Projected<D, Given> | undefined>;
+  /**
+   * Executes up to 100,000 writes in order, in one commit. A failed write has no effect.
+   *
+   * @throws {BulkWriteError} If any write failed. The successful writes are still committed.
+   */
   bulkWrite(
     operations: readonly TypedOperation<Written<T, Id>, D, Index, Change>[],
     options?: BulkOptions,
   ): Promise<BulkResult<Id>>;
+  /** Creates an index unless it exists, waits until it is built, and returns its name. */
   createIndex(fields: IndexKey<D>, options?: IndexOptions): Promise<string>;
 }
 
@@ -626,10 +681,16 @@ type ValuesAt<D, At extends Path<D>> = {
 /** The method `collection` of databases and transactions. */
 export interface HasCollections {
   /**
-   * The collection of this name, made by its first write. The type of its documents follows from the zod schema.
+   * Returns a handle for a collection, which the first write creates. The zod schema provides the
+   * type of the documents, and the compiler checks filters and updates against that type.
    *
-   * @param name 1 to 255 bytes, without `$` and control characters.
+   * @param name 1 to 255 bytes, without `$` or control characters.
    * @throws {KvsError} `QUERY_BAD_NAME`, `BAD_OPTION`.
+   *
+   * @example
+   * ```ts
+   * const people = db.collection("people", { schema: z.object({ name: z.string() }) });
+   * ```
    */
   collection<
     T extends object,
@@ -643,7 +704,13 @@ export interface HasCollections {
       readonly indexes?: Indexes & NoInfer<WithKnownPaths<Indexes, Found<T, IdOf<T>>>>;
     },
   ): Checked<T, IdOf<T>, IndexName<Indexes[number]>>;
-  /** The same for a type argument. */
+  /**
+   * Returns a handle for a collection, which the first write creates. With `strictTypes`, the
+   * compiler checks filters and updates against `T`.
+   *
+   * @param name 1 to 255 bytes, without `$` or control characters.
+   * @throws {KvsError} `QUERY_BAD_NAME`, `BAD_OPTION`.
+   */
   collection<T extends object, Id = IdOf<T>>(
     name: string,
     options: Omit<CollectionOptions<T, Id>, "indexes"> & {
@@ -651,12 +718,27 @@ export interface HasCollections {
       readonly indexes?: readonly IndexOf<Found<T, Id>>[];
     },
   ): Checked<T, Id, string>;
-  /** Filters and updates are any objects. */
+  /**
+   * Returns a handle for a collection, which the first write creates. `T` is the type of the
+   * documents, and `Id` the type of their `_id`. Filters and updates may be any objects.
+   *
+   * @param name 1 to 255 bytes, without `$` or control characters.
+   * @throws {KvsError} `QUERY_BAD_NAME`, `BAD_OPTION`.
+   *
+   * @example
+   * ```ts
+   * const people = db.collection<{ name: string; born?: number }>("people");
+   * await people.insert({ name: "Ada" });
+   * ```
+   */
   collection<T extends object, Id = string>(
     name: string,
     options?: LooseOptions<T, Id>,
   ): Collection<T, Id>;
-  /** Takes no call that the others refuse. It is there for the compiler's messages. */
+  /**
+   * Returns a handle for a collection. This overload accepts no call that the others refuse, and
+   * exists only to improve the compiler's error messages.
+   */
   collection<T extends object, Id = string, Schema = unknown, const Indexes = unknown>(
     name: string,
     options?: LastOptions<T, Id, Schema, Indexes>,

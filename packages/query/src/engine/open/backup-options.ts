@@ -14,35 +14,47 @@ import {
 export interface OpenBackupOptions {
   /** Backs the folder up continuously, to a folder, `s3://bucket/prefix` or `azblob://container/prefix`. Default: no backup. */
   readonly backupTo?: string | undefined;
-  /** How it does so. It has no effect without `backupTo`. */
+  /** The settings of the continuous backup. They have no effect without `backupTo`. */
   readonly backup?: BackupOptions | undefined;
 }
 
 export interface BackupOptions {
-  /** How often the log is uploaded, up to `"1h"`. A longer time makes fewer requests, and a longer lag. Default: `"750ms"`. */
+  /**
+   * How often the log is uploaded, up to `"1h"`. A longer interval makes fewer requests, but
+   * increases the lag. Default: `"750ms"`.
+   */
   readonly uploadInterval?: string | undefined;
   /** When full backups are taken: an interval such as `"6h"`, or cron in UTC such as `"30 2 * * *"`. Default: `"1d"`. */
   readonly schedule?: string | undefined;
-  /** Every moment of this time before now can be restored. Default: `"7d"`. */
+  /** How far back you can restore. Default: `"7d"`. */
   readonly keepFor?: string | undefined;
-  /** When the newest backup is restored and compared with the data, as `schedule`. Default: never. */
+  /**
+   * When to restore the newest backup as a test and compare it with the data. It has the format of
+   * `schedule`. Default: never.
+   */
   readonly verifySchedule?: string | undefined;
-  /** The folder for those restores. Default: the database's. */
+  /** The folder for the test restores of `verifySchedule`. Default: the database's folder. */
   readonly scratchDir?: string | undefined;
   /** Encrypts the backups. Default: the provider of `encryption`, if there is one. */
   readonly keyProvider?: KeyProvider | undefined;
-  /** The most log that is kept while the target is down. More makes a gap in the restore window. Default: 1 GiB. */
+  /**
+   * How much log to keep while the target is down. Exceeding it leaves a gap, which is a period
+   * that cannot be restored. Default: 1 GiB.
+   */
   readonly holdBytes?: number | undefined;
-  /** The timeline of a database that is gone, or of this one before it was moved, whose target this one takes over. */
+  /**
+   * Lets a restored or moved database reuse its old target. Pass the timeline from the
+   * `ARCHIVE_TARGET_IN_USE` error.
+   */
   readonly takeOver?: number | undefined;
   /** Receives each new failure and each gap. Default: `process.emitWarning`. */
   readonly onError?: ((error: KvsError) => void) | undefined;
 }
 
-/** What `open` returns. */
+/** A database that runs in this process, as `open` returns it. */
 export interface EmbeddedDatabase extends Database {
   /**
-   * Absent unless the folder is open with `backupTo`.
+   * Controls the continuous backup. It is `undefined` unless the folder is open with `backupTo`.
    *
    * @example
    * ```ts
@@ -55,15 +67,21 @@ export interface EmbeddedDatabase extends Database {
 }
 
 export interface ContinuousBackup {
+  /** Returns the backup's state, its lag and its last error. */
   status(): BackupStatus;
   /**
-   * Waits until every write so far can be restored from the target. That includes a full backup if the target is new, or has
-   * lost an object. After frequent calls, or with a long log, it looks only for the end of the log, at most every 30 seconds.
+   * Waits until every write so far can be restored from the target. If the target is new or has
+   * lost an object, this includes waiting for a full backup. After frequent calls, or with a long
+   * log, it checks only the end of the log, at most every 30 seconds.
    *
-   * @throws {KvsError} The first failure that it meets. The backup goes on trying.
+   * @throws {KvsError} The first failure that occurs. The backup itself keeps retrying.
    */
   flush(): Promise<void>;
-  /** Takes a full backup now, and waits until it is complete. @throws {KvsError} as `flush`. */
+  /**
+   * Takes a full backup now, and waits until it is complete.
+   *
+   * @throws {KvsError} The errors of `flush`.
+   */
   take(): Promise<TakenBackup>;
 }
 

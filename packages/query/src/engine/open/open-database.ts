@@ -38,11 +38,17 @@ export interface OpenOptions
   extends
     Omit<StoreOptions, "path" | "commitStream" | "historyMs" | "temporaryPath">,
     OpenBackupOptions {
-  /** Which database of the store. Default: `default`. */
+  /** The name of the database within the folder. Default: `default`. */
   readonly database?: string;
-  /** Whether other processes and threads may have the folder open at the same time. All of them must say so. Default: false. */
+  /**
+   * Lets several processes and threads have the folder open at once. All of them must set it.
+   * Default: false.
+   */
   readonly shared?: boolean | undefined;
-  /** How long `at` can read the past: milliseconds, or a time such as `"1h"`. At most a year. Default: 0, which is off. */
+  /**
+   * How far back `db.at` can read: milliseconds, or a time such as `"1h"`, up to a year. Default:
+   * 0, which is off.
+   */
   readonly history?: number | string;
   /** The fast paths to turn off while hunting a fault, by their names in docs/shortcuts.md, or `["all"]`. Default: none. */
   readonly shortcutsOff?: readonly string[] | undefined;
