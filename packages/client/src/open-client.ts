@@ -16,17 +16,19 @@ export interface OpenClient {
   readonly newDispatcher: () => Dispatcher;
 }
 
-/** The calls about the login of a connected database. */
+/** The calls that inspect and change a connected database's login. */
 export interface LoginCalls {
-  /** Who the server takes this client for, as of its newest connection. */
+  /** Returns the identity that the server gave this client on its newest connection. */
   whoami(): Identity;
   /**
-   * Ends the present login at once, and logs in with what the `jwt` function returns now. Call it when
-   * the user signs in, signs out or changes: docs/browser.md. Live queries start again for the new user.
-   * Unanswered calls, cursors, change feeds and transactions fail with `LOGIN_CHANGED`.
+   * Ends the current login at once, and logs in with what the `jwt` function returns now. Call it
+   * when the user signs in, signs out or changes. See docs/browser.md.
    *
-   * @throws {KvsError} `BAD_OPTION` if `jwt` is no function; as `connect` if the new login fails. The
-   *   client then keeps trying, and never returns to the earlier login.
+   * Live queries restart for the new user. Pending calls, cursors, change feeds and transactions
+   * fail with `LOGIN_CHANGED`.
+   *
+   * @throws {KvsError} `BAD_OPTION` if `jwt` is not a function; the errors of `connect` if the new
+   *   login fails. The client then keeps retrying, and never returns to the earlier login.
    */
   reauthenticate(): Promise<void>;
 }

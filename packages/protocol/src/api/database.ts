@@ -328,7 +328,7 @@ export interface Database extends AsyncDisposable, HasCollections {
    * ```
    */
   verify(options?: VerifyOptions): Promise<VerifyReport>;
-  /** Returns statistics about the store that holds this database. See docs/admin-api.md. */
+  /** Returns statistics about the database and its store. See docs/admin-api.md. */
   stats(): Promise<DatabaseStats>;
   /** Returns the calls that copy the whole store, including its other databases. */
   backup(): Backups;

@@ -4,29 +4,56 @@ import { badArgument, describeGiven } from "../base/arguments.ts";
 import { FOUND_LIMITS } from "./encoded.ts";
 import { givenMembers } from "./query-spelling.ts";
 
-/** Which documents of a collection a ruled caller may use. Filters may name `"$$user.NAME"`, `"$$NOW"`, and the lookups as `"$$NAME"`. */
+/**
+ * The rules that decide which documents of a collection a ruled caller may read and write. Their
+ * filters may refer to claims as `"$$user.NAME"`, to lookups as `"$$NAME"`, and to `"$$NOW"`.
+ */
 export interface DocumentRules {
+  /** Defines named lookups, whose values the filters can use as `"$$NAME"`. */
   readonly let?: Readonly<Record<string, RuleLookup>>;
-  /** Other documents are absent for the caller. `{}` shows all. Default: none is shown. */
+  /**
+   * A filter that selects the documents that the caller can see. Other documents appear not to
+   * exist. `{}` shows all. Default: no document.
+   */
   readonly read?: object | false;
-  /** It must hold before and after each write. Default: none is written. */
+  /**
+   * A filter that a document must match both before and after a write. Default: no document may be
+   * written.
+   */
   readonly write?: object | false;
-  /** A new document must match it. `false` refuses every insert. Default: `write`. */
+  /**
+   * A filter that a new document must match, or `false` to refuse all inserts. Default: `write`.
+   */
   readonly insert?: object | false;
-  /** A document must match it before and after an update. `false` refuses every update. Default: `write`. */
+  /**
+   * A filter that a document must match before and after an update, or `false` to refuse all
+   * updates. Default: `write`.
+   */
   readonly update?: object | false;
-  /** A document must match it to be deleted. `false` refuses every delete. Default: `write`. */
+  /**
+   * A filter that a document must match to be deleted, or `false` to refuse all deletes. Default:
+   * `write`.
+   */
   readonly delete?: object | false;
-  /** The paths that no update changes. */
+  /** The paths that an update may not change. */
   readonly fixed?: readonly string[];
-  /** Whether the caller may use `at` and `watch`, which also show what was deleted before it was admitted. Default: false. */
+  /**
+   * Allows `at` and `watch`, which can also show documents that were deleted before the caller got
+   * access. Default: false.
+   */
   readonly past?: boolean;
 }
 
-/** The values of a field in the matching documents of a collection, whatever the rules of that collection say. */
+/**
+ * A lookup, which collects the values of a field from the matching documents of a collection. The
+ * rules of that collection do not apply to it.
+ */
 export interface RuleLookup {
+  /** The collection to read. */
   readonly from: string;
+  /** The filter that selects the documents. */
   readonly match: object;
+  /** The field whose values are collected. */
   readonly field: string;
 }
 
@@ -39,18 +66,29 @@ export interface RulesAdvice {
     readonly collection: string;
     readonly key: Readonly<Record<string, 1 | -1>>;
   }[];
+  /** Warnings about what the rules may allow by mistake. */
   readonly warnings: readonly string[];
 }
 
 /** What the rules of a collection say about one document and one caller. */
 export interface RulesExplanation {
+  /** Whether the document exists. */
   readonly exists: boolean;
+  /** Whether the caller may read the document. */
   readonly read: RuleVerdict;
-  /** Whether the caller may update or delete the document. An update must also leave it within the rule. */
+  /**
+   * Whether the caller may update or delete the document. An updated document must also still match
+   * the rule.
+   */
   readonly write: RuleVerdict;
-  /** Whether the caller may insert a document like this one. The three verdicts are present if the rules have `insert`, `update` or `delete`. */
+  /**
+   * Whether the caller may insert a document like this one. The verdicts `insert`, `update` and
+   * `delete` are present if any of these operations has its own rule.
+   */
   readonly insert?: RuleVerdict;
+  /** Whether the caller may update the document. */
   readonly update?: RuleVerdict;
+  /** Whether the caller may delete the document. */
   readonly delete?: RuleVerdict;
   /** Each claim and lookup that the rules name. A missing one has the value `null`. */
   readonly variables: readonly { readonly name: string; readonly value: unknown }[];
@@ -58,7 +96,7 @@ export interface RulesExplanation {
 
 export interface RuleVerdict {
   readonly isAllowed: boolean;
-  /** Why not. It names the first clause that fails. */
+  /** Why access is denied. It names the first clause that fails. */
   readonly reason?: string;
 }
 

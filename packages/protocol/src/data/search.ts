@@ -1,9 +1,15 @@
 /** What `collection.search` and `collection.complete` take and give: docs/search.md and docs/vectors.md. */
 import type { FindQuery } from "./query-spelling.ts";
 
-/** A search by words, by a vector, or by both. With both, the two rankings are joined by reciprocal rank fusion. */
+/**
+ * A search by words, by a vector, or by both. With both, the two rankings are merged by reciprocal
+ * rank fusion.
+ */
 export interface SearchQuery extends SearchOptions {
-  /** What a user has typed. A blank text is no condition, so the search gives what its vector or its filter finds. */
+  /**
+   * The words that a user has typed. A blank string is ignored, so that only the vector and the
+   * filter apply.
+   */
   readonly text?: string;
 }
 
@@ -11,87 +17,121 @@ export interface SearchOptions extends Pick<
   FindQuery,
   "projection" | "collation" | "maxTimeMS" | "comment"
 > {
-  /** An embedding. The search matches the `nearest` documents to it. */
+  /** An embedding to search for. The `nearest` documents to it count as matches. */
   readonly vector?: readonly number[] | Float32Array;
-  /** A filter as `find` takes it, on any fields. It never costs results, and `total` and `facets` respect it. */
+  /**
+   * Restricts the matches with a filter on any fields, as in `find`. It applies before `limit`, and
+   * also to `total` and `facets`.
+   */
   readonly filter?: object;
-  /** How many hits to give, from 0 to 10,000. Default: 10. */
+  /**
+   * The maximum number of hits, from 0 to 10,000. A limit of 0 returns only counts. Default: 10.
+   */
   readonly limit?: number;
-  /** How many hits to leave out before them. Default: 0. */
+  /** Skips this many hits. Default: 0. */
   readonly skip?: number;
-  /** Orders the matches by fields, and those with equal fields by their scores. Default: the best score first. */
+  /** Sorts all matches by fields. The score breaks ties. Default: the best score first. */
   readonly sort?: FindQuery["sort"];
   /** Counts all matches. Default: false, because the best hits are found without visiting every match. */
   readonly total?: boolean;
   /** Counts all matches by the values of these fields: `["genre"]`, or `{ year: { boundaries: [1900, 2000, 2100] } }`. */
   readonly facets?: readonly string[] | Readonly<Record<string, FacetOptions>>;
-  /** Gives each hit the passages in which the words stand: those of all searched fields, or of the named ones. Default: false. */
+  /**
+   * Adds the matching passages to each hit: from all searched fields, or only from the named ones.
+   * Default: false.
+   */
   readonly highlight?: boolean | string | readonly string[];
-  /** The fields in which the words are sought. Default: all text fields of the index, with their weights. */
+  /** The fields to search. Default: all text fields of the index, with their weights. */
   readonly fields?: string | readonly string[];
   /**
-   * `simple` knows `"phrases"`, `-excluded` words, `OR` and `prefixes*`, and takes any text without an error. `lucene` is
-   * Lucene's query syntax. Default: `simple`.
+   * The query syntax. `simple` supports `"phrases"`, `-excluded` words, `OR` and `prefixes*`, and
+   * accepts any string without an error. `lucene` is Lucene's query syntax. Default: `simple`.
    */
   readonly syntax?: "simple" | "lucene";
-  /** Whether a document needs all words, or any of them. Default: `all`; `any` with a vector or in Lucene's syntax. */
+  /**
+   * Whether a document must contain all the words, or any of them. Default: `all`, but `any` with a
+   * vector or in Lucene's syntax.
+   */
   readonly match?: "all" | "any";
-  /** Also finds words with one or two typing errors. Only the simple syntax takes it. Default: false. */
+  /** Also finds words with one or two typos. Only for the simple syntax. Default: false. */
   readonly fuzzy?: boolean;
-  /** Takes the last word as a prefix, for a search while the user types. Only the simple syntax takes it. Default: false. */
+  /**
+   * Treats the last word as a prefix, to search while the user types. Only for the simple syntax.
+   * Default: false.
+   */
   readonly prefix?: boolean;
-  /** The search index, or the vector index of a search without `text`. Default: the one named `default`, or the only one. */
+  /**
+   * The name of the search index, or of the vector index in a search without `text`. Default: the
+   * index named `default`, or the only one.
+   */
   readonly index?: string;
-  /** The vector index. Default: as for `index`. */
+  /** The name of the vector index. Default: chosen as for `index`. */
   readonly vectorIndex?: string;
-  /** The field that holds the vectors. Default: the only one of the index. */
+  /** The field that holds the vectors. Default: the index's only vector field. */
   readonly vectorField?: string;
   /**
-   * How many documents match the vector, and how many of each ranking are joined. Default: 100. It grows to `limit`, but not with
-   * `skip`. A search by a vector alone that sorts or counts has no further hits.
+   * How many nearest documents count as matches, and how many hits of each ranking are merged. A
+   * vector-only search that sorts or counts stops after these. Default: 100. It is raised to
+   * `limit` if that is greater, but `skip` does not affect it.
    */
   readonly nearest?: number;
   /** Compares the vector with every document, so the result is not approximate. Default: false. */
   readonly exhaustive?: boolean;
-  /** How much each ranking counts in a search by both. Default: 1 each. */
+  /** How much each ranking counts when you search by both text and vector. Default: 1 each. */
   readonly weights?: { readonly text?: number; readonly vector?: number };
 }
 
 /** The most frequent values of a field, or ranges of its numbers or dates. */
 export interface FacetOptions {
-  /** How many values to give, at most 1,000. Default: 10. */
+  /** The maximum number of values to return, up to 1,000. Default: 10. */
   readonly limit?: number;
-  /** In ascending order. Each range includes its lower boundary, which is its `value`, and excludes the next one. */
+  /**
+   * Counts by ranges with these boundaries, in ascending order. Each range includes its lower
+   * boundary, which is its `value`, and excludes the next one.
+   */
   readonly boundaries?: readonly number[] | readonly Date[];
 }
 
 /**
- * Hits, total and facets are of one snapshot.
+ * The result of a search. Its hits, total and facets all come from one snapshot.
  *
- * @typeParam Values For each facet, the type of its values.
- * @typeParam Total The option `total`.
+ * @typeParam Values The type of each facet's values.
+ * @typeParam Total The value of the option `total`.
  */
 export interface SearchResult<
   D,
   Values = Record<string, unknown>,
   Total extends boolean = boolean,
 > {
+  /** The matching documents with their scores. Without `sort`, the best match is first. */
   readonly hits: SearchHit<D>[];
   /** The number of all matches, if the option `total` asks for it. */
   readonly total: Total extends true ? number : undefined;
-  /** For each field of the option `facets`: the most frequent value first, or the ranges in their order. */
+  /**
+   * The counts for each field in the option `facets`. Values are listed most frequent first, and
+   * ranges in ascending order.
+   */
   readonly facets: { readonly [Path in keyof Values]: FacetBucket<Values[Path]>[] };
 }
 
 export interface SearchHit<D> {
   readonly document: D;
-  /** Higher is better. It is BM25 for words, from 0 to 1 for a vector, and the sum of reciprocal ranks for both. */
+  /**
+   * How well the document matches. Higher is better. The score is BM25 for words, from 0 to 1 for a
+   * vector, and the sum of reciprocal ranks for both.
+   */
   readonly score: number;
-  /** Empty without the option `highlight`, and for a hit that only the vector has found. */
+  /**
+   * The matching passages. The list is empty without the option `highlight`, and for a hit that
+   * only the vector matched.
+   */
   readonly highlights: SearchHighlight[];
 }
 
-/** A passage of a field, cut into the words that were found and the text between them. It is plain text, not HTML. */
+/**
+ * A passage from a field, split into the matched words and the text between them. It is plain text,
+ * not HTML.
+ */
 export interface SearchHighlight {
   readonly path: string;
   readonly score: number;
@@ -100,7 +140,7 @@ export interface SearchHighlight {
 
 export interface FacetBucket<V = unknown> {
   readonly value: V;
-  /** The matches that have this value, or a value in this range. */
+  /** The number of matches that have this value, or a value in this range. */
   readonly count: number;
 }
 
@@ -108,21 +148,26 @@ export interface CompleteOptions extends Pick<
   SearchOptions,
   "filter" | "fields" | "index" | "collation" | "maxTimeMS" | "comment"
 > {
-  /** How many completions to give, at most 100. Default: 10. */
+  /** The maximum number of completions, up to 100. Default: 10. */
   readonly limit?: number;
-  /** Gives whole texts of the fields, such as titles, in place of the typed text with its last word completed. Default: false. */
+  /**
+   * Returns whole field values, such as titles, instead of the typed text with its last word
+   * completed. Default: false.
+   */
   readonly whole?: boolean;
 }
 
 export interface Completion {
   readonly text: string;
-  /** How many of the best matches have it. */
+  /** How many of the best matches contain this completion. */
   readonly count: number;
 }
 
 /** The options of a search with the names of its facets and its `total` as types, for `SearchResult`. */
 export type Counting<Facet extends string, Total extends boolean> = {
+  /** Counts all matches by the values of these fields. */
   readonly facets?: readonly Facet[] | { readonly [Path in Facet]: FacetOptions };
+  /** Counts all matches. Default: false. */
   readonly total?: Total;
 };
 

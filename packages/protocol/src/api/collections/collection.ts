@@ -430,8 +430,7 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
    *
    * @example
    * ```ts
-   * const update = { $set: { born: 1815 } };
-   * const ada = await people.findOneAndUpdate({ name: "Ada" }, update, { returnDocument: "after" });
+   * const ada = await people.findOneAndUpdate({ name: "Ada" }, { $set: { born: 1815 } });
    * ```
    */
   findOneAndUpdate(

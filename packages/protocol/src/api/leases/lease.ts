@@ -50,27 +50,44 @@ import { DEADLINE_MS_DEFAULT } from "../transactions/run-transaction.ts";
 import type { Transaction } from "../transactions/transaction.ts";
 import { UuidSource } from "../collections/uuid.ts";
 
-/** A name that one holder has at a time: docs/leases.md. It renews itself until it is released or lost. */
+/**
+ * A named lock that has one holder at a time. It renews itself until it is released or lost. See
+ * docs/leases.md.
+ */
 export interface Lease<Tx = Transaction> extends AsyncDisposable {
+  /** The name of the lease. */
   readonly name: string;
-  /** Greater than that of every earlier holder. Another system can refuse a stale holder by it. */
+  /**
+   * A fencing token, which is greater than that of every earlier holder. Another system can use it
+   * to refuse a stale holder.
+   */
   readonly token: number;
-  /** Fires with `LEASE_LOST` when the lease is lost or released. */
+  /** Aborts with `LEASE_LOST` when the lease is lost or released. */
   readonly signal: PlatformSignal;
   /**
-   * As `Database.transaction`, but it commits only if nobody has taken the lease over.
+   * Runs `body` in a transaction like `db.transaction`, but commits only if nobody has taken the
+   * lease over.
    *
-   * @throws {KvsError} `LEASE_LOST`: nothing was written.
+   * @throws {KvsError} `LEASE_LOST`, in which case nothing is written.
    */
   transaction<R>(body: (tx: Tx) => Promise<R>, options?: RetryOptions): Promise<R>;
-  /** Gives the lease up. If the database cannot be reached, this resolves too, and the lease expires. */
+  /**
+   * Releases the lease. If the database cannot be reached, the call still resolves, and the lease
+   * expires.
+   */
   release(): Promise<void>;
 }
 
 export interface LeaseOptions {
-  /** The longest outage that the lease survives, 100 to 86,400,000. A dead holder keeps it 1.5 times as long. Default: 10,000. */
+  /**
+   * The longest outage that the lease survives, from 100 to 86,400,000 milliseconds. If the holder
+   * dies, another can take over after 1.5 times this long. Default: 10,000.
+   */
   readonly ttlMs?: number | undefined;
-  /** Ends the wait with the signal's reason. It has no effect on a lease that is held. */
+  /**
+   * Ends the wait when it is aborted, and makes the call throw the signal's reason. It has no
+   * effect once the lease is acquired.
+   */
   readonly signal?: CancelSignal | undefined;
 }
 

@@ -6,26 +6,31 @@ import { type LiveEntry, changesBetween } from "./live-changes.ts";
 import { type GroupedSource, LiveGroup, isSameConsistency } from "./live-group.ts";
 import { LIVE_OPTIONS, type LiveOptions, type LiveReaders, type LiveResult } from "./live-query.ts";
 
-/** What `find` returns, under names of your choice. */
+/** The cursors for `db.live`, under names of your choice. */
 export type LiveCursors<Documents> = {
   readonly [Name in keyof Documents]: { live(): AsyncIterable<LiveResult<Documents[Name]>> };
 };
 
-/** The result of each query of a group. All have the same `version`, and one that has not changed has no `changes`. */
+/**
+ * The result of each query in `db.live`. All results have the same `version`. A result that has not
+ * changed has no `changes`.
+ */
 export type LiveResults<Documents> = {
   readonly [Name in keyof Documents]: LiveResult<Documents[Name]>;
 };
 
-/** Live queries that advance together. */
+/** Yields the results of several live queries, all at one version. */
 export interface LiveLoop<Documents> extends AsyncIterable<LiveResults<Documents>> {
+  /** Waits for the next results. */
   next(): Promise<IteratorResult<LiveResults<Documents>, undefined>>;
-  /** Ends the loop, also while it waits. */
+  /** Ends the loop, even while it is waiting for results. */
   return(): Promise<IteratorResult<LiveResults<Documents>, undefined>>;
   /**
-   * Resolves once the results include all writes of this handle that were acknowledged before the call, even if those have
-   * changed nothing. A loop that waits has received them by then, and any other gets them next. It also resolves if the loop ends.
+   * Resolves once the results include all of this handle's writes that were acknowledged before the
+   * call, even writes that changed nothing. A waiting loop has received those results by then, and
+   * any other loop gets them next. It also resolves if the loop ends.
    *
-   * @throws {KvsError} the error that has ended the loop.
+   * @throws {KvsError} The error that ended the loop.
    */
   caughtUp(): Promise<void>;
 }

@@ -17,24 +17,40 @@ import { KnownOptions } from "../../base/known-options.ts";
 import { type Difference, differenceOf, resultOf } from "./live-difference.ts";
 import type { LiveGroup } from "./live-group.ts";
 
-/** The result of a live query at one version. Later results share its documents, so do not change them. */
+/**
+ * The result of a live query at one version. Later results share its documents, so do not modify
+ * them.
+ */
 export interface LiveResult<T> {
-  /** What a fresh query at `version` finds. A document that has not changed is the same object as in the last result. */
+  /**
+   * The documents that the query matches at `version`. An unchanged document is the same object as
+   * in the previous result.
+   */
   readonly documents: readonly T[];
-  /** Applied in order to the last result, they give `documents`. In the first result, every document has entered. */
+  /**
+   * The changes that turn the previous result into `documents`, when applied in order. In the first
+   * result, every document has `entered`.
+   */
   readonly changes: readonly LiveChange<T>[];
+  /** The version of the database that this result reflects. */
   readonly version: number;
 }
 
-/** Indexes refer to the list as the changes before this one have left it. */
+/**
+ * One change to a live result. Its indexes refer to the list after the preceding changes have been
+ * applied.
+ */
 export type LiveChange<T> =
   | { readonly type: "entered" | "left"; readonly index: number; readonly document: T }
   | { readonly type: "changed"; readonly index: number; readonly document: T; readonly previous: T }
-  /** Remove the document at `from`, and then insert it at `to`. If it has also changed, a `changed` follows. */
+  /**
+   * The document was removed at `from`, and then inserted at `to`. If its content also changed, a
+   * `changed` follows.
+   */
   | { readonly type: "moved"; readonly from: number; readonly to: number; readonly document: T };
 
 export interface LiveOptions {
-  /** Ends the loop at once, without an error. */
+  /** Ends the loop at once when it is aborted, without an error. */
   readonly signal?: CancelSignal | undefined;
 }
 

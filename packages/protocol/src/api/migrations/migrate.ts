@@ -69,14 +69,23 @@ export async function migrate(
 }
 
 export interface MigrateOptions {
-  /** That of the lease. Another process takes over 1.5 times as long after a kill. Default: 10,000. */
+  /**
+   * The lifetime of the migration's lease. If the process dies, another can take over after 1.5
+   * times this long. Default: 10,000.
+   */
   readonly ttlMs?: number | undefined;
-  /** Ends the wait, or the work before its next transaction or collection. A later call resumes it. */
+  /**
+   * Stops waiting for the lease, or stops before the next transaction or collection. A later call
+   * resumes the work.
+   */
   readonly signal?: CancelSignal | undefined;
 }
 
 export interface MigrateResult {
-  /** That of the database. It is above that of the definition if a newer program has migrated. */
+  /**
+   * The database's revision. It is higher than the definition's if a newer program has already
+   * migrated the database.
+   */
   readonly revision: number;
   /** The names of the migrations that this call has finished. */
   readonly applied: readonly string[];

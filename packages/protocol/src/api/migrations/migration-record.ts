@@ -13,12 +13,16 @@ export const MIGRATIONS = "_kvs.migrations";
 const ID = "record";
 
 export interface MigrationStatus {
-  /** `none` before the first `migrate`, and after `undeclare`. */
+  /**
+   * The state of the newest revision. It is `none` before the first `migrate`, and after
+   * `undeclare`.
+   */
   readonly state: "none" | "started" | "failed" | "done";
-  /** Of the newest definition that `migrate` has begun to apply. */
+  /** The revision of the newest definition that `migrate` has started to apply. */
   readonly revision: number;
-  /** Why the state is `failed`. */
+  /** What went wrong, if the state is `failed`. */
   readonly error?: string | undefined;
+  /** The progress of each migration. */
   readonly migrations: readonly MigrationProgress[];
 }
 
@@ -44,12 +48,16 @@ export interface CheckedCollection {
 
 export interface MigrationProgress {
   readonly name: string;
-  /** A migration whose process was killed stays `started` until another process finishes it. */
+  /**
+   * The state of the migration. If its process was killed, it remains `started` until another
+   * process finishes it.
+   */
   readonly state: "pending" | "started" | "failed" | "done";
+  /** The migration's `breaking` flag. */
   readonly breaking: boolean;
-  /** The documents that its walks have visited. */
+  /** The number of documents that the migration's `walk` steps have processed. */
   readonly documentCount: number;
-  /** When it last made progress, by the clock of the process that ran it. */
+  /** When the migration last made progress, by the clock of the process that ran it. */
   readonly updatedAtMs: number;
 }
 

@@ -2,35 +2,48 @@ import type { DocumentObject } from "@kvs/codec";
 import type { Database } from "../database.ts";
 import type { Transaction } from "../transactions/transaction.ts";
 
-/** One change of the stored data, which `migrate` runs once: docs/migrations.md. */
+/** One change to the stored data, which `migrate` runs once. See docs/migrations.md. */
 export interface Migration {
-  /** Unique within its definition. It is recorded in the database, so it never changes. */
+  /**
+   * The migration's name, which must be unique within its definition. The database records it, so
+   * do not change it.
+   */
   readonly name: string;
-  /** Once it has begun, `migrate` fails in programs that lack it. Default: false. */
+  /**
+   * Makes `migrate` fail in programs that lack this migration, once it has started. Default: false.
+   */
   readonly breaking?: boolean;
   /**
-   * After a crash it is called again, and the steps that were committed are skipped. So it must take the same steps in the
-   * same order each time. Leave it out if only schemas and indexes change.
+   * Changes the data through `step`. Omit it if only schemas and indexes change.
+   *
+   * After a crash, `run` is called again and the committed steps are skipped, so it must take the
+   * same steps in the same order each time.
    */
   readonly run?: (step: MigrationStep) => Promise<unknown>;
 }
 
 /**
- * The steps of a migration. Each takes effect once; await it before the next. Their writes skip schemas and validators, and
- * their handles have no types, because a definition describes only the state after its last migration.
+ * The steps that a migration can take. Each step takes effect once. Await it before you start the
+ * next.
+ *
+ * Writes skip schemas and validators, except in `alter`. The handles are untyped, because a
+ * definition describes only the state after its last migration.
  */
 export interface MigrationStep {
-  /** Runs a body in one serializable transaction. As in `Database.transaction`, a conflict repeats the body. */
+  /** Runs `body` in one serializable transaction. After a conflict, `body` runs again. */
   transaction(body: (tx: Transaction) => Promise<unknown>): Promise<void>;
   /**
-   * Visits the documents of a collection in the order of their ids, with one transaction for each batch.
+   * Rewrites the documents of a collection in id order, with one transaction for each batch.
    *
+   * @param change Returns update operators, a replacement with its `_id`, or `undefined` to leave
+   *   the document unchanged. After a conflict, it is called again with the newer document.
+   *
+   * @example
    * ```ts
-   * await step.walk<{ name: string }>("users", ({ name }) => ({ $set: { login: name.toLowerCase() } }));
+   * await step.walk<{ name: string }>("users", ({ name }) => ({
+   *   $set: { login: name.toLowerCase() },
+   * }));
    * ```
-   *
-   * @param change Returns update operators, a replacement with its `_id`, or `undefined` to leave the document as it is. After
-   *   a conflict it is called again, with the newer document.
    */
   walk<T extends object = DocumentObject>(
     collection: string,
@@ -38,8 +51,9 @@ export interface MigrationStep {
     options?: WalkOptions,
   ): Promise<void>;
   /**
-   * Does what no transaction can, such as `dropIndex`. The step is recorded after its body, so a kill in between repeats the
-   * body. Its writes are validated.
+   * Runs calls that cannot be part of a transaction, such as `dropIndex`. The step is recorded
+   * after `body` has finished, so `body` runs again if the process dies in between. Its writes are
+   * validated.
    */
   alter(body: (database: Database) => Promise<unknown>): Promise<void>;
 }
@@ -50,8 +64,14 @@ export type DocumentRewrite<T> = (
 ) => object | void | Promise<object | void>;
 
 export interface WalkOptions {
-  /** The most documents of one transaction, 1 to 10,000. A batch also ends at 1 MiB, or after a second. Default: 500. */
+  /**
+   * The maximum number of documents in one transaction, from 1 to 10,000. A batch also ends at 1
+   * MiB, or after a second. Default: 500.
+   */
   readonly batchSize?: number;
-  /** As that of a read. Without it, a replacement keeps the types only of the numbers that stay as they are. Default: false. */
+  /**
+   * Preserves stored types, as `exact` does in reads. Without it, a replacement keeps the stored
+   * type only of numbers that it leaves unchanged. Default: false.
+   */
   readonly exact?: boolean;
 }

@@ -14,23 +14,35 @@ import {
 import type { Transaction } from "../transactions/transaction.ts";
 import { errorText } from "./error-text.ts";
 
-/** One attempt of a job. */
+/** One attempt to run a job, as a worker's handler receives it. */
 export interface Job<Data = DocumentValue, Tx = Transaction> {
-  /** The key that it was added with, or its UUID. It is the same in each attempt. */
+  /** The key that the job was added with, or its generated UUID. It is the same in each attempt. */
   readonly key: string;
+  /** The data that the job was added with. */
   readonly data: Data;
-  /** 1 in the first attempt. */
+  /** The number of this attempt, starting at 1. */
   readonly attempt: number;
-  /** Fires with `LEASE_LOST` when the worker loses the job. Whatever the handler does then, the job is not finished by it. */
+  /**
+   * Aborts with `LEASE_LOST` when the worker loses the job. After that, this handler can no longer
+   * finish the job.
+   */
   readonly signal: PlatformSignal;
   /**
-   * Removes the job in one transaction with the writes of `body`, which therefore happen once.
+   * Runs `body` and removes the job in one transaction, so that the writes of `body` happen exactly
+   * once.
    *
-   * @throws {KvsError} `LEASE_LOST`: nothing was written. As `Database.transaction`.
+   * @throws {KvsError} `LEASE_LOST` if the worker has lost the job, in which case nothing is
+   *   written; the errors of `db.transaction`.
+   *
+   * @example
+   * ```ts
+   * queue.work((job) => job.finish((tx) => tx.put(["done", job.key], job.data)));
+   * ```
    */
   finish<R>(this: void, body: (tx: Tx) => Promise<R>, options?: RetryOptions): Promise<R>;
 }
 
+/** Runs one job. The job is finished when the handler returns, and retried if it throws. */
 export type JobHandler<Data = DocumentValue, Tx = Transaction> = (job: Job<Data, Tx>) => unknown;
 
 /** The queue of a worker. */

@@ -39,32 +39,47 @@ import {
   failureOf,
 } from "./queue-job.ts";
 
-/** Runs the jobs of a queue, and keeps its process alive, until it is closed. */
+/** A worker, which runs a queue's jobs and keeps its process alive until it is closed. */
 export interface QueueWorker extends AsyncDisposable {
   /**
-   * Resolves when the worker is closed. It rejects if the worker cannot go on, as with `FORBIDDEN`. Without `onError`, that
-   * ends a program that does not handle it.
+   * Resolves when the worker is closed, and rejects if the worker cannot continue, for example
+   * after `FORBIDDEN`. Without `onError`, an unhandled rejection ends the program.
    */
   readonly closed: Promise<void>;
-  /** Claims no more jobs, waits for the running handlers, and stores their results. A handler must not await it. */
+  /**
+   * Stops claiming jobs, waits for the running handlers, and stores their results. A handler must
+   * not await this call.
+   */
   close(options?: WorkerCloseOptions): Promise<void>;
 }
 
 export interface WorkerCloseOptions {
-  /** Jobs that run longer get their signal, and go back to the queue without losing an attempt. Default: no limit. */
+  /**
+   * How long to wait for running jobs. A job that runs longer has its signal aborted, and returns
+   * to the queue without losing an attempt. Default: no limit.
+   */
   readonly timeoutMs?: number | undefined;
 }
 
 export interface WorkOptions {
-  /** The most handlers that run at once, 1 to 1,000. Default: 1. */
+  /** The maximum number of handlers that run at once, from 1 to 1,000. Default: 1. */
   readonly concurrency?: number | undefined;
-  /** How often a job is tried before it counts as failed. Default: 5. */
+  /** How many times a job is tried before it counts as failed. Default: 5. */
   readonly attempts?: number | undefined;
-  /** The pause after the first failed attempt. It doubles up to an hour, and up to a quarter is added at random. Default: 1,000. */
+  /**
+   * The delay after the first failed attempt. It doubles with each attempt up to an hour, and up to
+   * a quarter is added at random. Default: 1,000.
+   */
   readonly backoffMs?: number | undefined;
-  /** As of a lease: the longest outage after which the worker still has its jobs. A job may run longer. Default: 10,000. */
+  /**
+   * The longest outage that the worker survives without losing its jobs, like the `ttlMs` of a
+   * lease. It does not limit how long a job may run. Default: 10,000.
+   */
   readonly ttlMs?: number | undefined;
-  /** Is told what a handler throws, with its job, and why a request of the worker has failed. */
+  /**
+   * Receives each error that a handler throws, with its job, and the errors of the worker's own
+   * requests.
+   */
   readonly onError?: ((error: unknown, job?: Job<unknown, unknown>) => void) | undefined;
 }
 

@@ -21,78 +21,126 @@ import type { JobHandler } from "./queue-job.ts";
 import { type QueueWorker, RunningWorker, type WorkOptions } from "./queue-worker.ts";
 import type { Transaction } from "../transactions/transaction.ts";
 
-/** Adds jobs to a queue. Within a transaction, they exist only if it commits. */
+/** Adds jobs to a queue. Within a transaction, the jobs exist only if the transaction commits. */
 export interface QueueWriter<Data = DocumentValue> {
+  /** The name of the queue. */
   readonly name: string;
   /**
-   * @returns `false` if the queue has a job with this key, whether that waits, runs or has failed. That job stays as it is.
-   * @throws {KvsError} `BAD_OPTION`, `CODEC_…`; `PROTOCOL_UNKNOWN_CODE` from a server that is older than queues.
+   * Adds a job to the queue.
+   *
+   * @returns `false` if the queue already has a waiting, running or failed job with this key. That
+   *   job is not changed.
+   * @throws {KvsError} `BAD_OPTION`, `CODEC_…`; `PROTOCOL_UNKNOWN_CODE` if the server is too old
+   *   for queues.
+   *
+   * @example
+   * ```ts
+   * await db.queue("mail").add({ to: "ada@example.com" }, { key: "welcome-ada", delayMs: 60_000 });
+   * ```
    */
   add(data: Data, options?: JobOptions): Promise<boolean>;
-  /** As `add`, for up to 1,000 jobs in one commit. */
+  /** Adds up to 1,000 jobs in one commit. Each has its `data` and the options of `add`. */
   addMany(jobs: readonly (JobOptions & { readonly data: Data })[]): Promise<void>;
 }
 
 export interface JobOptions {
-  /** Unique among the jobs of the queue, and free again once the job is finished. Default: a new UUID. */
+  /**
+   * Identifies the job, so that it is not added twice. The key can be used again once the job is
+   * finished. Default: a new UUID.
+   */
   readonly key?: string | undefined;
-  /** The job is not run earlier, by the database's clock. A negative delay counts as 0, the default. */
+  /**
+   * Delays the job by at least this many milliseconds, measured by the database's clock. A negative
+   * delay counts as 0. Default: 0.
+   */
   readonly delayMs?: number | undefined;
 }
 
-/** Jobs that workers run at least once: docs/queues.md. */
+/** A queue of jobs, each of which workers run at least once. See docs/queues.md. */
 export interface Queue<Data = DocumentValue, Tx = Transaction> extends QueueWriter<Data> {
   /**
-   * Starts a worker. A handler that returns has finished its job. If it throws, the job is tried again.
-   *
-   * ```ts
-   * await using worker = db.queue<Mail>("mail").work({ concurrency: 8 }, (job) => send(job.data, job.signal));
-   * ```
+   * Starts a worker that passes each job to `handler`. The job is finished when the handler
+   * returns, and retried if it throws.
    *
    * @throws {KvsError} `BAD_OPTION`.
+   *
+   * @example
+   * ```ts
+   * await using worker = db.queue<Mail>("mail").work((job) => send(job.data, job.signal));
+   * ```
    */
   work(handler: JobHandler<Data, Tx>): QueueWorker;
+  /**
+   * Starts a worker with options. A job is finished when `handler` returns, and retried if it
+   * throws.
+   *
+   * @throws {KvsError} `BAD_OPTION`.
+   *
+   * @example
+   * ```ts
+   * await using worker = mail.work({ concurrency: 8 }, (job) => send(job.data, job.signal));
+   * ```
+   */
   work(options: WorkOptions, handler: JobHandler<Data, Tx>): QueueWorker;
-  /** Counts the jobs as of one moment. */
+  /** Counts the jobs in each state, from one snapshot. */
   stats(): Promise<QueueStats>;
-  /** Jobs in one state, those that wait in the order in which they will run, and failed ones with the latest first. */
+  /**
+   * Lists the jobs in one state. Waiting jobs are listed in the order in which they will run, and
+   * failed jobs with the latest first.
+   */
   jobs(state: JobState, options?: JobListOptions): Promise<JobDescription<Data>[]>;
-  /** Makes failed jobs, or delayed ones, due now and with all their attempts. @returns Their number. */
+  /**
+   * Makes failed or delayed jobs ready now, and resets their attempts.
+   *
+   * @returns The number of jobs that were retried.
+   */
   retry(selection?: JobSelection<"failed" | "delayed">): Promise<number>;
-  /** Removes jobs that do not run. @returns Their number. */
+  /**
+   * Removes jobs that are not running. By default, it removes the failed jobs.
+   *
+   * @returns The number of jobs that were removed.
+   */
   purge(selection?: JobSelection<"failed" | "delayed" | "ready" | "all">): Promise<number>;
 }
 
-/** A `delayed` job waits for its delay or its backoff, and a `ready` one for a worker. A `failed` one has no attempt left. */
+/**
+ * The state of a job. A `delayed` job waits for its delay or its backoff, a `ready` job waits for a
+ * worker, and a `failed` job has no attempts left.
+ */
 export type JobState = "ready" | "delayed" | "running" | "failed";
 
+/** The number of jobs in each state. */
 export interface QueueStats extends Readonly<Record<JobState, number>> {
-  /** How long the first ready job has been due; 0 if there is none. */
+  /** How many milliseconds the oldest ready job has been due, or 0 if no job is ready. */
   readonly oldestMs: number;
 }
 
 export interface JobListOptions {
-  /** 1 to 1,000. Default: 100. */
+  /** The maximum number of jobs to list, from 1 to 1,000. Default: 100. */
   readonly limit?: number | undefined;
 }
 
 export interface JobSelection<State> {
-  /** Default: `failed`. With a key, all states that the call takes. */
+  /**
+   * Selects the jobs in this state. Default: `failed`, or with `key`, every state that the call
+   * accepts.
+   */
   readonly state?: State | undefined;
-  /** Default: all jobs. A key that is given as `undefined` is refused. */
+  /** Selects only the job with this key. An explicit `undefined` is refused. Default: all jobs. */
   readonly key?: string;
 }
 
+/** A job, as `queue.jobs` lists it. */
 export interface JobDescription<Data = DocumentValue> {
   readonly key: string;
   readonly data: Data;
-  /** The attempts that have begun. */
+  /** The number of attempts that have started. */
   readonly attempt: number;
   readonly addedAt: Date;
   readonly runAt?: Date;
   readonly startedAt?: Date;
   readonly failedAt?: Date;
-  /** Why the last attempt has failed. */
+  /** The error of the last failed attempt. */
   readonly error?: string;
 }
 

@@ -29,10 +29,13 @@ export interface AcrossParty {
   ask<R extends DataRequest>(request: R): Promise<AnswerTo<R>>;
 }
 
-/** What `resolveAcross` did. The ids are those that `inDoubt` lists. */
+/** The result of `resolveAcross`. Its ids are the global ids that `db.inDoubt` lists. */
 export interface AcrossResolution {
+  /** The ids of the transactions that the call committed. */
   readonly committed: readonly string[];
+  /** The ids of the transactions that the call rolled back. */
   readonly rolledBack: readonly string[];
+  /** The transactions whose outcome could not be determined, each with the reason. */
   readonly inDoubt: readonly { readonly globalId: string; readonly reason: string }[];
 }
 

@@ -71,7 +71,7 @@ const BLOCKED_MS = 1000;
 /** Between the questions for an embedded participant after the client has given up. */
 const LATER_MS = 5000;
 
-/** A transaction for each of some databases. */
+/** The transactions that `transactionAcross` passes to its body, one for each database. */
 export type TransactionsOf<Databases extends readonly AnyDatabase[]> = {
   -readonly [Index in keyof Databases]: Parameters<
     Parameters<Databases[Index]["transaction"]>[0]

@@ -59,12 +59,13 @@ export type SchemaOutput<Given> = Given extends {
   ? T
   : Record<string, unknown>;
 
-/** What `defineDatabase` returns. */
+/** An application's collections, queues and migrations, as `defineDatabase` returns them. */
 export interface DatabaseDefinition<Collections = AnyCollections, Queues = AnyQueues> {
+  /** The definition of each collection, by name. */
   readonly collections: Collections;
-  /** Default: a queue may have any name and any data. */
+  /** The definition of each queue, by name. Default: a queue may have any name and any data. */
   readonly queues?: Queues;
-  /** In the order in which they run. */
+  /** The migrations, in the order in which they run. */
   readonly migrations?: readonly Migration[];
 }
 

@@ -546,6 +546,10 @@ export interface TypedCollection<
     filter?: Filter<D>,
     options?: DocumentReadOptions & Pick<FindQuery, "collation">,
   ): Promise<Distinct<Fields<D, FilterStep>[At]>[]>;
+  /**
+   * Finds documents by their words or their nearness to a vector, best match first. It needs a
+   * search index or a vector index.
+   */
   search<const Given = Whole, Facet extends Path<D> = never, Total extends boolean = false>(
     textOrVector: string | readonly number[] | Float32Array,
     options?: Searching<D, Given> & Counting<Facet, Total>,

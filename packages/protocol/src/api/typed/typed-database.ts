@@ -34,30 +34,37 @@ import type { CheckedPipeline, PipelineResult, StatedPipeline } from "./typed-pi
 import type { BulkOptions, BulkResult, BypassOptions } from "../collections/write-options.ts";
 
 /**
- * A database with the names and types of a definition: docs/typescript.md.
+ * A database handle with the names and types of a definition. See docs/typescript.md.
  *
- * @typeParam Handle The kind of database, such as `ConnectedDatabase`. Its other members stay as they are.
+ * @typeParam Handle The kind of database, such as `ConnectedDatabase`, whose other members are
+ *   unchanged.
  */
 export type TypedDatabase<App extends DatabaseDefinition, Handle = Database> = TypedCalls<App> &
   Omit<Handle, keyof TypedCalls<DatabaseDefinition>>;
 
 interface TypedCalls<App extends DatabaseDefinition> {
-  /** A collection of the definition. Its schema parses each inserted document. */
+  /** Returns one of the definition's collections. Its schema parses each inserted document. */
   collection<Name extends keyof App["collections"] & string>(name: Name): CollectionOf<App, Name>;
-  /** As `Database.begin`. */
+  /** Begins a transaction that you end yourself, with `commit` or `rollback`. */
   begin(options?: Isolation | TransactionOptions): Promise<TypedTransaction<App>>;
-  /** As `Database.transaction`: the body must be safe to repeat. */
+  /**
+   * Runs `body` in a transaction, commits it, and returns the result of `body`. After a conflict,
+   * `body` runs again, so it should have no effects outside `tx`. See `Database.transaction`.
+   */
   transaction<R>(
     body: (tx: TypedTransaction<App>) => Promise<R>,
     options?: RetryOptions,
   ): Promise<R>;
-  /** As `Database.at`. Documents from before a migration may differ from their type. */
+  /**
+   * Returns a read-only view of the database as it was at a date or a version. It needs the option
+   * `history`. Documents from before a migration may not match their type.
+   */
   at(moment: Date | number): TypedPast<App>;
-  /** As `Database.as`. */
+  /** Returns a handle that acts as a user with these claims, so that rules apply to its calls. */
   as(claims: object): TypedRuledDatabase<App>;
-  /** The commits that change keys, or collections of the definition. */
+  /** Returns a feed of the commits that change keys or the definition's collections. */
   watch(options?: Omit<WatchOptions, "snapshot">): ChangeFeed<ChangeOf<App>>;
-  /** A queue of the definition. Its schema parses the data of each added job. */
+  /** Returns one of the definition's queues. Its schema parses the data of each added job. */
   queue<Data = AnyData, Name extends QueueName<App> = QueueName<App>>(
     name: Name,
   ): DefinedQueue<
@@ -65,11 +72,13 @@ interface TypedCalls<App extends DatabaseDefinition> {
     JobData<App, Name, Data>["input"],
     TypedTransaction<App>
   >;
+  /** Waits until nobody else holds the named lease, and acquires it. See docs/leases.md. */
   lease(name: string, options?: LeaseOptions): Promise<Lease<TypedTransaction<App>>>;
+  /** Acquires the named lease, or returns `undefined` if a living holder has it. */
   tryLease(name: string, options?: LeaseOptions): Promise<Lease<TypedTransaction<App>> | undefined>;
 }
 
-/** A `TypedDatabase` as one user may use it. */
+/** A `TypedDatabase` that acts as one user, so that rules apply to its calls. */
 export type TypedRuledDatabase<App extends DatabaseDefinition, Handle = RuledDatabase> = Pick<
   TypedCalls<App>,
   keyof TypedCalls<DatabaseDefinition> & keyof RuledDatabase
@@ -81,12 +90,16 @@ export interface TypedTransaction<App extends DatabaseDefinition> extends Omit<
   Transaction,
   "collection" | "queue" | "atCommit"
 > {
+  /** Queues writes that run when the transaction commits, without a round trip of their own. */
   readonly atCommit: Omit<AtCommit, "collection"> & {
+    /** Returns a collection's write methods, which run at the commit and return nothing. */
     collection<Name extends keyof App["collections"] & string>(
       name: Name,
     ): WritesAtCommit<CollectionOf<App, Name>>;
   };
+  /** Returns one of the definition's collections, within the transaction. */
   collection<Name extends keyof App["collections"] & string>(name: Name): CollectionOf<App, Name>;
+  /** Returns a queue whose new jobs exist only if the transaction commits. */
   queue<Data = AnyData, Name extends QueueName<App> = QueueName<App>>(
     name: Name,
   ): QueueWriter<JobData<App, Name, Data>["input"]>;
@@ -97,6 +110,7 @@ export interface TypedPast<App extends DatabaseDefinition> extends Omit<
   PastDatabase,
   "collection"
 > {
+  /** Returns one of the definition's collections as it was at that moment, for reading. */
   collection<Name extends keyof App["collections"] & string>(
     name: Name,
   ): Omit<CollectionOf<App, Name>, NotInPast>;
@@ -106,7 +120,10 @@ type NotInPast =
   | `${"insert" | "update" | "replace" | "delete" | "drop" | "findOneAnd"}${string}`
   | ("bulkWrite" | "createIndex" | "setSchema" | "setRules" | "watch");
 
-/** A document of a collection as reads give it, such as `DocumentOf<typeof app, "orders">`. */
+/**
+ * The type of a collection's documents as reads return them, as in
+ * `DocumentOf<typeof app, "orders">`.
+ */
 export type DocumentOf<
   App extends DatabaseDefinition,
   Name extends keyof App["collections"] & string,
@@ -130,25 +147,40 @@ type IndexNames<Given> = Given extends { readonly indexes: readonly (infer Index
 type OwnMethod = "insert" | "insertOne" | "insertMany" | "bulkWrite" | "aggregate";
 
 /**
- * A collection of a definition. Inserts take the input of its schema, and all other calls the output, which is what is stored.
+ * A collection from a definition. Inserts take the schema's input type. All other calls use its
+ * output type, which is what is stored.
  *
- * @typeParam Index The names that `hint` takes.
+ * @typeParam Index The names that `hint` accepts.
  */
 export interface DefinedCollection<
   T extends object,
   Input = T,
   Index extends string = string,
 > extends Omit<TypedCollection<T, IdOf<T>, Index, Found<T>, StrictUpdate<Found<T>>>, OwnMethod> {
-  /** As `Collection.insert`, after the schema has applied its defaults and transforms. */
+  /**
+   * Parses a new document with the schema, which applies defaults and transforms, and stores it.
+   *
+   * @returns The document's `_id`.
+   */
   insert(document: Written<Input, IdOf<T>>): Promise<IdOf<T>>;
+  /** Parses and stores a new document like `insert`, and returns `{ insertedId }`. */
   insertOne(
     document: Written<Input, IdOf<T>>,
     options?: BypassOptions,
   ): Promise<{ readonly insertedId: IdOf<T> }>;
+  /**
+   * Parses new documents with the schema, stores them atomically, and returns their ids. If you
+   * pass `ordered`, it keeps the documents that succeed, like `bulkWrite`.
+   */
   insertMany(
     documents: readonly Written<Input, IdOf<T>>[],
     options?: BulkOptions,
   ): Promise<IdOf<T>[]>;
+  /**
+   * Executes writes in order, in one commit. Inserted documents are parsed with the schema.
+   *
+   * @throws {BulkWriteError} If any write failed. The successful writes are still committed.
+   */
   bulkWrite(
     operations: readonly TypedOperation<
       Written<T, IdOf<T>>,
@@ -160,9 +192,10 @@ export interface DefinedCollection<
     options?: BulkOptions,
   ): Promise<BulkResult<IdOf<T>>>;
   /**
-   * As `Collection.aggregate`. Types follow `$match`, `$sort`, `$skip`, `$limit`, `$sample`, `$project` and `$count`.
+   * Returns a cursor over the results of an aggregation pipeline. The result type is inferred
+   * through `$match`, `$sort`, `$skip`, `$limit`, `$sample`, `$project` and `$count`.
    *
-   * @typeParam R The type of the results after other stages, which nothing checks.
+   * @typeParam R The type of the results after other stages, which is not checked.
    */
   aggregate<R = never, const Stages = unknown>(
     pipeline: Inferring<
@@ -188,7 +221,7 @@ export type ChangeOf<App extends DatabaseDefinition> =
 
 type ChangeIn<Name, T> = DocumentChange<T, IdOf<T>> & { readonly collection: Name };
 
-/** A queue whose jobs are added with the input of its schema, and run with the output. */
+/** A queue from a definition. `add` takes the schema's input type, and handlers get its output. */
 export interface DefinedQueue<Data, Input, Tx>
   extends Omit<Queue<Data, Tx>, keyof QueueWriter>, QueueWriter<Input> {}
 
