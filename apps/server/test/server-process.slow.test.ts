@@ -327,7 +327,7 @@ test("data of an unknown version is refused", async () => {
 });
 
 test("help and version go to standard output, with exit code 0", () => {
-  const help = spawnSync(process.execPath, [MAIN, "--help"], { encoding: "utf8" });
+  const help = spawnSync(process.execPath, [MAIN, "--help-all"], { encoding: "utf8" });
   const version = spawnSync(process.execPath, [MAIN, "--version"], { encoding: "utf8" });
 
   expect(help.status).toBe(0);

@@ -1,4 +1,5 @@
-import { Command, CommanderError, Option } from "commander";
+import { Command, CommanderError } from "commander";
+import { addHelp, settingOptions } from "./help.ts";
 import { SETTINGS, type SettingName } from "./settings.ts";
 
 /** What the command line said. */
@@ -17,16 +18,7 @@ export const EXIT_USAGE = 2;
  * asked for: exit code 2 for a mistake.
  */
 export function readCommandLine(argv: readonly string[], version: string): CommandLine {
-  const command = new Command("kvs-server")
-    .description("A database of ordered keys and JSON documents.")
-    .version(version)
-    .option("--config <file>", "YAML file with settings", process.env["KVS_CONFIG"])
-    .showHelpAfterError("(kvs-server --help lists the options)");
-  for (const name of Object.keys(SETTINGS) as SettingName[]) {
-    const { flag, description, fallback, variable } = SETTINGS[name];
-    const shown = fallback === false || fallback === "" ? "" : `, default ${fallback}`;
-    command.addOption(new Option(flag, `${description} (${variable}${shown})`));
-  }
+  const command = createCommand(version);
   parse(command, argv);
   const options: Record<string, unknown> = command.opts();
   const flags: Partial<Record<SettingName, unknown>> = {};
@@ -35,6 +27,19 @@ export function readCommandLine(argv: readonly string[], version: string): Comma
     if (value !== undefined) flags[name] = value;
   }
   return { configFile: options["config"] as string | undefined, flags };
+}
+
+/** Returns the parser of the command line, with an option for every setting. */
+export function createCommand(version: string): Command {
+  const command = new Command("kvs-server")
+    .description("A database of ordered keys and JSON documents.")
+    .optionsGroup("General:")
+    .version(version)
+    .option("--config <file>", "YAML file with settings", process.env["KVS_CONFIG"])
+    .showHelpAfterError("(kvs-server --help lists the options)");
+  addHelp(command);
+  for (const option of settingOptions()) command.addOption(option);
+  return command;
 }
 
 function parse(command: Command, argv: readonly string[]): void {

@@ -144,12 +144,14 @@ function hintOn(value: unknown): string {
   return /\d,\d/.test(String(value)) ? "; write decimals after a point, and no comma" : "";
 }
 
-function showSize(bytes: number): string {
+/** Formats a size with a unit: `64 MB`. */
+export function showSize(bytes: number): string {
   if (bytes >= 1 << 30) return `${bytes / (1 << 30)} GB`;
   return bytes >= 1 << 20 ? `${bytes / (1 << 20)} MB` : `${bytes / 1024} KB`;
 }
 
-function showTime(ms: number): string {
+/** Formats a duration with a unit: `60 s`. */
+export function showTime(ms: number): string {
   if (ms > 86_400_000) return `${ms / 86_400_000} d`;
   if (ms >= 3_600_000) return `${ms / 3_600_000} h`;
   return ms >= 1000 ? `${ms / 1000} s` : `${ms} ms`;
