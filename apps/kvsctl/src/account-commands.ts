@@ -3,6 +3,7 @@ import { durationMsOf } from "@kvs/env";
 import { type Command, InvalidArgumentError } from "commander";
 import type * as Accounts from "./commands/accounts.ts";
 import type { Invocation } from "./invocation.ts";
+import { size } from "./quantity-arguments.ts";
 
 type Commands = typeof Accounts;
 /** What a command does with its words, the first of which is a name. */
@@ -112,7 +113,11 @@ function withTenant(command: Command): Command {
 
 function withLimits(command: Command): Command {
   const names = "requestsPerSecond, bytesPerSecond, connections, queryMemoryBytes";
-  return command.option("--limit <name=number>", `one of ${names}; may be repeated`, limit);
+  return command.option(
+    "--limit <name=number>",
+    `one of ${names}; sizes accept units, such as 4MB; may be repeated`,
+    limit,
+  );
 }
 
 function gather(text: string, before: readonly string[] = []): string[] {
@@ -120,8 +125,9 @@ function gather(text: string, before: readonly string[] = []): string[] {
 }
 
 function limit(text: string, before: object = {}): object {
-  const [, name, amount] = /^(\w+)=(\d+)$/.exec(text) ?? [];
-  if (name !== undefined) return { ...before, [name]: Number(amount) };
+  const [, name = "", amount = ""] = /^(\w+)=(.+)$/.exec(text) ?? [];
+  if (/^\d+$/.test(amount)) return { ...before, [name]: Number(amount) };
+  if (/bytes/i.test(name)) return { ...before, [name]: size(amount) };
   throw new InvalidArgumentError("It is NAME=NUMBER, such as connections=10.");
 }
 

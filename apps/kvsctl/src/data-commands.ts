@@ -8,6 +8,7 @@ import type { WatchFlags } from "./commands/watch.ts";
 import type { Invocation } from "./invocation.ts";
 import type { ShellFlags } from "./shell/shell.ts";
 import { count, extendedJson, reading, readingAt } from "./options.ts";
+import { durationIn, size } from "./quantity-arguments.ts";
 
 const load = {
   catalog: () => import("./commands/catalog.ts"),
@@ -181,7 +182,7 @@ export function addCatalogCommands(program: Command, invocationOf: InvocationOf)
       new Option("--mode <mode>", "auto: on while it has readers").choices(["auto", "on", "off"]),
     )
     .option("--max-age <duration>", "remove older changes: 12h, 7d")
-    .option("--max-bytes <n>", "remove the oldest changes beyond this size", count)
+    .option("--max-bytes <size>", "remove the oldest changes beyond this size, such as 1GB", size)
     .action(async (flags: RetentionFlags, command: Command) =>
       (await load.catalog()).setChangeLog(invocationOf(command), flags),
     );
@@ -200,13 +201,13 @@ function limitOptions(command: Command): Command {
     "about the time between points of a series",
   );
   return command
-    .option("--size <bytes>", "the most bytes of a capped collection's documents", count)
+    .option("--size <size>", "the maximum size of a capped collection, such as 100MB", size)
     .option("--max <n>", "the most documents of a capped collection", count)
     .addOption(granularity.choices(["seconds", "minutes", "hours"]))
     .option(
-      "--bucket-span <seconds>",
-      "in place of --granularity: the time that a bucket covers",
-      count,
+      "--bucket-span <time>",
+      "in place of --granularity: the time that a bucket covers: 1h, or a number of seconds",
+      durationIn("seconds"),
     )
     .option(
       "--expire-after <time>",

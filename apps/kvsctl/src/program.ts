@@ -26,10 +26,11 @@ import {
 } from "./data-commands.ts";
 import type { DemoOptions } from "./demo/demo-cluster.ts";
 import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "@kvs/transfer";
-import { visibleSubcommands, withHelpArgument } from "./help.ts";
+import { addHelp, visibleSubcommands, withHelpArgument } from "./help.ts";
 import { type GlobalOptions, type Invocation, newInvocation } from "./invocation.ts";
 import { addLoginCommands, addLoginOptions, credentialsOf } from "./login-commands.ts";
 import { addOperationCommands } from "./operation-commands.ts";
+import { durationIn } from "./quantity-arguments.ts";
 import { count, extendedJson, folderFlagsOf, keyOptions, reading, readingAt } from "./options.ts";
 import { addQueueCommands } from "./queue-commands.ts";
 import { addRulesCommands } from "./rules-commands.ts";
@@ -70,9 +71,7 @@ const DEFAULT_DATA_DIR = "./kvs-data";
 /** Every command of kvsctl. */
 export function createProgram(version: string): Command {
   const program = new Command("kvsctl")
-    .description(
-      "Reads and writes the data of a KVS server, administers it, and inspects its files.",
-    )
+    .description("Reads and writes a KVS server's data, administers it, and inspects its files.")
     .version(version)
     .showHelpAfterError("(--help lists what there is)")
     .showSuggestionAfterError()
@@ -124,6 +123,7 @@ export function createProgram(version: string): Command {
     if (below !== "") words.push(`<${below}>`);
     command.showHelpAfterError(`(usage: ${words.join(" ")}; --help has more)`);
   }
+  addHelp(program);
   return program;
 }
 
@@ -365,9 +365,9 @@ function addIndexCommands(program: Command): void {
     .option("--sparse", "leave out documents that have none of the fields")
     .option("--filter <filter>", "leave out documents that do not match")
     .option(
-      "--expire-after <seconds>",
-      "remove a document so long after the date in the field",
-      count,
+      "--expire-after <time>",
+      "remove a document this long after the date in the field: 30d, or a number of seconds",
+      durationIn("seconds"),
     )
     .option("--collation <collation>", 'how texts compare: {"locale":"en","strength":2}')
     .option("--search", "for kvsctl search by words; the fields are title,body or all: '$**'")
@@ -398,7 +398,11 @@ function addIndexCommands(program: Command): void {
     .description("hide an index from queries, show it again, or change its expiry")
     .addOption(new Option("--hide", "keep it up to date, but do not use it").conflicts("unhide"))
     .option("--unhide", "use it again")
-    .option("--expire-after <seconds>", "the new time after which documents are removed", count)
+    .option(
+      "--expire-after <time>",
+      "the new time after which documents are removed: 30d, or a number of seconds",
+      durationIn("seconds"),
+    )
     .action(async (collection: string, name: string, flags: IndexChangeFlags, command: Command) =>
       (await load.indexes()).changeIndex(invocationOf(command), collection, name, flags),
     );
@@ -485,7 +489,11 @@ function addClusterCommands(program: Command): void {
     .command("add")
     .description("make a token with which one new node may join")
     .option("--name <name>", "the new node's name; default: its own setting")
-    .option("--expires <minutes>", "how long the token works", count, 60)
+    .addOption(
+      new Option("--expires <time>", "how long the token works: 12h, or a number of minutes")
+        .argParser(durationIn("minutes"))
+        .default(60, "1h"),
+    )
     .action(async (flags: AddFlags, command: Command) =>
       (await load.cluster()).addNode(invocationOf(command), flags),
     );
@@ -656,7 +664,10 @@ function addGlobalOptions(command: Command): void {
     .addOption(new Option("--url <url>", `the database (default: KVS_URL, or ${DEFAULT_URL})`))
     .option("--json", "one JSON value per line")
     .addOption(
-      new Option("--timeout <ms>", "time limit of a request (default 10000)").argParser(count),
+      new Option(
+        "--timeout <time>",
+        "time limit of a request: 30s, or a number of milliseconds (default 10s)",
+      ).argParser(durationIn("milliseconds")),
     );
   addTlsOptions(command);
   addLoginOptions(command);

@@ -1,5 +1,5 @@
 /** The command `tenant`. */
-import { type Command, InvalidArgumentError, Option } from "commander";
+import { type Command, Option } from "commander";
 import { FROM } from "./backup-commands.ts";
 import type { MoveFlags } from "./commands/tenant-move.ts";
 import type { TenantRestoreFlags } from "./commands/tenant-restore.ts";
@@ -7,6 +7,7 @@ import type * as Tenants from "./commands/tenants.ts";
 import type { Invocation } from "./invocation.ts";
 import { loginFlagsOf } from "./login-commands.ts";
 import { count, keyOptions } from "./options.ts";
+import { durationIn, size } from "./quantity-arguments.ts";
 import { moment } from "./time-argument.ts";
 
 /** With the steps that follow the last round, a move then stops writes for less than two seconds. */
@@ -85,7 +86,14 @@ function addMove(tenant: Command, invocationOf: (command: Command) => Invocation
     .description("move a tenant to another cluster while it works")
     .option("--to <url>", "the new cluster; log in with KVS_TO_PASSWORD or KVS_TO_API_KEY")
     .option("--address <url>", "what the tenant's clients are told; default: the hosts of --to")
-    .option("--max-pause <ms>", "how long writes may wait for the last changes", count, PAUSE_MS)
+    .addOption(
+      new Option(
+        "--max-pause <time>",
+        "how long writes may wait for the last changes: 3s, or a number of milliseconds",
+      )
+        .argParser(durationIn("milliseconds"))
+        .default(PAUSE_MS, `${PAUSE_MS / 1000}s`),
+    )
     .addOption(new Option("--take-back", takeBack).conflicts(["to", "address"]))
     .action(async (name: string, own: MoveFlags, command: Command) => {
       const flags = { ...own, allowPlainCredentials: loginFlagsOf(command).allowPlainCredentials };
@@ -105,13 +113,4 @@ function withQuotas(command: Command): Command {
     .option("--bandwidth <size>", "bytes of requests and answers a second on each node", size)
     .option("--connections <number>", "connections to each node", count)
     .option("--memory <size>", "memory of its queries on each node, at least 1MB", size);
-}
-
-/** As in the settings of the server, the units are powers of 1024. */
-function size(text: string): number {
-  const [, amount, unit = ""] =
-    /^(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?$/.exec(text.toLowerCase()) ?? [];
-  const bytes = Math.ceil(Number(amount) * 1024 ** ["", "k", "m", "g", "t"].indexOf(unit));
-  if (Number.isSafeInteger(bytes)) return bytes;
-  throw new InvalidArgumentError("It is a size such as 500MB or 1GB.");
 }

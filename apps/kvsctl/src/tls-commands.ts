@@ -6,6 +6,7 @@ import type { ClientTlsFiles } from "@kvs/node";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { CertificateFlags } from "./commands/certificates.ts";
 import { CommandFailure, type Invocation, callersPath, unreadable } from "./invocation.ts";
+import { durationIn } from "./quantity-arguments.ts";
 
 const load = () => import("./commands/certificates.ts");
 
@@ -33,10 +34,10 @@ export function addCertificateCommands(
       .option("--dir <folder>", "the authority's folder", "certificates");
   const addHolder = (name: string, description: string): Command =>
     add(name, description)
-      .option("--days <n>", "how long it is valid", days, HOLDER_DAYS)
+      .addOption(daysOption(HOLDER_DAYS))
       .option("--replace", "renew a certificate that exists");
   add("authority", "make the authority")
-    .option("--days <n>", "how long it is valid", days, AUTHORITY_DAYS)
+    .addOption(daysOption(AUTHORITY_DAYS))
     .action(async (flags: CertificateFlags, command: Command) =>
       (await load()).authority(invocationOf(command), flags),
     );
@@ -122,8 +123,15 @@ function readFile(file: string | undefined): string | undefined {
   }
 }
 
+function daysOption(defaultDays: number): Option {
+  return new Option("--days <n>", "how long it is valid")
+    .argParser(days)
+    .default(defaultDays, `${defaultDays}d`);
+}
+
 function days(text: string): number {
-  if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= DAYS_MAX) return Number(text);
+  const value = durationIn("days")(text);
+  if (value >= 1 && value <= DAYS_MAX) return value;
   throw new InvalidArgumentError(`It has to be from 1 to ${DAYS_MAX}.`);
 }
 

@@ -430,7 +430,7 @@ test("without a server it says how to start one", async () => {
 
 test("help and version succeed", async () => {
   expect((await lines("--version"))[0]).toMatch(/^\d+\.\d+\.\d+$/);
-  expect((await lines("--help")).join("\n")).toContain("import <collection> <file>");
+  expect((await lines("--help-all")).join("\n")).toContain("import <collection> <file>");
   expect((await lines("wal", "dump", "--help")).join("\n")).toContain("--data-dir <folder>");
 });
 

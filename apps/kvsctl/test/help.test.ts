@@ -1,0 +1,51 @@
+import { expect, test } from "vitest";
+import { createProgram } from "../src/program.ts";
+import { parseOnly } from "./parse-only.ts";
+
+const program = createProgram("0");
+const commandNames = program.commands.map((command) => command.name());
+const help = parseOnly("--help").output;
+
+test("--help fits in 50 lines of 80 columns, and names --help-all", () => {
+  const lines = help.trimEnd().split("\n");
+
+  expect(lines.length).toBeLessThanOrEqual(50);
+  expect(lines.filter((line) => line.length > 80)).toEqual([]);
+  expect(help).toContain("kvsctl --help-all");
+  expect(parseOnly("help").output).toBe(help);
+});
+
+test("every command and option in --help exists", () => {
+  const terms = [...help.matchAll(/^ {2}(\S.*?) {2}/gm)].flatMap(([, term]) => term!.split(", "));
+  const known = [...commandNames, ...program.options.map(({ flags }) => flags)];
+
+  expect(terms).toEqual(expect.arrayContaining(["put", "--json"]));
+  expect(terms.filter((term) => !known.includes(term))).toEqual([]);
+});
+
+test("every example in --help is a valid command line", () => {
+  const examples = [...help.matchAll(/^ {2}kvsctl (.*)$/gm)].map(([, line]) => line!);
+
+  expect(examples).not.toEqual([]);
+  for (const example of examples) expect(parseOnly(example).options).toBeDefined();
+});
+
+test("--help-all lists every command and global option", () => {
+  const { output } = parseOnly("--help-all");
+
+  for (const name of commandNames) expect(output).toContain(`\n  ${name} `);
+  for (const { flags } of program.options) expect(output).toContain(flags);
+});
+
+test("a command's --help lists its own options, but no hidden aliases", () => {
+  const { output } = parseOnly("backup --help");
+
+  expect(output).toMatch(/^Usage: kvsctl backup \[options\] <file>\n/);
+  expect(output).toContain("--url <url>");
+  expect(output).not.toContain("verify");
+});
+
+test("--help shows default durations with their units", () => {
+  expect(parseOnly("cluster add --help").output).toMatch(/\(default:\s+1h\)/);
+  expect(parseOnly("tenant move --help").output).toMatch(/\(default:\s+1\.5s\)/);
+});
