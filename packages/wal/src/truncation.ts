@@ -87,15 +87,17 @@ export class HeadTruncation {
 /** Internal. The limit on the claims of one log, which is enough for one for each Raft group. */
 export const RETENTIONS_MAX = 65_536;
 
-/** Keeps records from `truncateBefore`: one user's claim on a shared log. */
+/** One reader's claim on a shared log, which protects records from `truncateBefore`. */
 export interface WalRetention {
+  /** The name that was passed to `retain`. */
   readonly name: string;
   /**
-   * Records from here on stay. Set it to move it forward. A lower value is `BAD_ARGUMENT`, because
-   * earlier records may be gone. Nothing is dropped before the next `truncateBefore`.
+   * The position from which records are protected. Assign to it to advance the claim. A lower value
+   * throws `BAD_ARGUMENT`, because earlier records may be gone. Nothing is removed until the next
+   * `truncateBefore`.
    */
   position: number;
-  /** Gives the claim up. */
+  /** Releases the claim. */
   release(): void;
 }
 

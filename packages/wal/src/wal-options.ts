@@ -46,8 +46,9 @@ export type CompressionMethod = "zstd" | "fast";
 
 /** The option `compression` of a log. */
 export interface WalCompression {
+  /** The compression method. */
   readonly compressor: CompressionMethod;
-  /** Shorter payloads stay as they are. Default `COMPRESS_FROM_BYTES_DEFAULT`. */
+  /** Compresses only payloads of at least this many bytes. Default: 512. */
   readonly fromBytes?: number;
 }
 
@@ -56,68 +57,77 @@ export const RESERVE_BYTES_MAX: number = 1 << 30;
 
 /** The options of `Wal.open`. Most logs need none but `path`. */
 export interface WalOptions {
-  /** The log's directory; made if absent. */
+  /** The log's directory, which is created if necessary. */
   readonly path: string;
   /**
-   * Length of each segment's file: a multiple of 512 from `SEGMENT_BYTES_MIN` to
-   * `SEGMENT_BYTES_MAX`. An existing log keeps its own, unless `smallestSegmentBytes` is given. Default 64 MiB.
+   * The size of each segment file: a multiple of 512, from 512 bytes to 1 GiB. An existing log
+   * keeps its segment size, unless you pass `smallestSegmentBytes`. Default: 64 MiB.
    */
   readonly segmentBytes?: number;
   /**
-   * Lets the length of segments follow the use of the log, between this and `segmentBytes`. A new log begins with this
-   * length, also a multiple of 512. Default: all segments have one length.
+   * Lets the segment size adapt to the log's use, between this size and `segmentBytes`. A new log
+   * starts with this size, which must also be a multiple of 512. Default: all segments have the
+   * same size.
    */
   readonly smallestSegmentBytes?: number;
-  /** Longest payload `append` takes, up to `RECORD_BYTES_MAX`. Default 65 MiB. */
+  /** The maximum size of a payload, up to 256 MiB. Default: 65 MiB. */
   readonly maxRecordBytes?: number;
   /** Internal. Where a new log begins: for tests of large positions. Default 0. */
   readonly startPosition?: number;
   /**
-   * A position that the caller knows to have been durable, at the start or the end of a record:
-   * the log must hold everything from there on, and end there or later.
+   * A position that you know to have been durable, at the start or the end of a record. Opening
+   * fails unless the log holds everything from this position on, and ends there or later.
    */
   readonly readFrom?: number;
   /**
-   * The start of a record that the caller knows to have been durable, and that was not cut off since. The search for
-   * the log's end begins there, so `open` neither reads what lies before it nor notices damage there. Default: the
-   * search begins with the last segment.
+   * The start of a record that you know to be durable and not truncated. `open` starts its search
+   * for the log's end there, so it neither reads earlier records nor notices damage in them.
+   * Default: the search starts at the last segment.
    */
   readonly knownRecord?: number;
-  /** Dropped segments kept for reuse, 0 to `SPARE_SEGMENTS_MAX`. Default 2. */
+  /** How many removed segments to keep for reuse, from 0 to 64. Default: 2. */
   readonly spareSegments?: number;
   /**
-   * Seals every record with `keys.currentId`, and opens what is sealed with any of the keys. A log
-   * may hold records of several keys, and unsealed ones from before there were keys. Default: nothing
-   * is sealed, and sealed records cannot be read.
+   * Encrypts every new record with the key `keys.currentId`, and decrypts records with any of the
+   * keys. A log may mix records of several keys with unencrypted ones from before it had keys.
+   * Default: nothing is encrypted, and encrypted records cannot be read.
    */
   readonly keys?: DataKeys;
   /**
-   * Seals records in blocks, by one call for many: most bytes of log that a block may have, 0 or
-   * `SEAL_BLOCK_BYTES_MIN` to `SEAL_BLOCK_BYTES_MAX`. It costs 3 µs less for each small record; but the records
-   * of a block can be opened together only, so that damage to one takes the others along, `read` of one
-   * opens them all, and `truncateAfter` cuts only where a block ends, as the end of what was made durable
-   * together always is. Needs `keys`. Default 0: every record is sealed by itself.
+   * Encrypts records together, in blocks of at most this size: 0, or from 256 bytes to 64 KiB. It
+   * needs `keys`, and saves 3 µs for each small record. Default: 0, which encrypts each record by
+   * itself.
+   *
+   * A block can only be decrypted whole. Damage to one record therefore affects the others, and
+   * `read` decrypts them all. `truncateAfter` can cut only at the end of a block. Records that
+   * became durable together always end at the end of a block.
    */
   readonly sealBlockBytes?: number;
   /** @deprecated It is `sealBlockBytes` now. */
   readonly sealRunBytes?: number;
   /**
-   * From this position on every record must be sealed: one that is not is `WAL_NOT_AUTHENTIC`. Without
-   * it, whoever may write to the disk can put an unsealed record in the place of a sealed one.
-   * Default: none must.
+   * Requires every record from this position on to be encrypted. Reading an unencrypted one throws
+   * `WAL_NOT_AUTHENTIC`. Without this option, anybody who can write to the disk can replace an
+   * encrypted record with an unencrypted one. Default: no requirement.
    */
   readonly sealedFrom?: number;
   /**
-   * Bytes of log kept for urgent records when the disk is full (see `ensureSpace`), up to
-   * `RESERVE_BYTES_MAX`. Default 0. Enough for undo, a checkpoint and some deletes: 4 MiB, or a
-   * segment where segments are smaller.
+   * Reserves this many bytes of log for urgent records when the disk is full, up to 1 GiB. See
+   * `ensureSpace`. For undo, a checkpoint and some deletes, 4 MiB is enough, or one segment if
+   * segments are smaller. Default: 0.
    */
   readonly reserveBytes?: number;
-  /** Lets the reserve follow the length of segments, between this and `reserveBytes`. Default: `reserveBytes`. */
+  /**
+   * Lets the reserve adapt to the segment size, between this size and `reserveBytes`. Default:
+   * `reserveBytes`.
+   */
   readonly smallestReserveBytes?: number;
-  /** Gets every segment that is full; none is dropped before it was taken. Default: none does. */
+  /** Receives each full segment. No segment is removed until it is archived. Default: none. */
   readonly archive?: WalArchive;
-  /** Compresses records that become shorter by it. Default: none; what is compressed can be read. */
+  /**
+   * Compresses the records that become shorter that way. Compressed records can be read without
+   * this option. Default: none.
+   */
   readonly compression?: WalCompression;
 }
 

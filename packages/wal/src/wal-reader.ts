@@ -30,11 +30,13 @@ const RESTORED_BYTES_MAX: number = 4 << 20;
 
 /** A record as `Wal.read` and `Wal.scan` return it. */
 export interface WalRecord {
+  /** The `kind` that the record was written with. */
   readonly kind: number;
-  /** Where its first fragment begins: what `read` takes. */
+  /** The position where the record begins, which `read` accepts. */
   readonly start: Lsn;
-  /** Where its last fragment ends. */
+  /** The position where the record ends. */
   readonly lsn: Lsn;
+  /** The record's bytes. From `scan`, they are valid only until the next batch is read. */
   readonly payload: Uint8Array;
 }
 

@@ -43,23 +43,24 @@ import {
 import { WalReader, type WalRecord } from "./wal-reader.ts";
 
 /**
- * An append-only log of records, durable in order.
+ * An append-only log of records, which become durable in order.
  *
- * Most programs need only `write`, `records`, `first`, `last`, `read`, `truncateBefore` and `close`.
- * Members that are marked as internal exist for the other layers of KVS. They stay available.
+ * Most programs need only `write`, `records`, `first`, `last`, `read`, `truncateBefore` and
+ * `close`. Members that are marked as internal exist for the other layers of KVS. They stay
+ * available.
  *
- * 1. Records become durable in the order of their LSNs: if one is, all before it are. After a crash
- *    the log holds every record that was acknowledged, then perhaps some that were not, in order.
- * 2. `append` is synchronous and copies. `sync` waits; all that was appended meanwhile shares one
- *    durable write (group commit).
- * 3. A torn tail is cut when the log is opened; damage before what is known to have been durable is
- *    `WAL_DAMAGED`, never cut.
- * 4. After `WAL_SYNC_FAILED` the log accepts nothing more: end the process and open it again.
+ * 1. Records become durable in the order of their positions (LSNs). After a crash, the log holds
+ *    every acknowledged record, possibly followed by later ones, in order.
+ * 2. `append` copies a record synchronously, and `sync` waits for the disk. All records that were
+ *    appended in the meantime share one durable write (group commit).
+ * 3. Opening the log cuts off a torn tail. Damage to bytes that are known to have been durable is
+ *    never cut off, and throws `WAL_DAMAGED`.
+ * 4. After `WAL_SYNC_FAILED`, the log accepts nothing more. Restart the process and reopen the log.
  *
- * Whoever opens a log owns its directory: hold a lock of your own (`Disk.lock`) if a second process
- * might try.
+ * The caller of `Wal.open` owns the log's directory. If a second process might open it too, hold a
+ * lock with `Disk.lock`, or use `openWal`, which does that for you.
  *
- * Format: docs/formats/wal.md. What a crash can leave: tail-repair.ts.
+ * The format is in docs/formats/wal.md, and tail-repair.ts lists what a crash can leave behind.
  */
 export class Wal implements AsyncDisposable {
   readonly #deps: WalDependencies;
@@ -82,13 +83,15 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Opens a log, or makes an empty one. What it holds then is durable.
+   * Opens a log in the given environment, or creates an empty one. All records that it finds are
+   * durable when the call resolves. Unlike `openWal`, it does not lock the directory.
    *
-   * @throws {KvsError} `WAL_DAMAGED` if bytes that had been durable are not what was written, if
-   *   files are missing, or if the log does not hold `readFrom`; `WAL_UNSUPPORTED` if a newer
-   *   program wrote it; errors of the disk.
+   * It reads the last segment, from `knownRecord` on, and the spare segments. For a new log, it
+   * fills the first segment with zeros.
    *
-   * Cost: reads the last segment, from `knownRecord` on, and the spare ones; zero-fills the first segment of a new log.
+   * @throws {KvsError} `WAL_DAMAGED` if durable bytes have changed, if files are missing, or if the
+   *   log does not contain `readFrom`; `WAL_UNSUPPORTED` if a newer version wrote the log; disk
+   *   errors.
    */
   static async open(environment: Environment, options: WalOptions): Promise<Wal> {
     anEnvironment("environment", environment);
@@ -96,15 +99,21 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Writes a record, and resolves once the record is durable. Records are stored in the order of the
-   * calls, and concurrent calls share one write to the disk. A caller that awaits its writes cannot
-   * get ahead of the disk, so it needs no other back-pressure.
+   * Writes a record, and resolves once the record is durable. Records are stored in the order of
+   * the calls, and concurrent calls share one write to the disk. A caller that awaits its writes
+   * cannot get ahead of the disk, so it needs no other back-pressure.
    *
    * @param payload Copied during the call, so you may reuse the buffer at once.
    * @returns The record's position, which `read` and `records` accept.
    * @throws {KvsError} `WAL_DISK_FULL` (retryable), `WAL_RECORD_TOO_LARGE`, `WAL_SYNC_FAILED`,
-   *   `WAL_CLOSED`; `WAL_BUSY` or `WAL_DISCARDED` because of `truncateAfter`. If the error's `outcome`
-   *   is `"none"`, the record was not written. If it is `"unknown"`, the record may still appear.
+   *   `WAL_CLOSED`; `WAL_BUSY` or `WAL_DISCARDED` because of `truncateAfter`. If the error's
+   *   `outcome` is `"none"`, the record was not written. If it is `"unknown"`, the record may still
+   *   appear.
+   *
+   * @example
+   * ```ts
+   * const position = await wal.write(Buffer.from("ordered"));
+   * ```
    */
   write(payload: Uint8Array, options?: WriteOptions): Promise<number> {
     // An async function would cost a second promise for each record.
@@ -131,6 +140,14 @@ export class Wal implements AsyncDisposable {
    *   `WAL_TRUNCATED` if `truncateBefore` has removed the next record; `WAL_DISCARDED` if
    *   `truncateAfter` has removed a record before the reader's position; `WAL_CLOSED`, unless it
    *   follows; `WAL_SYNC_FAILED`; and the errors of `read`.
+   *
+   * @example
+   * ```ts
+   * for await (const record of wal.records({ from: saved, follow: true })) {
+   *   await handle(record.payload);
+   *   saved = record.next;
+   * }
+   * ```
    */
   records(options: RecordsOptions = {}): AsyncGenerator<DurableRecord, void> {
     recordsOptions("options", options);
@@ -159,12 +176,12 @@ export class Wal implements AsyncDisposable {
     return this.#readers.last();
   }
 
-  /** End of the newest record, durable or not. */
+  /** The position where the newest record ends, whether or not that record is durable. */
   get endLsn(): Lsn {
     return this.#buffer.lsn;
   }
 
-  /** Everything up to here is durable. */
+  /** The position up to which all records are durable. */
   get durableLsn(): Lsn {
     return this.#commit.durableLsn;
   }
@@ -174,33 +191,45 @@ export class Wal implements AsyncDisposable {
     return this.#buffer.lastStart;
   }
 
-  /** Where the oldest segment begins: records before were dropped. */
+  /** The position where the oldest segment begins. Earlier records have been removed. */
   get headPosition(): number {
     return this.#segments.headBase;
   }
 
-  /** Why the log accepts nothing more (`WAL_SYNC_FAILED`), if so: ask before you begin. */
+  /** The `WAL_SYNC_FAILED` error after which the log accepts nothing more, or `undefined`. */
   get failure(): KvsError | undefined {
     return this.#commit.failure;
   }
 
-  /** Bytes appended and not durable. See {@link Wal.room}. */
+  /** The number of appended bytes that are not durable yet. See {@link Wal.room}. */
   get bufferedBytes(): number {
     return this.#buffer.bufferedBytes;
   }
 
   /**
-   * Adds a record to the log's buffer without waiting. The record is durable only after `sync`, when
-   * `durableLsn` has reached the returned number. Use `write` unless you batch records yourself.
+   * Adds a record to the log's buffer without waiting. The record is durable only after `sync`,
+   * when `durableLsn` has reached the returned number. Use `write` unless you batch records
+   * yourself.
    *
-   * @param kind 1 to 255, the caller's.
-   * @param payload Copied before this returns.
-   * @param length How many bytes of `payload`, from its start; default all. 0 to `maxRecordBytes`.
+   * It costs one copy and a checksum, about 0.3 µs for 150 bytes, and allocates nothing for most
+   * records.
+   *
+   * @param kind A number of your choice, from 1 to 255.
+   * @param payload Copied during the call.
+   * @param length How many bytes to take from the start of `payload`, from 0 to `maxRecordBytes`.
+   *   Default: all.
    * @returns The end of the record, for `sync`. To `read` the record, use `lastStart` instead.
    * @throws {KvsError} `WAL_RECORD_TOO_LARGE`, `WAL_CLOSED`, `WAL_BUSY`, `WAL_POSITIONS_USED_UP`,
-   *   `WAL_SYNC_FAILED` if the log failed before: nothing was appended.
+   *   or `WAL_SYNC_FAILED` if the log failed earlier. In each case, nothing is appended.
    *
-   * Cost: one copy and a checksum, some 0.3 µs for 150 bytes; allocates nothing for most records.
+   * @example
+   * ```ts
+   * for (const payload of payloads) {
+   *   wal.append(1, payload);
+   *   await wal.room();
+   * }
+   * await wal.sync();
+   * ```
    */
   append(kind: number, payload: Uint8Array, length?: number): Lsn {
     requireInteger("kind", kind, 1, 255);
@@ -259,13 +288,13 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Waits until everything up to `lsn` is durable.
+   * Waits until every record up to `lsn` is durable.
    *
-   * @param lsn At most `endLsn`, the default.
-   * @throws {KvsError} `WAL_DISK_FULL` (retryable, outcome unknown): there is no space for the next
-   *   segment. The records stay buffered: another `sync` tries again, `truncateAfter` discards
-   *   them. `WAL_SYNC_FAILED` (outcome unknown): the log is unusable from now on.
-   *   `WAL_DISCARDED`: the record was cut off meanwhile. `WAL_CLOSED`.
+   * @param lsn A position up to `endLsn`, which is the default.
+   * @throws {KvsError} `WAL_DISK_FULL` (retryable, outcome unknown) if there is no space for the
+   *   next segment. The records then stay buffered, until another `sync` stores them or
+   *   `truncateAfter` discards them. `WAL_SYNC_FAILED` (outcome unknown), after which the log is
+   *   unusable; `WAL_DISCARDED` if the record was truncated in the meantime; `WAL_CLOSED`.
    */
   sync(lsn: number = this.endLsn): Promise<void> {
     requireAtMost("lsn", lsn, this.endLsn);
@@ -308,28 +337,29 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Back-pressure: `undefined` while less than `BUFFERED_BYTES_MAX` is buffered; else a promise
-   * that resolves when that is so again. It starts writing, and rejects as `sync` does.
+   * Applies back-pressure to `append`. It returns `undefined` while less than 16 MiB is buffered.
+   * Otherwise it starts writing, and returns a promise that resolves once the buffer is below that
+   * limit. The promise rejects with the errors of `sync`.
    */
   room(): Promise<void> | undefined {
     return this.#commit.room();
   }
 
   /**
-   * Makes sure that records of `bytes` in all can be written without a new segment: ask before you
-   * begin what cannot be undone, and a full disk is no surprise later. Count `recordOverheadBytes`
-   * for every record but the first.
+   * Ensures that records totalling `bytes` can be written without a new segment. Call it before
+   * work that cannot be undone, so that a full disk cannot interrupt that work. Add
+   * `recordOverheadBytes` for every record but the first.
    *
-   * Unless it is urgent, `WalOptions.reserveBytes` more must be there and stay: so urgent records
-   * have room when others are refused, and others are let in again only when the reserve is full.
-   * A caller that appends without asking may use it up.
+   * Unless the request is urgent, `WalOptions.reserveBytes` must remain free as well. Urgent
+   * records therefore still fit when others are refused, and others are accepted again only once
+   * the reserve is restored. A caller that appends without this call may use up the reserve.
    *
-   * @returns `undefined` if that is so already.
-   * @throws {KvsError} `WAL_DISK_FULL` (retryable, outcome none): ask again whenever you like;
-   *   `WAL_SYNC_FAILED`; `WAL_CLOSED`.
+   * The call usually costs nothing. It fills a new segment with zeros if one is needed. After a
+   * full disk, it first checks that the file system has room for that segment.
    *
-   * Cost: nothing mostly; zero-fills a segment where one is missing. After a full disk, a question to
-   * the file system, and zeros only if that has room for them.
+   * @returns `undefined` if the space is already available.
+   * @throws {KvsError} `WAL_DISK_FULL` (outcome none), which you can retry at any time;
+   *   `WAL_SYNC_FAILED`, `WAL_CLOSED`.
    */
   ensureSpace(bytes: number, request: SpaceRequest = {}): Promise<void> | undefined {
     requireSpaceRequest(bytes, request);
@@ -360,13 +390,13 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Reads the durable records in batches, without copying them. Each payload is valid only until the
-   * next batch is read. Use `records` unless the copy is too slow for you.
+   * Reads the durable records in batches, without copying them. Each payload is valid only until
+   * the next batch is read. Use `records` unless the copy is too slow for you.
    *
-   * @param from The start or the end of a record, as `start`, `lsn` or `lastStart` told it; or `headPosition`. Default:
-   *   the first whole record of the log.
-   * @param chunkBytes What is read from the disk at once. Default: 1 MiB.
-   * @returns A reader that ends where the durable log ends at the time.
+   * @param from The start or the end of a record, as in `start`, `lsn` or `lastStart`, or
+   *   `headPosition`. Default: the first whole record of the log.
+   * @param chunkBytes How much to read from the disk at once. Default: 1 MiB.
+   * @returns A reader that ends when it reaches the end of the durable log.
    */
   scan(from?: number, chunkBytes?: number): WalReader {
     this.#assertOpen();
@@ -421,9 +451,9 @@ export class Wal implements AsyncDisposable {
    *
    * @param position Usually the `next` of the last record that you no longer need. At most
    *   `durableLsn`, which is the default.
-   * @param spareSegments How many are kept for reuse this time. Default: as in `WalOptions`.
-   * @throws {KvsError} `WAL_DISK_FULL` (retryable): some are left, drop them later.
-   *   `WAL_SYNC_FAILED`: the log is unusable from now on.
+   * @param spareSegments How many removed segments to keep for reuse. Default: as in `WalOptions`.
+   * @throws {KvsError} `WAL_DISK_FULL` (retryable) if some segments could not be removed yet;
+   *   `WAL_SYNC_FAILED`, after which the log is unusable.
    */
   async truncateBefore(position: number = this.durableLsn, spareSegments?: number): Promise<void> {
     this.#assertOpen();
@@ -563,18 +593,19 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Removes every record after `position`, and lowers `endLsn` and `durableLsn`. The removal is durable
-   * when the call resolves. After a crash during the call, either all of those records are gone or none.
+   * Removes every record after `position`, and lowers `endLsn` and `durableLsn`. The removal is
+   * durable when the call resolves. After a crash during the call, either all of those records are
+   * gone or none. The call reads the segment in which the log will end.
    *
-   * Writes fail with `WAL_BUSY` meanwhile. Readers from `records` wait; do not use `read` or `scan` on
-   * the removed records. New records reuse the removed positions, so forget any that you have saved.
+   * Writes fail with `WAL_BUSY` meanwhile. Readers from `records` wait; do not use `read` or `scan`
+   * on the removed records. New records reuse the removed positions, so forget any that you have
+   * saved.
    *
    * @param position The `next` of the last record to keep, or what `append` returned for it. With
    *   `sealBlockBytes`, a block must end there.
    * @throws {KvsError} `WAL_DISK_FULL` (retryable, outcome none); `WAL_SYNC_FAILED` (outcome
-   *   unknown): the log is unusable from now on; `DISK_IO` if it could not be read: nothing changed.
-   *
-   * Cost: reads the segment in which the log will end.
+   *   unknown), after which the log is unusable; `DISK_IO` if the segment could not be read, in
+   *   which case nothing changes.
    */
   async truncateAfter(position: number): Promise<void> {
     this.#assertOpen();
@@ -600,12 +631,13 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Numbers of the keys that some record of the log is sealed with, from `headPosition` on: all
-   * others may be destroyed, but for `WalOptions.keys.currentId`. Truncate first.
+   * Returns the ids of the keys that encrypt any record from `headPosition` on. You may destroy all
+   * other keys, except `WalOptions.keys.currentId`. Truncate the log first to release old keys.
    *
-   * @throws {KvsError} `WAL_DAMAGED`, errors of the disk: nobody knows what else is in use.
+   * The first call reads the records that the log held when it was opened. Later calls read
+   * nothing.
    *
-   * Cost: the first call reads what the log held when it was opened; later ones read nothing.
+   * @throws {KvsError} `WAL_DAMAGED` or a disk error, in which case any key may still be in use.
    */
   keysInUse(): Promise<ReadonlySet<number>> {
     this.#assertOpen();
@@ -618,10 +650,10 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Completes the pending writes, ends the readers that follow the log, and closes the files. A second
-   * call waits for the first.
+   * Completes the pending writes, ends the readers that follow the log, and closes the files. A
+   * second call waits for the first.
    *
-   * @throws {KvsError} as `sync`; the files are closed all the same.
+   * @throws {KvsError} The errors of `sync`. The files are closed even then.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();
@@ -773,7 +805,7 @@ function newBuffer(
   });
 }
 
-/** What a log is doing. Counters begin when it is opened. */
+/** A log's sizes, positions and counters. The counters start at 0 when the log is opened. */
 export interface WalStats {
   /** The length of the segment that is being written. */
   readonly segmentBytes: number;
@@ -797,7 +829,7 @@ export interface WalStats {
   readonly writtenBytes: number;
   /** Segments before this position have been handed to the archive; the head where there is none. */
   readonly archivedTo: number;
-  /** Why the archive did not take the last segment that was handed to it; `undefined` if it did. */
+  /** The error from the last attempt to archive a segment, or `undefined` if it succeeded. */
   readonly archiveError: unknown;
 }
 

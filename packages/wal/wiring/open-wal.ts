@@ -10,11 +10,13 @@ export type OpenWalOptions = Omit<WalOptions, "path">;
 const GROWING_SEGMENTS = { smallestSegmentBytes: 64 << 10 };
 
 /**
- * Opens the log in a folder, or makes an empty one. The folder stays locked until the log is closed.
+ * Opens the log in a folder, or creates an empty one. The folder stays locked until the log is
+ * closed.
  *
- * @param path A folder of its own, made if absent.
- * @param options Without `segmentBytes`, segments grow with the use of the log, from 64 KiB to 64 MiB.
- * @throws {KvsError} `DISK_LOCKED` if the log is open, in this process or another; as `Wal.open`.
+ * @param path A folder for the log alone, which is created if necessary.
+ * @param options Without `segmentBytes`, segments grow with the log's use, from 64 KiB to 64 MiB.
+ * @throws {KvsError} `DISK_LOCKED` if the log is already open, in this process or another; the
+ *   errors of `Wal.open`.
  *
  * @example
  * ```ts
