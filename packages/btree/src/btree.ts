@@ -50,24 +50,25 @@ const VERSION = 0;
 const KEEP_ALL = -1;
 
 export interface ScanOptions {
-  /** Keys from here on; default: from the first. */
+  /** Selects keys greater than or equal to this key. Default: no lower bound. */
   readonly gte?: Uint8Array;
-  /** Keys before this; default: to the last. */
+  /** Selects keys less than this key. Default: no upper bound. */
   readonly lt?: Uint8Array;
-  /** Descending; default: false. */
+  /** Scans in descending order. Default: false. */
   readonly reverse?: boolean;
-  /** At most so many entries; default: all. */
+  /** Stops after this many entries. Default: no limit. */
   readonly limit?: number;
 }
 
 /**
- * An ordered map from byte keys to byte values in a page file of its own.
+ * An ordered map from byte keys to byte values, stored in its own page file.
  *
- * Not safe against crashes by itself: what was changed since the last `flush` may be there in part
- * after one, so that `open` refuses the file (`BTREE_NOT_CLEAN`). `@kvs/txn` puts a log before it.
+ * The map is not crash-safe by itself. After a crash, the file may hold only some of the changes
+ * since the last `flush`, so `open` refuses it with `BTREE_NOT_CLEAN`. For crash safety, use
+ * `@kvs/txn`, which adds a log.
  *
- * Changes happen one after the other, in the order of the calls. Reads go on meanwhile, and see each
- * entry as it was at some moment of the call. Keys and values that are passed in are copied.
+ * Changes run one at a time, in the order of the calls. Reads continue meanwhile, and see each
+ * entry as it was at some moment during the read. The keys and values that you pass are copied.
  */
 export class BTree {
   readonly #pager: Pager;
@@ -89,10 +90,10 @@ export class BTree {
   }
 
   /**
-   * Makes a page file that holds nothing, for `create`.
+   * Creates an empty page file for a tree. Open it with `openPager`, and then call `create`.
    *
-   * @param path Must not exist.
-   * @throws {KvsError} `DISK_EXISTS`, or another of the disk's codes.
+   * @param path The path of the file, which must not exist.
+   * @throws {KvsError} `DISK_EXISTS`, or another disk error.
    */
   static createFile(environment: Environment, path: string): Promise<void> {
     const { random } = environment;
@@ -110,16 +111,17 @@ export class BTree {
     });
   }
 
-  /** Opens the pages of a file that `createFile` made, with so many bytes of memory for them. */
+  /** Opens a pager on a file from `createFile`, with a page cache of `memoryBytes`. */
   static openPager(environment: Environment, path: string, memoryBytes?: number): Promise<Pager> {
     const memory = memoryBytes === undefined ? {} : { memoryBytes };
     return Pager.open(environment, { path, gate: noLog, fileId: FILE_ID, epoch: 1, ...memory });
   }
 
   /**
-   * Makes an empty tree, the only one of this page file, durably.
+   * Creates an empty tree in a page file, durably. A file holds only one tree.
    *
-   * @param pager Of a page file that was just created; the tree's alone, closed by the caller.
+   * @param pager The pager of a newly created file. Only the tree may use it, and you must close
+   *   it.
    * @throws {KvsError} `DISK_FULL`, `PAGER_WRITE_FAILED`.
    */
   static async create(pager: Pager): Promise<BTree> {
@@ -132,9 +134,9 @@ export class BTree {
   }
 
   /**
-   * Opens the tree of a page file.
+   * Opens the tree in a page file.
    *
-   * @param pager The tree's alone, closed by the caller.
+   * @param pager The file's pager. Only the tree may use it, and you must close it.
    * @throws {KvsError} `BTREE_NO_TREE`, `BTREE_NOT_CLEAN`, `PAGER_CORRUPT_PAGE`, `DISK_IO`.
    */
   static async open(pager: Pager): Promise<BTree> {
@@ -151,9 +153,9 @@ export class BTree {
   }
 
   /**
-   * The value of a key, in bytes of the caller's own; `undefined` if there is none.
+   * Returns a copy of a key's value, or `undefined` if the key is missing.
    *
-   * @throws {KvsError} `BTREE_KEY_TOO_LARGE`, `BTREE_DAMAGED_VALUE`; what reading a page throws.
+   * @throws {KvsError} `BTREE_KEY_TOO_LARGE`, `BTREE_DAMAGED_VALUE`; the errors of reading a page.
    */
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
     const own = copyOfKey(key);
@@ -163,9 +165,17 @@ export class BTree {
   }
 
   /**
-   * Sets the value of a key.
+   * Stores a value under a key, replacing any earlier value. Call `flush` or `close` to make the
+   * change durable.
    *
-   * @throws {KvsError} `BTREE_KEY_TOO_LARGE`, `BTREE_VALUE_TOO_LARGE`, `DISK_FULL`: nothing changed.
+   * @throws {KvsError} `BTREE_KEY_TOO_LARGE`, `BTREE_VALUE_TOO_LARGE` or `DISK_FULL`, in which case
+   *   nothing changes.
+   *
+   * @example
+   * ```ts
+   * await map.put(Buffer.from("name"), Buffer.from("Ada"));
+   * await map.flush();
+   * ```
    */
   async put(key: Uint8Array, value: Uint8Array): Promise<void> {
     const own = copyOfKey(key);
@@ -190,7 +200,11 @@ export class BTree {
     });
   }
 
-  /** Removes a key. Returns whether it was there. @throws {KvsError} as `put`. */
+  /**
+   * Removes a key, and returns whether it existed.
+   *
+   * @throws {KvsError} The errors of `put`.
+   */
   async delete(key: Uint8Array): Promise<boolean> {
     const own = copyOfKey(key);
     return this.#change(async () => {
@@ -202,12 +216,13 @@ export class BTree {
   }
 
   /**
-   * Fills the map, which must be empty, from entries in ascending order of their keys: several times
-   * faster than one `put` after the other, and pages are nearly full. Other changes wait meanwhile, and
-   * readers find nothing before all is there.
+   * Fills an empty map from entries in ascending key order. This is several times faster than
+   * calling `put` for each, and leaves the pages nearly full. Other changes wait meanwhile, and
+   * readers see no entry until all are loaded.
    *
-   * @returns How many entries there were.
-   * @throws {KvsError} `BTREE_NOT_EMPTY`, `BTREE_NOT_SORTED`; as `put`. The map is empty then.
+   * @returns The number of entries.
+   * @throws {KvsError} `BTREE_NOT_EMPTY`, `BTREE_NOT_SORTED`; the errors of `put`. A failed load
+   *   adds no entries.
    */
   load(entries: Iterable<MapEntry> | AsyncIterable<MapEntry>): Promise<number> {
     return this.#change(async () => {
@@ -228,10 +243,16 @@ export class BTree {
   }
 
   /**
-   * The entries of a range, in order. An entry that is there all the time is met exactly once, one
-   * that comes or goes meanwhile is met or not.
+   * Iterates over the entries of a range in key order. An entry that exists throughout the scan is
+   * returned exactly once. One that is added or removed meanwhile may or may not be returned.
    *
-   * @throws {KvsError} as `get`.
+   * @throws {KvsError} The errors of `get`.
+   *
+   * @example
+   * ```ts
+   * const range = { gte: Buffer.from("a"), lt: Buffer.from("n") };
+   * for await (const { key, value } of map.scan(range)) console.log(key, value);
+   * ```
    */
   async *scan(options: ScanOptions = {}): AsyncGenerator<MapEntry, void, undefined> {
     const { reverse = false, limit = Number.POSITIVE_INFINITY } = options;
@@ -262,7 +283,7 @@ export class BTree {
     return cursor;
   }
 
-  /** Reads every page and value, and reports what is wrong. Changes wait meanwhile. */
+  /** Reads every page and value, and reports any damage. Changes wait meanwhile. */
   check(): Promise<TreeReport> {
     return this.#mutex.run(() =>
       checkTree(this.#state, this.#pager, (body) => this.#pager.attempt(body)),
@@ -270,9 +291,10 @@ export class BTree {
   }
 
   /**
-   * Makes everything durable that was changed before the call.
+   * Makes all earlier changes durable.
    *
-   * @throws {KvsError} `DISK_FULL`: call again. `PAGER_WRITE_FAILED`: the pager is poisoned.
+   * @throws {KvsError} `DISK_FULL`, which you can retry; `PAGER_WRITE_FAILED`, after which the
+   *   pager writes nothing more.
    */
   flush(): Promise<void> {
     return this.#mutex.run(async () => {

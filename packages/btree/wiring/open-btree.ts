@@ -8,20 +8,22 @@ export type OpenBTreeOptions = Pick<OpenPagerOptions, "memoryBytes">;
 /** A tree that owns its page file. */
 export interface OpenedBTree extends BTree, AsyncDisposable {
   /**
-   * Flushes the tree, closes its file and unlocks its folder. A second call waits for the first.
-   * Changes that were called before are saved, and later calls fail with `PAGER_CLOSED`.
+   * Flushes the tree, closes its file and unlocks its folder. Changes that were requested earlier
+   * are saved, and later calls fail with `PAGER_CLOSED`. A second call waits for the first.
    *
-   * @throws {KvsError} as `flush`; the file is closed all the same.
+   * @throws {KvsError} The errors of `flush`. The file is closed even then.
    */
   close(): Promise<void>;
 }
 
 /**
- * Opens the tree in a folder, or makes an empty one. The folder stays locked until the tree is closed.
+ * Opens the tree in a folder, or creates an empty one. The folder stays locked until the tree is
+ * closed.
  *
- * @param path A folder of its own, made if absent.
- * @throws {KvsError} `DISK_LOCKED` if the tree is open, in this process or another; `BTREE_NOT_CLEAN` if a process ended
- *   between a change and the next `flush` or `close`; `BAD_ARGUMENT`; as `Pager.open`.
+ * @param path A folder for the tree alone, which is created if necessary.
+ * @throws {KvsError} `DISK_LOCKED` if the tree is already open, in this process or another;
+ *   `BTREE_NOT_CLEAN` if a process ended between a change and the next `flush` or `close`;
+ *   `BAD_ARGUMENT`; the errors of `Pager.open`.
  *
  * @example
  * ```ts
