@@ -1,13 +1,17 @@
 import { type PageLsn } from "./page-id.ts";
 
-/** What the pager needs of the log: the WAL rule, no page reaches the disk before its log does. */
+/**
+ * The pager's interface to your log. It enforces the write-ahead rule: no page reaches the disk
+ * before its log records do.
+ */
 export interface LogGate {
-  /** Every record whose LSN is at most this survives a crash. Never goes back. */
+  /** The position up to which all log records survive a crash. It must never decrease. */
   readonly durableLsn: number;
   /**
    * Resolves when `durableLsn` is at least `lsn`.
    *
-   * @throws {KvsError} A retryable one leaves the pages dirty; any other poisons the pager.
+   * @throws {KvsError} A retryable error leaves the pages dirty. Any other error stops all of the
+   *   pager's writes.
    */
   makeDurable(lsn: PageLsn): Promise<void>;
 }

@@ -279,11 +279,12 @@ export class PageFile {
 }
 
 /**
- * Makes a page file that holds nothing but its header, durably: written under another name first, so
- * that a crash leaves a whole file or none.
+ * Creates a page file that holds only its header, durably. It writes the file under another name
+ * first, so that a crash leaves either a whole file or none.
  *
- * @param path Must not exist.
- * @throws {KvsError} `DISK_EXISTS`, or another of the disk's codes: what is there then is whole.
+ * @param path The path of the file, which must not exist.
+ * @throws {KvsError} `DISK_EXISTS`, or another disk error. A file that exists after an error is
+ *   whole.
  */
 export async function createPageFile(
   environment: Environment,

@@ -18,13 +18,21 @@ export const NO_PAGE: PageId = 0 as PageId;
 /** Page ids are 32 bits wide. */
 export const FILE_PAGES_MAX: number = 2 ** 32;
 
-/** Names the page with this number. @throws {KvsError} `BAD_ARGUMENT`. */
+/**
+ * Checks that a number is a valid page number, and returns it as a `PageId`.
+ *
+ * @throws {KvsError} `BAD_ARGUMENT`.
+ */
 export function toPageId(value: number): PageId {
   if (value >>> 0 !== value) throw badArgument("a page id", "an integer in [0, 2^32)", value);
   return value as PageId;
 }
 
-/** Names this position of the log. @throws {KvsError} `BAD_ARGUMENT`. */
+/**
+ * Checks that a number is a valid log position, and returns it as a `PageLsn`.
+ *
+ * @throws {KvsError} `BAD_ARGUMENT`.
+ */
 export function toPageLsn(value: number): PageLsn {
   if (!Number.isSafeInteger(value) || value < 0)
     throw badArgument("an LSN", "an integer in [0, 2^53)", value);

@@ -1,9 +1,9 @@
 /**
- * Where a page's bytes are: views that all frames of a chunk share, and the page's place in them.
- * One object is pointed at page after page, so that looking at a page allocates nothing.
+ * A pointer to a cached page's bytes, which begin at `u8[base]`. The arrays cover a whole chunk of
+ * frames. Reuse one view for page after page, so that reading a page allocates nothing.
  *
- * It stays valid until the next call that may load or evict a page: use it within one turn, and
- * point it anew after each such call.
+ * A view is valid until the next call that may load or evict a page. Use it within one turn of the
+ * event loop, and point it again after each such call.
  */
 export class PageView {
   /** The chunk that holds the page, as bytes. */

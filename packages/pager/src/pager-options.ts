@@ -2,36 +2,45 @@ import { type DataKeys, type KvsError } from "@kvs/env";
 import { type LogGate } from "./log-gate.ts";
 
 export interface PagerOptions {
-  /** The page file, which exists; see `createPageFile`. */
+  /** The path of an existing page file. `createPageFile` creates one. */
   readonly path: string;
   /**
-   * Memory for frames. Besides: one spare frame, 512 KiB of I/O buffers, some 150 bytes a frame, and
-   * 4 KiB for each 126 MiB of the file. Default: 64 MiB; at least four frames, at most 16 GiB.
+   * The size of the page cache, from four pages to 16 GiB. Default: 64 MiB.
+   *
+   * The pager also uses one spare frame, 512 KiB of I/O buffers, about 150 bytes per frame, and 4
+   * KiB for each 126 MiB of the file.
    */
   readonly memoryBytes?: number;
+  /**
+   * Connects the pager to your log, so that no page is written before its log records are durable.
+   */
   readonly gate: LogGate;
-  /** The file's id, which every page names: a page of another file is never taken for one of this. */
+  /** The file's id. Every page stores it, so that a page from another file is detected. */
   readonly fileId: number;
-  /** The present life of the store, written into every page. */
+  /** The store's current epoch, which is written into every page. */
   readonly epoch: number;
   /**
-   * Seals the body of every page that is written, under the current key. Pages that are plain or
-   * under other known keys are read as well, so that sealing can be switched on later, and keys be
-   * changed: see `pagesUnderOldKeys`. Default: pages are plain, and sealed ones cannot be read.
+   * Encrypts the body of every written page with the current key. Unencrypted pages and pages under
+   * other known keys can still be read, so you can turn encryption on later, and rotate keys. See
+   * `pagesUnderOldKeys`. Default: pages are not encrypted, and encrypted ones cannot be read.
    */
   readonly keys?: DataKeys;
   /**
-   * Refuses plain pages (`PAGER_NOT_AUTHENTIC`), so that who can write to the disk, but has no key,
-   * cannot put one in the place of a sealed page. Set it once no page is plain. Default: false.
+   * Refuses unencrypted pages with `PAGER_NOT_AUTHENTIC`, so that somebody who can write to the
+   * disk but has no key cannot replace an encrypted page. Set it once all pages are encrypted.
+   * Default: false.
    */
   readonly onlySealed?: boolean;
   /** Refuses changes. Default: false. */
   readonly readOnly?: boolean;
-  /** Told, once, why nothing is written any more; not when the pager is closed. Must not throw. */
+  /**
+   * Receives the cause, once, when a failure has stopped all writes. It is not called on `close`,
+   * and must not throw.
+   */
   readonly onFailure?: (error: KvsError) => void;
 }
 
-/** Figures since the pager was opened. */
+/** The pager's counters since it was opened. */
 export interface PagerStats {
   readonly hits: number;
   readonly misses: number;

@@ -23,21 +23,21 @@ import { TailTrimmer, type TrimOptions } from "./tail-trimmer.ts";
 import { type FlushOptions, type WriteBack } from "./write-back.ts";
 
 /**
- * The pages of one file, cached in frames.
+ * Caches the pages of one file. Each cached page occupies a frame of memory.
  *
- * Work on pages is synchronous. A body that needs what is not there is stopped by a `PageMiss`;
- * `attempt` provides it and runs the body again. Between the first change to a page and the
- * `dirtied` of the last there must be no miss and no await.
+ * Access to pages is synchronous. If a function needs a page or a frame that is not available, a
+ * `PageMiss` stops it. `attempt` then provides what was missing, and runs the function again.
+ * Nothing may miss or await between the first change to a page and the last `dirtied`.
  *
- * What callers can rely on:
+ * The pager guarantees:
  *
- * 1. A page that was fetched stays where it is until the turn ends, or `attempt` or `attemptSync`
- *    loads another for the body.
- * 2. No page is on the disk before the log is durable up to its pageLsn.
- * 3. Every page that comes from the disk is verified; a damaged one is an error, never an answer.
- * 4. Memory stays within the budget, whatever the load.
+ * 1. A fetched page stays in its frame until the event loop's turn ends, or until `attempt` or
+ *    `attemptSync` loads another page for the function.
+ * 2. No page is written to disk before the log is durable up to its pageLsn.
+ * 3. Every page read from disk is verified. A damaged page is an error, and is never returned.
+ * 4. Memory stays within the budget under any load.
  *
- * What is written is durable only after `datasync`. Nothing is written by `close`.
+ * Written pages are durable only after `datasync`. `close` writes nothing.
  */
 export class Pager {
   /** All page numbers that are free. */
@@ -82,11 +82,12 @@ export class Pager {
   }
 
   /**
-   * Opens a page file.
+   * Opens a page file in the given environment. Unlike `openPager`, it takes no lock, and its pager
+   * does not check arguments.
    *
    * @throws {KvsError} `DISK_NOT_FOUND`, `PAGER_NO_HEADER`, `PAGER_UNKNOWN_VERSION`;
-   *   `PAGER_CORRUPT_PAGE` if its header names another file id; `PAGER_NOT_AUTHENTIC` if it is not
-   *   what was written under its key; `PAGER_KEY_UNKNOWN`.
+   *   `PAGER_CORRUPT_PAGE` if the header has another file id; `PAGER_NOT_AUTHENTIC` if the header
+   *   fails authentication with its key; `PAGER_KEY_UNKNOWN`.
    */
   static async open(environment: Environment, options: PagerOptions): Promise<Pager> {
     const { path, fileId, epoch, readOnly = false, keys, onlySealed } = options;
@@ -110,32 +111,34 @@ export class Pager {
     return readFileHeader(environment, path);
   }
 
-  /** Frames within the budget. */
+  /** The number of frames in the cache. */
   get frameCount(): number {
     return this.#cache.frameCount;
   }
 
-  /** Pages of the file that can be written to. It may be longer: see `space.load`. */
+  /** The number of pages that can be written. The file itself may be longer: see `space.load`. */
   get pageCount(): number {
     return this.#file.pageCount;
   }
 
-  /** The header as read, or written last. */
+  /** The file header that was last read or written. */
   get header(): PageFileHeader {
     return this.#file.header;
   }
 
-  /** What the pager was poisoned with. */
+  /** The error that stopped all writes, or `undefined`. */
   get error(): KvsError | undefined {
     return this.#writeBack.error;
   }
 
   /**
-   * Points `view` at a resident page and marks it used.
+   * Points `view` at a cached page, and marks the page as used. Call it within `attempt`, which
+   * loads the page after a miss.
    *
-   * @param runPages How many consecutive pages from this one on the caller will fetch. After a miss they are read together.
-   * @returns Its frame, for `point`, `dirtied` and `pageLsnOf` within this turn.
-   * @throws {PageMiss} with its id, if it is not resident.
+   * @param runPages How many consecutive pages you will fetch, starting with this one. After a
+   *   miss, they are read together.
+   * @returns The page's frame, which is valid for `point`, `dirtied` and `pageLsnOf` in this turn.
+   * @throws {PageMiss} With the page's id, if the page is not cached.
    */
   fetch(id: PageId, view: PageView, runPages: number = 1): Frame {
     const frame = this.#cache.fetch(id, view);
@@ -210,27 +213,41 @@ export class Pager {
   }
 
   /**
-   * Runs a body, and runs it again from its start after each miss, with what was missing at hand.
-   * It may read and change pages; each run is one turn.
+   * Runs a synchronous function that reads or changes pages. After each miss, it provides the
+   * missing page or frames, and runs the function again from the start. Each run takes one turn of
+   * the event loop.
    *
-   * The last four pages loaded for it stay for its next run. With four frames, a body can need four
-   * pages and new frames together; attempts that began earlier go first.
+   * The last four pages that were loaded for the function stay cached for its next run. With only
+   * four frames, a function can need four pages and new frames in total. Earlier attempts have
+   * priority.
    *
-   * @returns What the body returns.
-   * @throws What the body throws; {KvsError} of loading (`PAGER_CORRUPT_PAGE`, `DISK_IO`), of making
-   *   room (`DISK_FULL` or another retryable error, `PAGER_WRITE_FAILED`), of growing (`DISK_FULL`,
-   *   `PAGER_FILE_FULL`); `PAGER_CLOSED`.
+   * @returns The result of `body`.
+   * @throws Whatever `body` throws. {KvsError} `PAGER_CORRUPT_PAGE` or `DISK_IO` from loading a
+   *   page; `DISK_FULL`, another retryable error or `PAGER_WRITE_FAILED` from freeing a frame;
+   *   `DISK_FULL` or `PAGER_FILE_FULL` from growing the file; `PAGER_CLOSED`.
+   *
+   * @example
+   * ```ts
+   * const page = new PageView();
+   * await pager.attempt(() => {
+   *   pager.requireFrames(0);
+   *   const frame = pager.fetch(id, page);
+   *   page.u8[page.base + PAGE_HEADER_BYTES] = 7;
+   *   pager.dirtied(frame, lsn);
+   * });
+   * ```
    */
   attempt<T>(body: () => T): Promise<T> {
     return this.#attempts.run(body);
   }
 
   /**
-   * Makes sure that `create` finds `count` frames in this turn, and that not too many are dirty. Call it
-   * before every mutation, also with 0: this is where writers wait for the disk. A later call in the
-   * same turn counts anew: pass the sum.
+   * Ensures that `create` can get `count` frames in this turn, and that not too many frames are
+   * dirty. Call it before every change, even with 0, because this is where writers wait for the
+   * disk. A later call in the same turn replaces the count, so pass the total.
    *
-   * @throws {PageMiss} with `frames`. {KvsError} what the pager was poisoned with.
+   * @throws {PageMiss} With `frames`, if the caller must wait. {KvsError} The error that stopped
+   *   all writes, if there is one.
    */
   requireFrames(count: number): void {
     assert(count <= this.frameCount, "no mutation creates more pages than there are frames");
@@ -239,10 +256,11 @@ export class Pager {
   }
 
   /**
-   * Gives a page of the file whose content on disk does not matter a frame full of zeros, required
-   * before. Make it a page, and call `dirtied`, in the same turn.
+   * Gives a page a frame full of zeros, without reading the page from disk. Reserve the frame with
+   * `requireFrames` first. Then call `formatPage` and `dirtied` in the same turn.
    *
-   * @param bodyBytes Behind the page's header, not cleared: the caller fills them.
+   * @param bodyBytes How many bytes after the page's header to leave uncleared, because you will
+   *   fill them.
    */
   create(id: PageId, view: PageView, bodyBytes: number = 0): Frame {
     assert(!this.#isReadOnly, "a pager that only reads creates no page");
@@ -256,14 +274,16 @@ export class Pager {
     return frame;
   }
 
-  /** Says that the page in this frame was changed by the log record that ends at `lsn`. */
+  /** Marks the page in this frame as changed by the log record that ends at `lsn`. */
   dirtied(frame: Frame, lsn: PageLsn): void {
     assert(!this.#isReadOnly, "a pager that only reads changes no page");
     const wasClean = this.#cache.dirtied(frame, lsn);
     if (wasClean && this.#writeBack.isOverdue) this.#writeBack.schedule();
   }
 
-  /** Forgets a page that is free now: what it held is never written. Resident or not. */
+  /**
+   * Discards a page that has been freed, whether or not it is cached, so that it is never written.
+   */
   drop(id: PageId): void {
     this.#loader.supersede(id);
     const frame = this.#cache.frameOf(id);
@@ -304,10 +324,10 @@ export class Pager {
   }
 
   /**
-   * Makes the file longer by at least `pages` pages, durably.
+   * Extends the file by at least `pages` pages, durably.
    *
-   * @throws {KvsError} `DISK_FULL`: nothing happened, repeat when there is space.
-   *   `PAGER_FILE_FULL`; `PAGER_WRITE_FAILED`.
+   * @throws {KvsError} `DISK_FULL`, in which case nothing changes and you can retry;
+   *   `PAGER_FILE_FULL`, `PAGER_WRITE_FAILED`.
    */
   async grow(pages: number): Promise<void> {
     assert(!this.#isReadOnly, "a pager that only reads does not grow its file");
@@ -358,18 +378,25 @@ export class Pager {
   }
 
   /**
-   * Writes every page whose first change since it was clean ends at or before `lsn`. Pages changed
-   * later may be written as well. Nothing is durable before `datasync`.
+   * Writes every dirty page whose oldest unwritten change ends at or before `lsn`. It may also
+   * write pages that were changed later. Call `datasync` afterwards to make them durable.
    *
-   * @throws {KvsError} `DISK_FULL` or another retryable error: call again. `PAGER_WRITE_FAILED`.
+   * @throws {KvsError} `DISK_FULL` or another retryable error; `PAGER_WRITE_FAILED`.
+   *
+   * @example
+   * ```ts
+   * await pager.flushBefore(lsn);
+   * await pager.datasync();
+   * ```
    */
   flushBefore(lsn: PageLsn, options: FlushOptions = {}): Promise<void> {
     return this.#writeBack.flushBefore(lsn, options, () => this.datasync());
   }
 
   /**
-   * Makes every page durable whose write was answered before this call.
-   * @throws {KvsError} `PAGER_WRITE_FAILED`: the pager is poisoned.
+   * Makes all page writes durable that completed before this call.
+   *
+   * @throws {KvsError} `PAGER_WRITE_FAILED`, after which the pager writes nothing more.
    */
   async datasync(): Promise<void> {
     if (this.error !== undefined) throw this.error;
@@ -435,6 +462,7 @@ export class Pager {
     this.#writeBack.poison(error);
   }
 
+  /** Returns the cache's counters, such as hits, misses and dirty frames. */
   stats(): PagerStats {
     return {
       hits: this.#hits,
@@ -458,7 +486,10 @@ export class Pager {
     return this.#loader.quarantine.pages;
   }
 
-  /** Waits for reads and writes under way, and closes the file. Writes nothing. */
+  /**
+   * Waits for running reads and writes, and closes the file. It does not write dirty pages, so call
+   * `flushBefore` and `datasync` first.
+   */
   async close(): Promise<void> {
     if (this.#attempts.isClosed) return;
     this.#attempts.close();

@@ -59,16 +59,16 @@ export interface WriteBackDependencies {
   readonly onFailure: ((error: KvsError) => void) | undefined;
 }
 
-/** What a checkpoint may be told. */
+/** The options of `Pager.flushBefore`. */
 export interface FlushOptions {
-  /** Frames looked at in one turn. Default: 4,096. */
+  /** How many frames to examine in one turn of the event loop. Default: 4,096. */
   readonly sliceFrames?: number;
   /**
-   * The file is synced after every so many pages. One sync of all of them would keep the disk from the log for as long
-   * as it takes. Default: never.
+   * Syncs the file each time this many pages have been written. One sync of all pages would block
+   * the log's writes for as long as it takes. Default: never.
    */
   readonly syncPages?: number;
-  /** Pages behind this one need not be written. Default: all are. */
+  /** Allows the flush to skip the pages after this one. Default: no page is skipped. */
   readonly lastPage?: number;
 }
 

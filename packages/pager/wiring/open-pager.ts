@@ -9,14 +9,20 @@ import { type PagerOptions } from "../src/pager-options.ts";
 import { Pager } from "../src/pager.ts";
 import { checkOpenOptions, checkPager, checkedGate } from "../src/pager-checks.ts";
 
-/** By default pages wait for no log, and `fileId` and `epoch` are 1. */
+/**
+ * The options of `openPager`. By default, page writes wait for no log, and `fileId` and `epoch` are
+ * 1.
+ */
 export type OpenPagerOptions = Partial<Omit<PagerOptions, "path" | "readOnly">>;
 
 /**
- * Opens the page file in a folder, or makes one that holds only its header. The folder stays locked until the pager is closed.
+ * Opens the page file in a folder, or creates one that holds only its header. The folder stays
+ * locked until the pager is closed.
  *
- * @param path A folder of its own, made if absent. The file in it is called `pages`.
- * @throws {KvsError} `DISK_LOCKED` if the file is open, in this process or another; `BAD_ARGUMENT`; as `Pager.open`.
+ * @param path A folder for the pager alone, which is created if necessary. The file in it is called
+ *   `pages`.
+ * @throws {KvsError} `DISK_LOCKED` if the file is already open, in this process or another;
+ *   `BAD_ARGUMENT`; the errors of `Pager.open`.
  *
  * @example
  * ```ts
