@@ -30,15 +30,19 @@ import { BATCH_ENTRIES_MAX, type EntryBatch, type EntryGatherer } from "./entry-
 import { type Timestamp } from "./timestamp.ts";
 import { type ReaderMemory } from "./value-memory.ts";
 
-/** Which keys to scan, and how. Bounds are keys; an absent one is open. */
+/** Selects the keys of a scan, and how they are read. A missing bound leaves that end open. */
 export interface ScanRange {
+  /** Selects keys greater than this key. */
   readonly gt?: Uint8Array;
+  /** Selects keys greater than or equal to this key. */
   readonly gte?: Uint8Array;
+  /** Selects keys less than this key. */
   readonly lt?: Uint8Array;
+  /** Selects keys less than or equal to this key. */
   readonly lte?: Uint8Array;
-  /** From the last key to the first. Default: false. */
+  /** Scans in descending order, starting at the last key. Default: false. */
   readonly reverse?: boolean;
-  /** Entries at most. Default: all. */
+  /** Stops after this many entries. Default: no limit. */
   readonly limit?: number;
   /** Entries of the first batch at most. Each later batch may have twice as many, up to the default: 512. */
   readonly firstBatch?: number;

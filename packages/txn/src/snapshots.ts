@@ -3,8 +3,8 @@ import { txnError } from "./txn-error.ts";
 import { type Timestamp } from "./timestamp.ts";
 
 /**
- * A consistent view of the store at one timestamp. As long as it is open, the versions that it sees
- * are kept; close it.
+ * A consistent view of the store at one timestamp. The store retains the versions that an open
+ * snapshot sees, so close it when you are done.
  */
 export class Snapshot {
   readonly timestamp: Timestamp;
@@ -20,7 +20,7 @@ export class Snapshot {
     return this.#isOpen;
   }
 
-  /** Another snapshot of the same moment, to be closed on its own. */
+  /** Opens another snapshot of the same moment, which must be closed separately. */
   share(): Snapshot {
     this.requireOpen();
     return this.#registry.share(this.timestamp);
@@ -31,7 +31,7 @@ export class Snapshot {
     return this.#registry === other.#registry;
   }
 
-  /** Lets its versions go. A second call does nothing. */
+  /** Closes the snapshot, so that its versions can be removed. A second call does nothing. */
   close(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;

@@ -108,14 +108,17 @@ export interface StoreOptions {
 }
 
 export interface EncryptionOptions {
-  /** Where the master keys are, which the store's own keys are wrapped with. */
+  /** Provides the master keys, which wrap the store's own data keys. */
   readonly provider: KeyProvider;
 }
 
 export interface CompressionOptions {
-  /** Values that have pages of their own, if that saves an eighth: dense. Default: false. */
+  /**
+   * Compresses values that have pages of their own, if that saves at least an eighth. It uses a
+   * method that favors size. Default: false.
+   */
   readonly values?: boolean;
-  /** Records of the log: fast. Default: false. */
+  /** Compresses log records, with a method that favors speed. Default: false. */
   readonly log?: boolean;
 }
 

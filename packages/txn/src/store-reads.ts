@@ -34,11 +34,11 @@ import { TIMESTAMP_MAX, type Timestamp } from "./timestamp.ts";
 import { closedError } from "./txn-error.ts";
 import { LONG_BYTES, type ReadMemory, type ReaderMemory } from "./value-memory.ts";
 
-/** Where to read. */
+/** Selects the tree and the moment to read. */
 export interface ReadOptions {
-  /** The number of the tree; default `MAIN_TREE`. */
+  /** The number of the tree, from `openTree`. Default: `MAIN_TREE`. */
   readonly tree?: number;
-  /** As of when; default: the newest published batch. */
+  /** Reads the store as this snapshot sees it. Default: as of the newest published batch. */
   readonly snapshot?: Snapshot;
   /**
    * As of the newest batch that is applied, durable or not: for a caller that evaluates a write under locks, and answers
@@ -269,7 +269,7 @@ function tellClosed(error: unknown): never {
 
 /** A value and the timestamp of the batch that wrote it. */
 export interface VersionedValue {
-  /** The reader's own. */
+  /** A copy of the value, which you may keep or change. */
   readonly value: Uint8Array;
   readonly version: Timestamp;
 }

@@ -39,21 +39,23 @@ import { type LoadResult } from "./tree-loader.ts";
 import { closedError, notEncrypted, readOnlyStore } from "./txn-error.ts";
 
 /**
- * A crash-safe, versioned store of byte keys: ordered trees over one page file, one log.
+ * A crash-safe, versioned store of byte keys and values. It keeps ordered trees in one page file,
+ * with one log.
  *
- * 1. A batch is all or nothing, and durable when its promise resolves. Batches take effect in the
- *    order of the calls.
- * 2. A reader sees the batches that were published when it began, whole, and no others. It never
- *    waits for writers, nor they for it. Once a batch is answered, all later reads see it.
- * 3. A crash at any moment, recovery included, loses no answered batch and leaves none half done.
- * 4. A batch that meets an error half way, a damaged page or a full disk, is taken back at once, and
- *    the store goes on. What leaves memory in doubt, or a sync that failed, ends all writing
- *    (`TXN_POISONED`): close the store and open it again.
- * 5. With `readOnly`, it lies on a disk that keeps in memory what recovery and copies write. Every
- *    call that would change data fails with `TXN_READ_ONLY`.
+ * 1. A batch is atomic, and durable when its promise resolves. Batches take effect in the order of
+ *    the calls.
+ * 2. A reader sees exactly the whole batches that were published when it began. Readers and writers
+ *    never wait for each other. Once a batch is acknowledged, all later reads see it.
+ * 3. A crash at any moment, even during recovery, loses no acknowledged batch and leaves none half
+ *    applied.
+ * 4. A batch that fails halfway, because of a damaged page or a full disk, is undone at once, and
+ *    the store keeps working. A failed sync, or an error that leaves memory in doubt, stops all
+ *    writes with `TXN_POISONED`. Close the store and reopen it.
+ * 5. With `readOnly`, whatever recovery and copies write stays in memory. Every call that would
+ *    change data fails with `TXN_READ_ONLY`.
  *
- * Keys have at most 1,056 bytes, values 16 MiB, batches 64 MiB. How it works: ARCHITECTURE.md;
- * formats: docs/formats.
+ * A key has at most 1,056 bytes, a value 16 MiB, and a batch 64 MiB. ARCHITECTURE.md explains how
+ * the store works, and docs/formats describes its files.
  */
 export class Store implements CommitPipe, AsyncDisposable {
   /** The store's own log, as `Transactions` take it. */
@@ -87,14 +89,13 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Opens a store, or makes an empty one; recovers it if it was not closed.
+   * Opens a store in the given environment, or creates an empty one. If the store was not closed
+   * cleanly, it is recovered. The call reads the log since the latest checkpoint.
    *
-   * @throws {KvsError} `DISK_LOCKED` if another process has it; `PAGER_UNKNOWN_VERSION`,
-   *   `WAL_UNSUPPORTED` if a newer program wrote it; `PAGER_NO_HEADER`, `PAGER_CORRUPT_PAGE`,
-   *   `WAL_DAMAGED`, `TXN_DAMAGED_LOG`, `TXN_DAMAGED_STORE`: restore it from a copy; errors of the
-   *   disk; with `readOnly`, `TXN_NO_STORE`.
-   *
-   * Cost: reads the log since the latest checkpoint.
+   * @throws {KvsError} `DISK_LOCKED` if another process has the store open; `PAGER_UNKNOWN_VERSION`
+   *   or `WAL_UNSUPPORTED` if a newer version wrote it; `PAGER_NO_HEADER`, `PAGER_CORRUPT_PAGE`,
+   *   `WAL_DAMAGED`, `TXN_DAMAGED_LOG` or `TXN_DAMAGED_STORE` if it must be restored from a copy;
+   *   `TXN_NO_STORE` if `readOnly` finds no store; disk errors.
    */
   static async open(given: Environment, options: StoreOptions): Promise<Store> {
     const resolved = resolveStoreOptions(options);
@@ -218,22 +219,29 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Reads the value of a key.
+   * Returns a copy of a key's value, or `undefined` if the key is missing.
    *
-   * @returns Bytes of the caller's own, `undefined` if the key is absent.
    * @throws {KvsError} `TXN_CLOSED`, `TXN_SNAPSHOT_CLOSED`, `TXN_UNKNOWN_TREE`;
-   *   `PAGER_CORRUPT_PAGE`, `BTREE_DAMAGED_VALUE`: this key's place is damaged, others may not be.
+   *   `PAGER_CORRUPT_PAGE` or `BTREE_DAMAGED_VALUE` if this key's data is damaged. Other keys may
+   *   still be readable.
+   *
+   * @example
+   * ```ts
+   * const value = await store.get(Buffer.from("count"));
+   * ```
    */
   async get(key: Uint8Array, options: ReadOptions = {}): Promise<Uint8Array | undefined> {
     return (await this.getEntry(key, options))?.value;
   }
 
-  /** As `get`, with the timestamp of the batch that wrote the value. */
+  /** Returns a key's value like `get`, with the timestamp of the batch that wrote it. */
   async getEntry(key: Uint8Array, options: ReadOptions = {}): Promise<VersionedValue | undefined> {
     return this.read(key, options);
   }
 
-  /** As `getEntry`, but answers without a promise if no page has to be loaded. */
+  /**
+   * Reads a key like `getEntry`, but returns the result without a promise if its pages are cached.
+   */
   read(
     key: Uint8Array,
     options: ReadOptions = {},
@@ -241,7 +249,7 @@ export class Store implements CommitPipe, AsyncDisposable {
     return this.#reads.read(key, options);
   }
 
-  /** As `get`, but reads what is not in memory while the event loop stands still. */
+  /** Reads a key like `get`, but blocks the event loop to load pages that are not cached. */
   getSync(key: Uint8Array, options: ReadOptions = {}): Uint8Array | undefined {
     return this.#reads.getSync(key, options);
   }
@@ -256,15 +264,24 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Applies mutations, all or nothing. Of several mutations of one key the last one counts.
+   * Applies puts and deletes atomically. If several mutations have the same key, the last one wins.
    *
-   * On a store from `openStore`, the batch waits for the locks of transactions, and can fail with `TXN_LOCK_TIMEOUT`.
-   * A store from `Store.open` knows no transactions: once you add `Transactions`, write only through them.
+   * On a store from `openStore`, the batch waits for the locks of transactions, and can fail with
+   * `TXN_LOCK_TIMEOUT`. A store from `Store.open` does not know its transactions, so once you add
+   * `Transactions`, write only through them.
    *
-   * @returns When they are durable: the timestamp under which they are visible from now on.
+   * @returns The batch's timestamp as `version`, once the batch is durable and visible.
    * @throws {KvsError} `TXN_KEY_TOO_LARGE`, `TXN_VALUE_TOO_LARGE`, `TXN_BATCH_TOO_LARGE`,
    *   `TXN_UNKNOWN_TREE`, `TXN_CLOSED`; `TXN_OVERLOADED`, `DISK_FULL`, `WAL_DISK_FULL` (retryable);
-   *   `TXN_POISONED`, with outcome "unknown" if the batch was under way.
+   *   `TXN_POISONED`, with the outcome `unknown` if the batch was in progress.
+   *
+   * @example
+   * ```ts
+   * await store.batch([
+   *   { type: "put", key: Buffer.from("new"), value: Buffer.from("1") },
+   *   { type: "delete", key: Buffer.from("old") },
+   * ]);
+   * ```
    */
   async batch(mutations: readonly Mutation[]): Promise<{ readonly version: Timestamp }> {
     this.#requireWritable();
@@ -318,11 +335,18 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Walks over the keys of a range, in order, as of one moment: when the first entry is asked for,
-   * or the snapshot's. Leave the loop, or come to its end, to let the view go. The bounds must stay
-   * unchanged until then.
+   * Iterates over the entries of a range in key order. It reads the given snapshot, or else one
+   * taken at the first step, which is released when you finish or leave the loop. Do not modify the
+   * bounds' bytes until then.
    *
-   * @throws {KvsError} as `get`.
+   * @throws {KvsError} The errors of `get`.
+   *
+   * @example
+   * ```ts
+   * for await (const { key, value } of store.scan({ gte: Buffer.from("a"), limit: 10 })) {
+   *   console.log(key, value);
+   * }
+   * ```
    */
   async *scan(options: ScanOptions = {}): AsyncGenerator<Entry, void, undefined> {
     const copies = this.#copies;
@@ -371,7 +395,16 @@ export class Store implements CommitPipe, AsyncDisposable {
     return this.#reads.drawKey(range, random);
   }
 
-  /** Opens a view of the store as it is now. Versions that it sees are kept until it is closed. */
+  /**
+   * Opens a consistent view of the store as it is now. The store retains the versions that the
+   * snapshot sees, so close it when you are done.
+   *
+   * @example
+   * ```ts
+   * using snapshot = store.snapshot();
+   * const value = await store.get(key, { snapshot });
+   * ```
+   */
   snapshot(): Snapshot {
     this.#requireOpen();
     return this.#reads.snapshots.open(this.#deps.publisher.publishedTs);
@@ -400,14 +433,19 @@ export class Store implements CommitPipe, AsyncDisposable {
     return this.#reads.snapshots.openPast(Math.min(timestamp, publishedTs));
   }
 
-  /** The number of the tree with this name, 1 to 256 bytes; makes it if there is none. */
+  /**
+   * Returns the number of a named tree, which is a separate key space, and creates the tree if
+   * necessary. Pass the number as `tree` to reads and writes.
+   *
+   * @param name 1 to 256 bytes.
+   */
   openTree(name: string): Promise<number> {
     this.#requireOpen();
     if (!this.trees().has(name)) this.#requireWritable();
     return this.#deps.treeMaker.open(name);
   }
 
-  /** Names and numbers of the trees. */
+  /** Returns the number of each tree, by name. */
   trees(): ReadonlyMap<string, number> {
     return this.#deps.engine.forest.names();
   }
@@ -428,10 +466,11 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Makes recovery short: writes what changed to its place, and cuts the log. Readers and writers go
-   * on meanwhile.
+   * Takes a checkpoint, which shortens recovery. It writes the changed pages and truncates the log,
+   * while reads and writes continue.
    *
-   * @param options `dropsSpares`: also removes the log's segments that are kept for reuse, which an open searches.
+   * @param options `dropsSpares` also removes the log segments that are kept for reuse, which an
+   *   open must search.
    */
   async checkpoint(options: { readonly dropsSpares?: boolean } = {}): Promise<void> {
     this.#requireOpen();
@@ -441,12 +480,15 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Fills an empty tree from entries in ascending order of their keys: several times faster than
-   * batches, and pages are nearly full. One batch: all or nothing. Writers of the whole store wait until
-   * it is done, so a source that is slow holds them up; readers do not wait, and see nothing of it
-   * before. It treats transactions as `batch` does, as if it wrote every key of the tree.
+   * Fills an empty tree from entries in ascending key order. This is several times faster than
+   * batches, and leaves the pages nearly full.
    *
-   * @throws {KvsError} `TXN_TREE_NOT_EMPTY`, `BTREE_NOT_SORTED`; as `batch`. Nothing changed.
+   * A load is one atomic batch. All of the store's writers wait until it is done, so a slow source
+   * delays them. Readers do not wait, and see none of the entries before the end. Transactions
+   * treat a load as a batch that writes every key of the tree.
+   *
+   * @throws {KvsError} `TXN_TREE_NOT_EMPTY`, `BTREE_NOT_SORTED`; the errors of `batch`. A failed
+   *   load changes nothing.
    */
   async load(
     entries: Iterable<MapEntry> | AsyncIterable<MapEntry>,
@@ -511,8 +553,9 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * A copy of the store as it is now, or a little later, while it goes on: see {@link HotCopy}. The
-   * log is kept until the copy was read to its end, or given up, or the store is closed.
+   * Starts a copy of the running store, which holds its data as of now or a little later. See
+   * {@link HotCopy}. The store retains its log until the copy is read to its end or abandoned, or
+   * until the store is closed.
    */
   hotCopy(options: HotCopyOptions = {}): HotCopy {
     this.#requireOpen();
@@ -525,10 +568,16 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Writes a copy of the store into a file, durably. The file has its name when it is whole.
+   * Writes a copy of the running store to a file, durably. The file gets its name only once it is
+   * complete. `restoreCopy` turns the copy into a store.
    *
-   * @returns Its length in bytes.
-   * @throws {KvsError} `DISK_EXISTS`; as `hotCopy`.
+   * @returns The size of the file in bytes.
+   * @throws {KvsError} `DISK_EXISTS`; the errors of `hotCopy`.
+   *
+   * @example
+   * ```ts
+   * await store.copyTo("./backup.kvs");
+   * ```
    */
   async copyTo(path: string, options: HotCopyOptions = {}): Promise<number> {
     return writeCopy(this.#outside, this.hotCopy(options), path);
@@ -555,13 +604,14 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Seals everything with a fresh key, while the store goes on, and destroys the keys before once
-   * neither page nor log needs them. Copies made before still need theirs, and hold them. A crash in
-   * between loses nothing; the next open goes on.
+   * Re-encrypts all data with a new key while the store keeps running, and destroys the old keys
+   * once no page or log record needs them. Earlier copies still contain the keys that they need. A
+   * crash loses nothing, and the next open resumes the rotation.
    *
-   * @throws {KvsError} `TXN_NOT_ENCRYPTED`, `TXN_TOO_MANY_KEYS`, `KEY_UNAVAILABLE`; as `checkpoint`.
+   * It writes every page twice, once of them to the log.
    *
-   * Cost: writes every page twice, once into the log.
+   * @throws {KvsError} `TXN_NOT_ENCRYPTED`, `TXN_TOO_MANY_KEYS`, `KEY_UNAVAILABLE`; the errors of
+   *   `checkpoint`.
    */
   async rotateKeys(): Promise<RotatedKeys> {
     this.#requireWritable();
@@ -584,6 +634,7 @@ export class Store implements CommitPipe, AsyncDisposable {
     return keys.rewrap();
   }
 
+  /** Returns the store's sizes and counters. */
   stats(): StoreStats {
     const { publisher, checkpointer, reads, engine, historyLimit } = this.#deps;
     const { pager, wal, forest } = engine;
@@ -608,10 +659,10 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Waits for the batches that were called for, makes a last checkpoint and closes the files. A
-   * second call waits for the first.
+   * Waits for the pending batches, takes a last checkpoint and closes the files. A second call
+   * waits for the first.
    *
-   * @throws {KvsError} if the last checkpoint failed; the store is closed all the same, and the next
+   * @throws {KvsError} If the last checkpoint fails. The store is closed even then, and the next
    *   open recovers it.
    */
   close(): Promise<void> {

@@ -6,10 +6,12 @@ import {
 } from "../src/opened-store.ts";
 
 /**
- * Opens the store in a folder, or makes an empty one. The folder stays locked until the store is closed.
+ * Opens the store in a folder, or creates an empty one. The folder stays locked until the store is
+ * closed.
  *
- * @param path A folder of its own, made if absent.
- * @throws {KvsError} `DISK_LOCKED` if the store is open, in this process or another; `BAD_ARGUMENT`; as `Store.open`.
+ * @param path A folder for the store alone, which is created if necessary.
+ * @throws {KvsError} `DISK_LOCKED` if the store is already open, in this process or another;
+ *   `BAD_ARGUMENT`; the errors of `Store.open`.
  *
  * @example
  * ```ts

@@ -455,11 +455,11 @@ function batchTooLarge(): Error {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** One change of one key. */
+/** A put or a delete of one key, for `store.batch`. */
 export type Mutation =
   | {
       readonly type: "put";
-      /** Which tree; default: `MAIN_TREE`. */
+      /** The number of the tree, from `openTree`. Default: `MAIN_TREE`. */
       readonly tree?: number;
       readonly key: Uint8Array;
       readonly value: Uint8Array;

@@ -43,7 +43,7 @@ const TRIES_MAX = 4;
 const HEADER_PAGES = 2;
 
 export interface HotCopyOptions {
-  /** At most so many bytes a second, so that others have disk and processor. Default: 112 MiB. */
+  /** Limits the copy's speed, to leave disk and CPU time for other work. Default: 112 MiB. */
   readonly bytesPerSecond?: number;
 }
 

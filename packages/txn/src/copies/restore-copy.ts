@@ -45,16 +45,18 @@ export interface RestoredCopy {
 }
 
 /**
- * Makes a store from a copy, as `HotCopy` gave it. Open it like any other: it recovers.
+ * Creates a store from a copy that `hotCopy` or `copyTo` made. Open the store as usual afterwards,
+ * which recovers it.
  *
- * Everything is checked: each frame, each page, that nothing is missing. The page file gets its name
- * last; until then there is no store in the directory, and opening one there is refused
- * (`TXN_RESTORE_INCOMPLETE`). A restore that failed or crashed may be repeated in the same directory.
+ * The restore checks every frame and page, and that none is missing. The page file gets its name
+ * last. Until then, opening the directory fails with `TXN_RESTORE_INCOMPLETE`. After a failure or a
+ * crash, you can retry in the same directory.
  *
  * @param source The bytes of the copy, in chunks of any length.
- * @param path The directory of the new store; made if absent. It must not hold one.
- * @throws {KvsError} `TXN_STORE_EXISTS`, `TXN_DAMAGED_COPY`, `TXN_UNKNOWN_VERSION`, `DISK_LOCKED`,
- *   errors of the disk, and what the source throws.
+ * @param path The directory of the new store, which is created if necessary. It must not hold a
+ *   store.
+ * @throws {KvsError} `TXN_STORE_EXISTS`, `TXN_DAMAGED_COPY`, `TXN_UNKNOWN_VERSION`, `DISK_LOCKED`;
+ *   disk errors, and whatever the source throws.
  */
 export async function restoreCopy(
   environment: Environment,

@@ -14,15 +14,18 @@ export type Isolation = "read-committed" | "snapshot" | "serializable";
 export type TransactionMode = "pessimistic" | "optimistic";
 
 export interface TransactionOptions {
-  /** Default: `serializable`. */
+  /** The isolation level. Default: `serializable`. */
   readonly isolation?: Isolation;
-  /** Default: `pessimistic`. */
+  /**
+   * When a write locks its key: at once (`pessimistic`), or only at the commit (`optimistic`).
+   * Default: `pessimistic`.
+   */
   readonly mode?: TransactionMode;
-  /** It only reads: it never waits, and never fails for what others do. Default: false. */
+  /** Makes the transaction read-only, so that it never waits or conflicts. Default: false. */
   readonly readOnly?: boolean;
-  /** After so long without a call it is rolled back. Default: 60,000. */
+  /** Rolls the transaction back after this many milliseconds without a call. Default: 60,000. */
   readonly timeoutMs?: number;
-  /** How long a write waits for a lock. Default: 5000, less than a client waits for an answer. */
+  /** How long a write waits for a lock. Default: 5000, which is less than a client's timeout. */
   readonly lockTimeoutMs?: number;
   /**
    * For those who evaluate its writes, at `snapshot`: once it has read, a write that changes nothing takes no lock, and so

@@ -48,15 +48,17 @@ type Found = VersionedValue | undefined;
 const LONG_WRITES_BYTES: number = 1 << 20;
 
 /**
- * Reads and writes of which all take effect at one moment, or none. Begin it with
- * `Transactions.begin`, and end it with `commit` or `rollback`.
+ * A group of reads and writes that take effect atomically. Begin it with `Transactions.begin`, and
+ * end it with `commit` or `rollback`.
  *
- * 1. It sees what was committed before it began to read, and its own writes.
- * 2. Nobody sees its writes before `commit` has answered.
- * 3. What its level promises is checked at commit, and on the way where waiting would be in vain: then
- *    a call throws `TXN_CONFLICT` or `TXN_DEADLOCK`, and the transaction is rolled back.
+ * 1. It sees what was committed before its first read, and its own writes.
+ * 2. Others do not see its writes until it has committed.
+ * 3. Its isolation level is checked at the commit, and earlier where waiting would be futile. On a
+ *    violation, the call throws `TXN_CONFLICT` or `TXN_DEADLOCK`, and the transaction is rolled
+ *    back.
  *
- * Calls may overlap; each sees the writes whose calls have returned. Keys and values are copied.
+ * Calls may overlap, and each sees the writes whose calls have completed. Keys and values are
+ * copied.
  */
 export class Transaction extends ManyFields implements LockOwner, AsyncDisposable {
   /** Unique in its store, and part of its id. */
@@ -187,15 +189,19 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
-   * The value of a key, in bytes of the caller's own; `undefined` if it is absent.
+   * Returns a copy of a key's value, or `undefined` if the key is missing.
    *
-   * @throws {KvsError} `TXN_ENDED`, `TXN_TIMEOUT`, `TXN_SNAPSHOT_TOO_OLD`, `TXN_CONFLICT`; errors of reading.
+   * @throws {KvsError} `TXN_ENDED`, `TXN_TIMEOUT`, `TXN_SNAPSHOT_TOO_OLD`, `TXN_CONFLICT`; read
+   *   errors.
    */
   async get(key: Uint8Array, tree: number = MAIN_TREE): Promise<Uint8Array | undefined> {
     return (await this.getEntry(key, tree))?.value;
   }
 
-  /** As `get`, with the version of the value; 0 for one that this transaction wrote. */
+  /**
+   * Returns a key's value like `get`, with its version. The transaction's own writes have version
+   * 0.
+   */
   async getEntry(key: Uint8Array, tree: number = MAIN_TREE): Promise<VersionedValue | undefined> {
     return this.read(key, tree);
   }
@@ -288,9 +294,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
-   * As `getEntry`, and locks the key: nobody else writes it before this transaction ends.
+   * Reads a key like `getEntry`, and locks it so that nobody else writes it before this transaction
+   * ends.
    *
-   * @throws {KvsError} as `put`.
+   * @throws {KvsError} The errors of `put`.
    */
   async getForUpdate(
     key: Uint8Array,
@@ -303,13 +310,21 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     return this.read(copy, tree);
   }
 
-  /** As `getForUpdate`, without reading. @returns `undefined` if the key is locked now. */
+  /**
+   * Locks a key like `getForUpdate`, without reading it.
+   *
+   * @returns `undefined` if the lock was acquired at once.
+   */
   lock(key: Uint8Array, tree: number = MAIN_TREE): Promise<void> | undefined {
     this.#useToWrite();
     return this.#lock(lockKeyOf(tree, key));
   }
 
-  /** The entries of a range in order, its own writes among them. @throws {KvsError} as `get`. */
+  /**
+   * Iterates over the entries of a range in key order, including the transaction's own writes.
+   *
+   * @throws {KvsError} The errors of `get`.
+   */
   scan(range: TransactionScan = {}): AsyncGenerator<Entry, void, undefined> {
     return scanTransaction(this.#toScan(range.query), range);
   }
@@ -341,11 +356,12 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
-   * Sets the value of a key.
+   * Stores a value under a key, replacing any earlier value.
    *
-   * @throws {KvsError} `TXN_READ_ONLY`, `TXN_ENDED`, `TXN_TOO_LARGE`, `TXN_KEY_TOO_LARGE`,
-   *   `TXN_VALUE_TOO_LARGE`, `TXN_OVERLOADED` (retryable): it is still open. `TXN_CONFLICT`, `TXN_DEADLOCK`, `TXN_LOCK_TIMEOUT`,
-   *   `TXN_TIMEOUT` (retryable): it is rolled back.
+   * @throws {KvsError} `TXN_ENDED`. `TXN_READ_ONLY`, `TXN_TOO_LARGE`, `TXN_KEY_TOO_LARGE`,
+   *   `TXN_VALUE_TOO_LARGE` and `TXN_OVERLOADED` (retryable) leave the transaction open.
+   *   `TXN_CONFLICT`, `TXN_DEADLOCK`, `TXN_LOCK_TIMEOUT` and `TXN_TIMEOUT` (retryable) roll it
+   *   back.
    */
   async put(key: Uint8Array, value: Uint8Array, tree: number = MAIN_TREE): Promise<void> {
     requireBytes("value", value); // `write` would delete the key for `undefined`
@@ -353,7 +369,11 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     if (waiting !== undefined) await waiting;
   }
 
-  /** Removes a key. @throws {KvsError} as `put`. */
+  /**
+   * Removes a key.
+   *
+   * @throws {KvsError} The errors of `put`.
+   */
   async delete(key: Uint8Array, tree: number = MAIN_TREE): Promise<void> {
     const waiting = this.write(key, undefined, tree);
     if (waiting !== undefined) await waiting;
@@ -448,16 +468,17 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     return { points, ranges: all.flatMap((each) => each.ranges) };
   }
 
-  /** A moment to go back to with `rollbackTo`. */
+  /** Marks the current point in the transaction, so that `rollbackTo` can undo later writes. */
   savepoint(): Savepoint {
     this.#use();
     return { transaction: this.id, mark: this.#writes.mark() };
   }
 
   /**
-   * Takes back what was written since the savepoint. Locks stay, and so does what was read.
+   * Undoes the writes since the savepoint. Locks are kept, and earlier reads still count.
    *
-   * @throws {KvsError} `TXN_ENDED` if the savepoint is of another transaction, or was left before.
+   * @throws {KvsError} `TXN_ENDED` if the savepoint belongs to another transaction, or was
+   *   discarded by a rollback to an earlier one.
    */
   rollbackTo(savepoint: Savepoint): void {
     this.#use();
@@ -469,12 +490,14 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
-   * Makes all writes take effect at once. commit-pipeline.ts has the steps.
+   * Makes all writes take effect at once. The transaction ends even if the commit fails.
+   * commit-pipeline.ts has the steps.
    *
    * @param via The number of this commit, as in `Transactions.write`.
-   * @returns When they are durable: the timestamp under which they are visible.
-   * @throws {KvsError} `TXN_CONFLICT`, `TXN_DEADLOCK`, `TXN_LOCK_TIMEOUT` (retryable, outcome none);
-   *   errors of the commit log, with outcome "unknown" if nobody can tell. It has ended in each case.
+   * @returns The commit's timestamp as `version`, once the writes are durable.
+   * @throws {KvsError} `TXN_CONFLICT`, `TXN_DEADLOCK`, `TXN_LOCK_TIMEOUT` (retryable, outcome
+   *   none); errors of the commit log, with the outcome `unknown` if the commit may have taken
+   *   effect.
    */
   commit(via?: Via): Promise<{ readonly version: Timestamp }> {
     return this.#joint === undefined ? this.#commitNow(via) : this.#commitJointly(via);
@@ -528,7 +551,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.#end(undefined, isCommitted);
   }
 
-  /** Ends it without any effect; one that has ended stays as it is. */
+  /** Ends the transaction and discards its writes. It does nothing if the transaction has ended. */
   async rollback(): Promise<void> {
     if (this.#state !== "open") return;
     this.isAbandoned = true;

@@ -198,8 +198,8 @@ export class Transactions extends ManyFields {
   }
 
   /**
-   * Opens the transactions of a store, and takes up the transactions that were prepared before a restart.
-   * Begin nothing before it has answered.
+   * Opens a store's transaction manager, and recovers the transactions that were prepared before a
+   * restart. Do not begin a transaction until the call has resolved.
    */
   static async open(
     environment: Environment,
@@ -223,10 +223,19 @@ export class Transactions extends ManyFields {
   }
 
   /**
-   * Begins a transaction. It reads as of its first read.
+   * Begins a transaction, whose snapshot is taken at its first read. End it with `commit` or
+   * `rollback`.
    *
-   * @param options With `joins`, an id, it gives that transaction: see `Transaction.join`.
-   * @throws {KvsError} `TXN_TOO_MANY` (retryable); `TXN_ENDED` if there is none to join.
+   * @param options An isolation level, or options. If `joins` is the id of an open transaction, the
+   *   call returns that transaction. See `Transaction.join`.
+   * @throws {KvsError} `TXN_TOO_MANY` (retryable); `TXN_ENDED` if there is no transaction to join.
+   *
+   * @example
+   * ```ts
+   * await using transaction = store.transactions.begin("serializable");
+   * await transaction.put(key, value);
+   * await transaction.commit(); // after TXN_CONFLICT or TXN_DEADLOCK, begin again
+   * ```
    */
   begin(options?: (TransactionOptions & { readonly joins?: string }) | Isolation): Transaction {
     if (typeof options === "object" && options.joins !== undefined)

@@ -59,18 +59,20 @@ export interface TwoPhaseCommitDependencies {
 export type Decision = "committed" | "rolled-back" | "undecided";
 
 /**
- * Commits a transaction that several stores take part in: all of them, or none.
+ * Commits a transaction that spans several stores, in all of them or none.
  *
  * 1. Every participant prepares. If one cannot, all roll back, and nothing is recorded.
- * 2. That all have is the decision, a record in the coordinator's own store. The transaction is
- *    committed when this is durable, whoever knows of it.
- * 3. The participants are told until each has answered. Only then the record goes.
+ * 2. Once all have prepared, the coordinator records the decision in its own store. The transaction
+ *    is committed when that record is durable, even if no participant knows yet.
+ * 3. The coordinator sends the decision until every participant has acknowledged it, and only then
+ *    deletes the record.
  *
- * So an id without a record was rolled back, or every participant has committed it already: whoever is
- * still in doubt can roll back (presumed abort). While it is not decided the answer is "undecided".
+ * An id without a record was therefore either rolled back, or already committed by every
+ * participant, so a participant that is still in doubt can roll back (presumed abort). Until the
+ * decision is made, `decision` returns "undecided".
  *
- * Source: Mohan, Lindsay & Obermarck, "Transaction Management in the R* Distributed Database Management
- * System" (1986), presumed abort.
+ * Source: Mohan, Lindsay & Obermarck, "Transaction Management in the R* Distributed Database
+ * Management System" (1986), presumed abort.
  */
 export class TwoPhaseCommit {
   readonly #deps: Omit<TwoPhaseCommitDependencies, "log">;
@@ -85,13 +87,14 @@ export class TwoPhaseCommit {
   }
 
   /**
-   * Commits the transaction with this id at all participants.
+   * Commits the transaction with this id in all participants, and resolves once it is visible in
+   * each. An unreachable participant delays the call, but not the decision.
    *
-   * @param globalId Never used before.
-   * @returns When every participant shows it: one that is away holds up the answer, not the decision.
-   * @throws {KvsError} What kept a participant from preparing (outcome none): all roll back.
-   *   `outcome` "unknown" if nobody can tell whether the decision is durable. `TXN_PREPARED_DECIDED`,
-   *   outcome unknown: it is committed, but somebody has rolled back a part of it by hand.
+   * @param globalId An id that has never been used.
+   * @throws {KvsError} The error that kept a participant from preparing (outcome none), after which
+   *   all roll back; an error with the outcome `unknown` if the decision may or may not be durable;
+   *   `TXN_PREPARED_DECIDED` (outcome unknown) if the transaction is committed, but somebody has
+   *   rolled back a part of it manually.
    */
   async run(globalId: string, participants: readonly Participant[]): Promise<void> {
     aString("globalId", globalId);
@@ -112,7 +115,7 @@ export class TwoPhaseCommit {
     await this.#tell(globalId, participants, "commit");
   }
 
-  /** What is decided about an id: for a participant that is in doubt. */
+  /** Returns the decision for an id, for a participant that is in doubt. */
   async decision(globalId: string): Promise<Decision> {
     aString("globalId", globalId);
     if (this.#active.has(globalId)) return "undecided";
@@ -121,7 +124,9 @@ export class TwoPhaseCommit {
     return found === undefined ? "rolled-back" : "committed";
   }
 
-  /** Goes on with what was decided before a restart. Call it before `run` and `decision`. */
+  /**
+   * Resumes the commits that were decided before a restart. Call it before `run` and `decision`.
+   */
   async resume(): Promise<void> {
     const { source, tree, participant } = this.#deps;
     for await (const batch of source.scanBatches({ tree })) {
@@ -133,12 +138,12 @@ export class TwoPhaseCommit {
     }
   }
 
-  /** Waits until everybody has been told, or `stop` was called. */
+  /** Waits until every participant has received its decisions, or until `stop` is called. */
   async settled(): Promise<void> {
     while (this.#telling.size > 0) await Promise.all(this.#telling);
   }
 
-  /** Tells nobody any more: after a restart `resume` goes on. */
+  /** Stops sending decisions. After a restart, `resume` continues. */
   stop(): void {
     this.#isStopped = true;
   }
