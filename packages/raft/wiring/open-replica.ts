@@ -24,8 +24,8 @@ export interface OpenReplicaOptions<Result = unknown> extends Omit<
   /** The id of this node. The folder records it, and refuses any other. */
   readonly self: NodeId;
   /**
-   * The ids of the nodes that found the group, the same for all of them; none for a node that waits to be added. Once the
-   * folder has a log, the members are read from that log.
+   * The ids of the group's founders. All founders must get the same list. Pass an empty list for a
+   * node that waits to be added. Once the folder has a log, the members are read from that log.
    */
   readonly members: readonly NodeId[];
   /** Where this node listens and finds its peers; or a hub, if all nodes run in this process. */
@@ -33,17 +33,19 @@ export interface OpenReplicaOptions<Result = unknown> extends Omit<
 }
 
 export interface Replica<Result = unknown> extends AsyncDisposable {
+  /** The node, which takes proposals and reads. */
   readonly node: RaftNode<Result>;
   /** Stops the node, closes its sockets and files, and unlocks its folder. A second call waits for the first. */
   close(): Promise<void>;
 }
 
 /**
- * Starts one node of one group, with its log and its snapshots in a folder. The folder stays locked until the replica is closed.
+ * Starts one node of one Raft group, with its log and its snapshots in a folder. The folder stays
+ * locked until the replica is closed.
  *
- * @param path A folder of its own, made if absent.
- * @throws {KvsError} `DISK_LOCKED` if the folder is open, in this process or another; as `WalLogStore.open`,
- *   `NetworkTransport.open` and `MultiRaft.open`.
+ * @param path A folder for the node alone, which is created if necessary.
+ * @throws {KvsError} `DISK_LOCKED` if the folder is already open, in this process or another; the
+ *   errors of `WalLogStore.open`, `NetworkTransport.open` and `MultiRaft.open`.
  *
  * @example
  * ```ts

@@ -6,57 +6,69 @@ import type { EntryReader, LoadedLog, LogPoint } from "./log.ts";
 import { invalidOptions } from "./raft-error.ts";
 import type { RaftObserver } from "./raft-trace.ts";
 
-/** What each setting trades is in docs/raft.md. */
+/** Raft's timeouts and limits. docs/raft.md lists the trade-off of each setting. */
 export interface RaftSettings {
-  /** Shortest silence of a leader after which a follower campaigns. Observed delays raise both ends of the range. */
+  /**
+   * The minimum election timeout: how long a follower waits for a silent leader before it
+   * campaigns. Observed delays raise both ends of the range.
+   */
   readonly electionTicksMin: number;
-  /** Longest such silence; the actual one is drawn anew each time. */
+  /** The maximum election timeout. Each actual timeout is drawn at random from the range. */
   readonly electionTicksMax: number;
-  /** Between two rounds of heartbeats. */
+  /** The interval between two rounds of heartbeats. */
   readonly heartbeatTicks: number;
-  /** Whether a node asks if it could win before it raises its term (Ongaro's dissertation §9.6). */
+  /**
+   * Makes a node check that it could win before it raises its term (Ongaro's dissertation §9.6).
+   */
   readonly preVote: boolean;
-  /** Whether a leader that hears no quorum steps down, and followers protect a leader they hear. */
+  /**
+   * Makes a leader step down if it hears from no quorum, and makes followers refuse votes while
+   * they hear from a leader.
+   */
   readonly checkQuorum: boolean;
-  /** Weight of the entries of one message, at least one entry. */
+  /** The maximum size of the entries in one message. A message can always hold one entry. */
   readonly messageMaxBytes: number;
-  /** Messages with entries on the way to one peer. */
+  /** The maximum number of messages with entries in flight to one peer. */
   readonly inflightMessagesMax: number;
-  /** Weight of the entries on the way to one peer. */
+  /** The maximum size of the entries in flight to one peer. */
   readonly inflightMaxBytes: number;
-  /** Weight of one proposal. */
+  /** The maximum size of one proposal. */
   readonly proposalMaxBytes: number;
-  /** Weight of appended entries that are not committed. */
+  /** The maximum size of the entries that are appended but not yet committed. */
   readonly uncommittedMaxBytes: number;
-  /** Weight of entries handed out to be applied at a time. */
+  /** The maximum size of the entries that are handed out to be applied at once. */
   readonly applyMaxBytes: number;
-  /** Weight of entries kept in memory although they could be read from the store. */
+  /** The maximum size of the entries that are cached in memory although the log store has them. */
   readonly cacheMaxBytes: number;
-  /** Length of one chunk of a snapshot. */
+  /** The size of one chunk of a snapshot. */
   readonly snapshotChunkBytes: number;
-  /** Silence of a peer after which a chunk of a snapshot is sent again. */
+  /** Resends a snapshot's chunk after the peer has been silent for this many ticks. */
   readonly snapshotRetryTicks: number;
   /**
-   * How long a write may be under way before the disk counts as hung. It gets a tick more for each 256 KiB. The node then does
-   * not campaign, and a leader hands over if another voter's disk is much faster.
+   * How long a write may take before the disk counts as hung, plus one tick for each 256 KiB. The
+   * node then does not campaign, and a leader hands over if another voter's disk is much faster.
    */
   readonly diskStallTicks: number;
-  /** Idle time after which a group hibernates; 0: never. */
+  /** Makes a group hibernate after this many idle ticks. 0 means never. */
   readonly quietAfterTicks: number;
   /**
-   * Committed entries that a follower may leave unapplied until its next tick. With it, a busy leader also sends news of
-   * commits alone only once a tick, and otherwise with the next entries. Absent or 0: both happen at once.
+   * How many committed entries a follower may leave unapplied until its next tick. If it is set, a
+   * busy leader also sends a message that only announces commits at most once a tick, and otherwise
+   * announces them with the next entries. Default: 0, which does both at once.
    */
   readonly followerLagEntries?: number;
-  /** Leases for reads; `undefined`: off. */
+  /** Enables leader leases, which let reads skip the network. `undefined` turns them off. */
   readonly lease: LeaseSettings | undefined;
 }
 
-/** The promise is the followers': where a quorum of them has no leases, or waits less long, there are none. */
+/**
+ * The settings of leader leases. A lease depends on the followers' promise to wait, so the leader
+ * gets none unless a quorum has leases on and waits at least as long.
+ */
 export interface LeaseSettings {
-  /** Length of a tick. The driver never ticks ahead of its clock. */
+  /** The length of a tick. The driver never ticks ahead of its clock. */
   readonly tickMs: number;
-  /** How much faster than another one a clock may run: 0.01 is one in a hundred. */
+  /** How much faster one clock may run than another, as a fraction: 0.01 is 1%. */
   readonly driftBound: number;
 }
 

@@ -12,39 +12,52 @@ import type { NodeHost } from "./node-host.ts";
 import { chunksOf, type SnapshotStore } from "./snapshot-store.ts";
 import { type StateMachine } from "./state-machine.ts";
 
-/** A replica of a group to be opened. Its state machine returns `Result`s. */
+/** The options for opening one replica of a group. Its state machine returns `Result`s. */
 export interface GroupOptions<Result = unknown> {
   readonly group: GroupId;
   readonly log: GroupLog;
-  /** What is replicated. Absent: this node is a witness, for life. */
+  /** The state machine to replicate. Without one, this node is permanently a witness. */
   readonly machine?: StateMachine<readonly Result[] | void>;
-  /** Where snapshots of the state are kept: for peers that lag, and for its start. Needed with a machine. */
+  /**
+   * Stores the state's snapshots, for lagging peers and for restarts. It is required with
+   * `machine`.
+   */
   readonly snapshots?: SnapshotStore;
   /**
    * Set it if `durablePoint()` returns nothing at a start, and the machine itself detects lost state and skips the entries
    * that it has. The whole remaining log is then applied again. Default: a truncated log fails with `RAFT_STATE_MISSING`.
    */
   readonly checksOwnState?: boolean;
-  /** Default: `DEFAULT_SETTINGS`, but a disk counts as hung after `electionTicksMax`. */
+  /**
+   * Overrides Raft's timeouts and limits. Default: `DEFAULT_SETTINGS`, except that a disk counts as
+   * hung after `electionTicksMax`.
+   */
   readonly settings?: Partial<RaftSettings>;
-  /** Applied entries after which the log is cut. Default 100,000. */
+  /** Truncates the log after this many applied entries. Default: 100,000. */
   readonly snapshotEntries?: number;
-  /** Entries that stay in the log then. Default 10,000. */
+  /** How many entries remain in the log after it is truncated. Default: 10,000. */
   readonly keptEntries?: number;
   /**
-   * Applied bytes after which the log is cut, down to about a quarter of them. A state in memory that is larger waits for as
-   * many bytes as its last snapshot had. Default: 64 MiB in `openReplica`, and no limit in `MultiRaft.open`.
+   * Truncates the log after this many applied bytes, and keeps about a quarter of them. For a
+   * larger state in memory, the threshold is the size of its last snapshot. Default: 64 MiB in
+   * `openReplica`, and no limit in `MultiRaft.open`.
    */
   readonly snapshotBytes?: number;
-  /** Asked whenever the log is cut: the entries after this one stay, for somebody who reads them later. Default: no limit. */
+  /**
+   * Returns the index after which all entries must be kept, for a later reader. It is called
+   * whenever the log is truncated. Default: no limit.
+   */
   readonly truncationLimit?: () => LogIndex;
-  /** How long a proposal may wait to be decided. Default 1,000. */
+  /** How many ticks a proposal may wait for its outcome. Default: 1,000. */
   readonly proposalTimeoutTicks?: number;
-  /** Whether a learner that has caught up becomes a voter now. Default: never. */
+  /** Decides whether a learner that has caught up becomes a voter now. Default: never. */
   readonly shouldPromote?: (learner: NodeId) => boolean;
-  /** Told of what the algorithm does, in the words of etcd/raft's trace. */
+  /** Receives a trace of the algorithm's steps, in the terms of etcd/raft's trace. */
   readonly observer?: RaftObserver;
-  /** The replica stopped: its disk or state machine failed, or an invariant of it broke (`RAFT_BROKEN`). */
+  /**
+   * Receives the error when the replica stops because its disk or state machine failed, or because
+   * an invariant was violated (`RAFT_BROKEN`).
+   */
   readonly onFailure?: (error: unknown) => void;
 }
 

@@ -70,7 +70,10 @@ export interface RaftNodeStats {
   readonly drops: ReadonlyMap<DropReason, number>;
 }
 
-/** One replica of one group. Made by `MultiRaft.open`. Its state machine returns `Result`s. */
+/**
+ * One replica of one Raft group, from `openReplica` or `MultiRaft.open`. Its state machine returns
+ * `Result`s.
+ */
 export class RaftNode<Result = unknown> implements AsyncDisposable {
   /** The core, for `findViolation` and tests. Not to be called. */
   readonly core: RaftCore;
@@ -112,11 +115,12 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Proposes a command. Resolves with what the state machine here returned for it, once it is committed and
-   * applied: `undefined`, if it returned nothing. It does so too if another node leads by then.
+   * Proposes a command, and resolves with this node's result of `apply` once the command is
+   * committed and applied, even if another node leads by then. The result is `undefined` if `apply`
+   * returned nothing.
    *
-   * @param payload Belongs to the group from now on.
-   * @throws {KvsError} as `propose`.
+   * @param payload The group takes ownership of this buffer, so do not change it.
+   * @throws {KvsError} The errors of `propose`.
    */
   submit(payload: Uint8Array): Promise<Result | undefined> {
     return this.#propose([payload], true) as Promise<Result | undefined>;
@@ -132,12 +136,19 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Proposes a command. Resolves with its index once it is committed and applied here.
+   * Proposes a command, and resolves with its log index once it is committed and applied on this
+   * node. Only the leader accepts proposals.
    *
-   * @param payload Belongs to the group from now on.
-   * @throws {KvsError} `RAFT_NOT_LEADER` (`details.leader`, if known), `RAFT_OVERLOADED`,
-   *   `RAFT_TRANSFERRING`, `RAFT_BATCH_TOO_LARGE`, `RAFT_STOPPED`: nothing was appended.
-   *   `RAFT_DROPPED`: it will never be committed. `RAFT_UNDECIDED` (outcome unknown).
+   * @param payload The group takes ownership of this buffer, so do not change it.
+   * @throws {KvsError} `RAFT_NOT_LEADER` (with `details.leader`, if known), `RAFT_OVERLOADED`,
+   *   `RAFT_TRANSFERRING`, `RAFT_BATCH_TOO_LARGE` or `RAFT_STOPPED` if nothing was appended;
+   *   `RAFT_DROPPED` if the command will never be committed; `RAFT_UNDECIDED` if the outcome is
+   *   unknown.
+   *
+   * @example
+   * ```ts
+   * const index = await node.propose(Uint8Array.of(5));
+   * ```
    */
   propose(payload: Uint8Array): Promise<LogIndex> {
     return this.#propose([payload], false) as Promise<LogIndex>;
@@ -154,22 +165,29 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Waits until the state here is at least as new as all that was committed when this was called. Reads of
-   * the state that begin then are linearizable. On a follower too: it asks its leader.
+   * Waits until this node has applied everything that was committed before the call. Reads of the
+   * state that start afterwards are linearizable. It also works on a follower, which asks its
+   * leader.
    *
-   * @returns The index that the state has applied.
-   * @throws {KvsError} `RAFT_NOT_LEADER`, `RAFT_OVERLOADED`, `RAFT_READ_ABORTED` (all retryable),
+   * @returns The index that the state machine has applied.
+   * @throws {KvsError} `RAFT_NOT_LEADER`, `RAFT_OVERLOADED`, `RAFT_READ_ABORTED` (all retryable);
    *   `RAFT_STOPPED`.
+   *
+   * @example
+   * ```ts
+   * await node.readIndex();
+   * console.log(total); // includes every acknowledged command
+   * ```
    */
   readIndex(): Promise<LogIndex> {
     return this.#ask((waiters, resolve, reject) => waiters.read(resolve, reject));
   }
 
   /**
-   * Changes the members. Resolves once the change is committed and complete.
+   * Changes the group's members, and resolves once the change is committed and complete.
    *
-   * @throws {KvsError} as `RaftCore.changeMembership`; `RAFT_CHANGE_FAILED`: another leader undid it;
-   *   `RAFT_UNDECIDED`; `RAFT_STOPPED`.
+   * @throws {KvsError} The errors of `RaftCore.changeMembership`; `RAFT_CHANGE_FAILED` if another
+   *   leader undid the change; `RAFT_UNDECIDED`, `RAFT_STOPPED`.
    */
   changeMembership(
     operations: readonly MembershipOperation[],
@@ -182,9 +200,10 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Passes leadership on. Resolves once this node knows that `to` leads.
+   * Transfers leadership to the node `to`, and resolves once this node knows that `to` leads.
    *
-   * @throws {KvsError} `RAFT_NOT_LEADER`, `RAFT_INVALID_TRANSFER`, `RAFT_TRANSFER_FAILED`, `RAFT_STOPPED`.
+   * @throws {KvsError} `RAFT_NOT_LEADER`, `RAFT_INVALID_TRANSFER`, `RAFT_TRANSFER_FAILED`,
+   *   `RAFT_STOPPED`.
    */
   transferLeadership(to: NodeId): Promise<void> {
     return this.#ask((waiters, resolve, reject) => {
@@ -234,9 +253,9 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Saves a snapshot of the state, and drops the entries before it that no responding peer lacks. A state machine with
-   * `durablePoint` needs no snapshot, so only its log is cut. The call waits while the disk is full, or a peer receives
-   * an earlier snapshot.
+   * Saves a snapshot of the state, and removes the earlier entries that no responsive peer still
+   * needs. A state machine with `durablePoint` needs no snapshot, so only its log is truncated. The
+   * call waits while the disk is full, or while a peer is receiving an earlier snapshot.
    *
    * @throws {KvsError} `RAFT_STOPPED`.
    */
@@ -259,19 +278,22 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     return this.#isClosed || this.#failure !== undefined;
   }
 
-  /** A stopped replica is a follower without a leader. */
+  /** This node's current role. A stopped replica is a follower without a leader. */
   get role(): Role {
     return this.isStopped ? "follower" : this.core.role;
   }
 
+  /** The id of the leader, if this node knows one. */
   get leader(): NodeId | undefined {
     return this.isStopped ? undefined : this.core.leader;
   }
 
+  /** The index of the last entry that this node has applied. */
   get appliedIndex(): LogIndex {
     return this.core.appliedIndex;
   }
 
+  /** The group's current membership. */
   get configuration(): Configuration {
     return this.core.configuration;
   }
@@ -291,6 +313,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     return this.isHibernating;
   }
 
+  /** Returns this node's Raft state, including its effective `timeoutTicks` and `electionCause`. */
   stats(): RaftNodeStats {
     const { role, leader } = this;
     const { term, commitIndex, appliedIndex, lastIndex, state } = this.core;
@@ -301,7 +324,9 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     return { role, term, leader, ...log, drops, timeoutTicks, longestPauseTicks, electionCause };
   }
 
-  /** The replica in a few lines, for people. */
+  /**
+   * Describes the replica in a few readable lines, which name each unreachable peer and the reason.
+   */
   describe(): string {
     const { group, failure } = this;
     const { state, configuration, appliedIndex } = this.core;

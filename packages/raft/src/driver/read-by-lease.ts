@@ -8,14 +8,15 @@ const SLEEP_MIN_MS = 3;
 const HIDDEN_SLEEP_MS = 3_600_000;
 
 /**
- * Reads the state linearizably, without a round of the network while this node leads by a lease
- * (`RaftSettings.lease`, off by default); else, and if the lease ended meanwhile, after `readIndex`.
+ * Reads the state linearizably, without a network round trip while this node holds the leader's
+ * lease (`RaftSettings.lease`, off by default). Without a lease, or if the lease ends during the
+ * read, it falls back to `readIndex`.
  *
- * The lease is looked at before the read and again after it: a pause in between may have outlived it, and
- * another leader's writes with it.
+ * The lease is checked both before and after the read, because a pause in between could outlast the
+ * lease and miss another leader's writes.
  *
- * @param read Reads the state of this replica. Called a second time if the lease did not last.
- * @throws {KvsError} as `RaftNode.readIndex`; what `read` throws.
+ * @param read Reads this replica's state. It is called a second time if the lease ended.
+ * @throws {KvsError} The errors of `RaftNode.readIndex`, and whatever `read` throws.
  */
 export async function readByLease<T>(
   _environment: Pick<Environment, "clock" | "hooks">,

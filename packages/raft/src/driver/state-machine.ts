@@ -8,46 +8,47 @@ import { type LogPoint } from "../core/log.ts";
 export type Results = readonly unknown[] | void;
 
 /**
- * What a group replicates. All replicas are given the same entries in the same order, each once, and
- * must come to the same state: no clock, no chance, no order of an unordered collection.
+ * The state that a group replicates. All replicas get the same entries in the same order, each
+ * once, and must reach the same state. The machine must therefore not depend on the time, on random
+ * numbers, or on the order of an unordered collection.
  *
- * No two of these calls overlap. But a snapshot is read while entries are applied.
+ * Calls to these methods never overlap, but a snapshot's chunks are read while entries are applied.
  *
- * `Returned` is what `apply` returns: nothing, or an array of results.
+ * `Returned` is the result type of `apply`: nothing, or an array of results.
  */
 export interface StateMachine<Returned extends Results = void> {
   /**
-   * Takes in entries that are committed and durable here.
+   * Applies entries that are committed and durable on this node.
    *
-   * @param batch Some entries; those that are not of kind `command` carry nothing for the state. Their
-   *   bytes are shared: copy what you keep, and change nothing.
-   * @param point The last entry of the batch. A state that survives crashes by itself stores it in the same
-   *   step as the effect, and tells it in `durablePoint`.
-   * @returns A result for each entry of the batch, in order, for those that were submitted here
-   *   (`RaftNode.submit`): whether a condition held, say, or what was there before. Nothing: none has one. Results
-   *   are not replicated, and those of a replay after a restart reach nobody.
-   * @throws Whatever it throws stops the replica: it could not go on without the entry.
+   * @param batch The entries. Only those of kind `command` concern the state. Their bytes are
+   *   shared, so copy what you keep, and do not change them.
+   * @param point The last entry of the batch. A state on disk must store it atomically with the
+   *   batch's changes, and return it from `durablePoint`.
+   * @returns Nothing, or one result for each entry in order, such as whether a condition held.
+   *   `RaftNode.submit` resolves with the results of entries that were submitted on this node.
+   *   Results are not replicated, and those from a replay after a restart are discarded.
+   * @throws Any exception stops the replica, because it cannot skip an entry.
    */
   apply(batch: EntryBatch, point: LogPoint): Returned | Promise<Returned>;
   /**
-   * A snapshot of the state as it is at this call: for replicas that lag, and for the log to be cut. It is read
-   * later, chunk by chunk, while `apply` goes on, or is given up half way.
+   * Returns a snapshot of the state as it is at this call, for lagging replicas and for truncating
+   * the log. Its chunks are read later while `apply` continues, and reading may stop halfway.
    *
-   * It may show entries that were applied since, if this machine leaves out what its state has already when
-   * it is given them again.
+   * The snapshot may include entries that were applied after the call, provided that the machine
+   * skips entries that its state already has when it gets them again.
    */
   snapshot(): SnapshotStream;
   /**
-   * Replaces the state by that of a snapshot, which another replica made at `point`. A state that
-   * survives crashes by itself has both durable when this returns; a crash leaves the old state or the new.
+   * Replaces the state with a snapshot that was made at `point`. A state on disk must have stored
+   * both durably when this returns, and a crash must leave either the old state or the new one.
    *
-   * @throws {KvsError} Retryable ones, of a full disk, leave the old state; it is called again. Anything else
-   *   stops the replica.
+   * @throws {KvsError} A retryable error, such as for a full disk, must leave the old state, and
+   *   `restore` is then called again. Any other error stops the replica.
    */
   restore(snapshot: AsyncIterable<Uint8Array>, point: LogPoint): void | Promise<void>;
   /**
-   * The last entry whose effect survives a crash. Leave it out if the state lives in memory only: its
-   * snapshots are then kept in the snapshot store.
+   * Returns the last entry whose effect survives a crash. Omit this method if the state is only in
+   * memory. Its snapshots are then kept in the snapshot store.
    */
   durablePoint?(): LogPoint | undefined;
 }
@@ -58,7 +59,7 @@ export interface StateMachine<Returned extends Results = void> {
  */
 export type SnapshotStream = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
-/** A snapshot as one chunk of memory: for states that are small. */
+/** Joins a snapshot's chunks into one buffer. Use it only for a small state. */
 export async function gatherSnapshot(snapshot: SnapshotStream): Promise<Uint8Array> {
   anIterable("snapshot", snapshot);
   const chunks: Uint8Array[] = [];

@@ -18,13 +18,18 @@ import { type ServiceMachine } from "./service-machine.ts";
 export interface ServiceOptions<Command = unknown, Result = unknown> {
   /** The id of this node: a positive integer that no other node of the group has, or ever had. */
   readonly self: number;
+  /** The state machine that the service replicates. */
   readonly machine: ServiceMachine<Command, Result>;
   /**
-   * For a founder: the ids of all founders, each with its address as `host:port`. All founders must get the same list. Once
-   * the group has had a leader, it stores its members itself, and only a changed address here has an effect.
+   * The ids of all founders, each with its address as `host:port`. Pass the same list to every
+   * founder. Once the group has had a leader, it stores its members itself, and only a changed
+   * address here has an effect.
    */
   readonly members?: Readonly<Record<number, string>> | undefined;
-  /** For a later node: the addresses of one or more members. It is ignored once the node has joined. */
+  /**
+   * Joins an existing group through the addresses of one or more members. It is ignored once the
+   * node has joined.
+   */
   readonly join?: string | readonly string[] | undefined;
   /** Where the other nodes reach this one, as `host:port`. Default: its address in `members`. */
   readonly address?: string | undefined;
@@ -32,20 +37,26 @@ export interface ServiceOptions<Command = unknown, Result = unknown> {
   readonly listen?: string | undefined;
   /** Encrypts all traffic, and admits only nodes with a certificate from `authority`. */
   readonly tls?: ServiceTls | undefined;
-  /** Gets a line for each change of leader, members or reachability, and for a failure. `console` fits. Default: a failure goes to stderr. */
+  /**
+   * Receives a line for each change of the leader, the members or their reachability, and for a
+   * failure. You can pass `console`. Default: failures go to stderr.
+   */
   readonly logger?: ServiceLogger | undefined;
-  /** How long a call may take, unless it says otherwise. It also limits joining. Default: 10,000. */
+  /** The default timeout of each call, and the time limit for joining. Default: 10,000. */
   readonly timeoutMs?: number | undefined;
   /** The shortest silence after which a leader is replaced. The node raises it when it observes delays. Default: 150. */
   readonly electionTimeoutMs?: number | undefined;
-  /** How many bytes of commands the log takes before a snapshot is saved and the log is cut. Default: 64 MiB. */
+  /** Saves a snapshot and truncates the log after this many bytes of commands. Default: 64 MiB. */
   readonly snapshotBytes?: number | undefined;
 }
 
 /** The contents of three PEM files. The certificate must name the host of the node's address. */
 export interface ServiceTls {
+  /** This node's certificate. */
   readonly certificate: string | Uint8Array;
+  /** The private key for `certificate`. */
   readonly key: string | Uint8Array;
+  /** The certificate of the authority that signs all nodes' certificates. */
   readonly authority: string | Uint8Array;
 }
 

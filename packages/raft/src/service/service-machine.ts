@@ -39,12 +39,16 @@ export interface ServiceMachine<Command = unknown, Result = unknown> {
   /** Replaces the whole state with a snapshot, which this node or another one has made. */
   restore(snapshot: unknown): unknown;
   /**
-   * For a state on disk: stores the changes of `apply` and `restore` since the last call together with `checkpoint`,
-   * atomically and durably. A crash must undo later changes. It is called after each batch of commands.
+   * Stores `checkpoint` together with all changes of `apply` and `restore` since the last call,
+   * atomically and durably. Implement it only for a state on disk. It is called after each batch of
+   * commands, and after `restore`. A crash must undo any later changes.
    *
-   * @param checkpoint Opaque bytes that say which commands the state has.
+   * @param checkpoint Opaque bytes that record which commands the state includes.
    */
   saveCheckpoint?(checkpoint: Uint8Array): unknown;
-  /** For a state on disk: returns the checkpoint that was saved last, or nothing if the state is new. */
+  /**
+   * Returns the last saved checkpoint, or nothing if the state is new. Implement it only for a
+   * state on disk.
+   */
   loadCheckpoint?(): Uint8Array | null | undefined | PromiseLike<Uint8Array | null | undefined>;
 }

@@ -40,7 +40,10 @@ export interface Service<Command = unknown, Result = unknown> extends AsyncDispo
   waitForLeader(options?: CallOptions): Promise<number>;
   /** Returns this node's view of the group, which says why a member is unreachable. */
   status(): ServiceStatus;
-  /** Saves a snapshot of this node's state, and cuts its log. That also happens by itself, after `snapshotBytes`. */
+  /**
+   * Saves a snapshot of this node's state, and truncates its log. This also happens automatically
+   * after `snapshotBytes` of commands.
+   */
   snapshot(): Promise<void>;
   /** Makes the voter `to` the leader. Without `to`, the leader chooses its successor. */
   transferLeadership(to?: number, options?: CallOptions): Promise<void>;
@@ -57,9 +60,12 @@ export interface Service<Command = unknown, Result = unknown> extends AsyncDispo
 }
 
 export interface ServiceEvents {
-  /** This node knows another leader than before, or none. */
+  /** Fires when this node learns of a new leader, and with `undefined` when it knows of none. */
   leader: (leader: number | undefined) => void;
-  /** The node has stopped by itself, because its disk or its state machine failed, or it was removed. Call `close`. */
+  /**
+   * Fires when the node has stopped because its disk or its state machine failed, or because it was
+   * removed. Call `close` afterwards.
+   */
   error: (error: KvsError) => void;
 }
 
@@ -68,12 +74,21 @@ export interface ServiceStatus {
   readonly role: Role;
   readonly leader: number | undefined;
   readonly term: number;
-  /** The last log entry that this node knows to be committed, and the last that it has applied. An entry holds many commands. */
+  /**
+   * The index of the last log entry that this node knows to be committed. An entry holds many
+   * commands.
+   */
   readonly commitIndex: number;
+  /** The index of the last log entry that this node has applied. */
   readonly appliedIndex: number;
-  /** The term and the index of the last entry in this node's log. They show which node to recover. */
+  /**
+   * The term of the last entry in this node's log. After a lost majority, recover the node with the
+   * highest `lastTerm`, and among those the highest `lastIndex`.
+   */
   readonly lastTerm: number;
+  /** The index of the last entry in this node's log. */
   readonly lastIndex: number;
+  /** The group's members, as this node knows them. */
   readonly members: readonly MemberStatus[];
   /** Why the node has stopped by itself, if it has. */
   readonly failure: KvsError | undefined;
@@ -82,7 +97,7 @@ export interface ServiceStatus {
 export interface MemberStatus {
   readonly id: number;
   readonly address: string | undefined;
-  /** False while a new node catches up. */
+  /** Whether the member votes. It is false while a new node catches up. */
   readonly isVoter: boolean;
   /** Why this node cannot reach the member; `undefined` if no problem is known. */
   readonly problem: string | undefined;
