@@ -5,12 +5,16 @@ import { useEffect, useMemo, useState } from "react";
 import { isAway, retryWhileAway } from "./while-away.ts";
 
 export interface LiveQueryState<T> {
-  /** `undefined` until the first result is there. A document that has not changed stays the same object. */
+  /**
+   * The matching documents, or `undefined` until the first result arrives. An unchanged document
+   * stays the same object.
+   */
   readonly documents: readonly T[] | undefined;
+  /** The version of the database that `documents` reflects. */
   readonly version: number | undefined;
   /**
-   * Why the query has ended, or why it has no first result yet: while no server answers, the hook tries again. `documents`
-   * is then `undefined`.
+   * The error that ended the query, or that is delaying its first result. While no server responds,
+   * the hook keeps retrying, and `documents` is `undefined`.
    */
   readonly error: Error | undefined;
 }

@@ -30,11 +30,11 @@ const TOKEN_MS = 3_600_000;
 /** The most nodes to ask while following their hints to the leader. */
 const LEADERS_MAX = 4;
 
-/** A node to be added. */
+/** The options of `cluster.addNode`. */
 export interface AddNodeOptions {
   /** The name of the node. Default: the name that the node requests. */
   readonly name?: string;
-  /** The lifetime of its token, in milliseconds, up to a month. Default: an hour. */
+  /** The lifetime of the join token in milliseconds, up to 30 days. Default: an hour. */
   readonly ttlMs?: number;
 }
 
@@ -50,35 +50,46 @@ export interface PromoteOptions {
 
 const PROMOTE_OPTIONS: KnownOptions<PromoteOptions> = new KnownOptions("promote", { force: true });
 
-/** The nodes behind a database. A server without a cluster is a cluster of one. */
+/** Inspects and manages the nodes of a cluster. A single server is a cluster of one. */
 export interface Cluster {
-  /** The status as seen by the node that receives requests: the leader, if there is one. */
+  /**
+   * Returns the cluster's status as seen by the responding node, which is normally the leader.
+   *
+   * @example
+   * ```ts
+   * const { leaderName, members } = await db.cluster().getClusterStatus();
+   * ```
+   */
   getClusterStatus(): Promise<ClusterStatus>;
-  /** The member that leads, or `undefined` while none does. */
+  /** Returns the member that is the leader, or `undefined` while there is none. */
   getLeader(): Promise<ClusterMember | undefined>;
-  /** The members that answer their leader, whichever node is asked; none while there is no leader. */
+  /**
+   * Returns the members that respond to the leader, whichever node you ask. The list is empty while
+   * there is no leader.
+   */
   getActiveNodes(): Promise<ClusterMember[]>;
   /**
-   * Transfers leadership.
+   * Hands leadership to another node.
    *
-   * @param to Name of a node. Default: the most up-to-date one.
+   * @param to The name of the node. Default: the node with the newest log.
    * @returns The name of the new leader.
-   * @throws {KvsError} `BAD_OPTION` if no such node can lead.
+   * @throws {KvsError} `BAD_OPTION` if there is no such node that can lead.
    */
   transferLeadership(to?: string): Promise<string>;
   /**
-   * Makes a token with which one new node may join: `kvs-server --join HOST:PORT --join-token TOKEN`.
+   * Creates a token that lets one new node join, with `kvs-server --join HOST:PORT --join-token
+   * TOKEN`.
    *
    * @throws {KvsError} `BAD_OPTION`.
    */
   addNode(options?: AddNodeOptions): Promise<JoinToken>;
   /**
-   * Lets a node join. A server does this by itself when it is started with `--join`; call it only to implement another
-   * kind of node.
+   * Joins a node to the cluster. `kvs-server --join` makes this call for you, so you need it only
+   * to implement another kind of node.
    *
    * @throws {KvsError} `BAD_JOIN_TOKEN`, `JOIN_TOKEN_EXPIRED`, `JOIN_TOKEN_USED`, `CLUSTER_FULL`,
-   *   `CLUSTER_VERSION`, `NODE_EXISTS`, `BAD_OPTION`. With the outcome `unknown`: ask again, with the same
-   *   attempt.
+   *   `CLUSTER_VERSION`, `NODE_EXISTS`, `BAD_OPTION`. If the outcome is `unknown`, retry with the
+   *   same attempt.
    */
   joinCluster(request: JoinRequest): Promise<Invitation>;
   /**
@@ -88,40 +99,50 @@ export interface Cluster {
    */
   leaveCluster(name: string): Promise<void>;
   /**
-   * Has the leader take a full backup into the target of its continuous backup, and waits until it is complete.
+   * Writes a full backup to the leader's continuous backup target, and waits until it is complete.
    *
-   * @throws {KvsError} `BAD_OPTION` if the leader has no target; errors of the target, after which the leader goes on trying;
-   *   `NOT_LEADER` or `CONNECTION_LOST` if the leader changes meanwhile; `PROTOCOL_UNKNOWN_CODE` from an older server.
+   * @throws {KvsError} `BAD_OPTION` if the leader has no target; errors of the target, after which
+   *   the leader keeps retrying; `NOT_LEADER` or `CONNECTION_LOST` if the leader changes meanwhile;
+   *   `PROTOCOL_UNKNOWN_CODE` if the server is too old for this call.
    */
   takeBackup(): Promise<TakenBackup>;
-  /** The verification that is running and the one that ended last. It starts none: `db.verify` does. */
+  /**
+   * Returns the reports of the running verification and of the last finished one. It does not start
+   * a verification: `db.verify` does that.
+   */
   verifyStatus(): Promise<VerifyStatus>;
   /**
-   * Replaces the data of a node by those of a node that agrees with the majority, and then verifies all copies.
+   * Replaces a node's data with a copy from a node that agrees with the majority, and then verifies
+   * all copies.
    *
-   * @throws {KvsError} as `db.verify`; `BAD_OPTION`.
+   * @throws {KvsError} The errors of `db.verify`; `BAD_OPTION`.
    */
   repair(name: string, options?: VerifyOptions): Promise<VerifyReport>;
-  /** Whether the connected node belongs to a primary or a standby, and how far it is. */
+  /**
+   * Returns whether the connected node belongs to a primary or a standby, and how far it is behind.
+   */
   standbyStatus(): Promise<StandbyStatus>;
   /**
-   * Makes the connected standby the primary, or lets a fenced cluster take writes again. Connect to the hosts of that site
-   * alone. It resolves when the promotion is decided, and can be repeated.
+   * Makes the connected standby the primary, or lets a fenced cluster accept writes again. List
+   * only that site's hosts in the URL. The call resolves once the promotion is decided, and is safe
+   * to retry.
    *
    * @throws {KvsError} `PROMOTION_REFUSED`, `PROMOTION_UNFINISHED`.
    */
   promote(options?: PromoteOptions): Promise<PromotionResult>;
   /**
-   * Ends the writes of the connected primary, for a standby that cannot reach it. Other standbys do this in `promote`.
+   * Stops the connected primary's writes, for a standby that cannot reach the primary. Other
+   * standbys do this themselves in `promote`.
    *
    * @returns The version of the fence, which the standby must reach.
    * @throws {KvsError} `PROMOTION_REFUSED`.
    */
   fence(standby: FenceRequest): Promise<number>;
   /**
-   * Drops the commits that the connected site has and the primary lacks, and follows the primary.
+   * Discards the commits that the connected site has and the primary lacks, and starts following
+   * the primary.
    *
-   * @returns Whether there were any.
+   * @returns Whether there were any such commits.
    * @throws {KvsError} `PROMOTION_REFUSED`.
    */
   discardDiverged(): Promise<boolean>;

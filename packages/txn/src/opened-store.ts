@@ -19,6 +19,7 @@ export type OpenStoreOptions = Omit<StoreOptions, "path" | "isReplicated">;
  * `close` first rolls back the transactions that are open.
  */
 export interface OpenedStore extends Store {
+  /** Begins and coordinates the transactions of this store. */
   readonly transactions: Transactions;
 }
 

@@ -1,38 +1,47 @@
-/** How a query was answered: docs/plans.md. */
+/** How a query was executed. See docs/plans.md. */
 export interface Explanation extends IndexAdvice {
+  /** The plan that was used. */
   readonly plan: PlanDescription;
-  /** The other ways that the query had. */
+  /** The alternative plans that were considered. */
   readonly rejectedPlans: readonly PlanDescription[];
-  /** Whether the choice was that of an earlier query of the same shape. */
+  /** Whether the plan was reused from an earlier query of the same shape. */
   readonly isCached: boolean;
-  /** Entries of indexes. */
+  /** The number of index entries that were read. */
   readonly keysExamined: number;
+  /** The number of documents that were read. */
   readonly documentsExamined: number;
+  /** The number of documents in the result. */
   readonly documentsReturned: number;
-  /** Of a time series: the buckets that were read, and those in the range of keys that their bounds ruled out. */
+  /**
+   * How many buckets of a time series were read, and how many in the key range were skipped because
+   * their bounds ruled them out.
+   */
   readonly buckets?: { readonly read: number; readonly skipped: number } | undefined;
-  /** In the database, without the network. */
+  /** The time spent in the database, excluding the network. */
   readonly timeMs: number;
 }
 
-/** The index with which a query would have examined or sorted less. Empty if its collection has it, or no index can help. */
+/**
+ * Suggests an index with which a query would have examined or sorted less. It is empty if the
+ * collection has that index, or if no index can help.
+ */
 export interface IndexAdvice {
-  /** Its fields, as `createIndex` takes them. */
+  /** The fields of the suggested index, as `createIndex` takes them. */
   readonly suggestedIndex?: Readonly<Record<string, 1 | -1>> | undefined;
-  /** Those that the other branches of an `$or` need as well. */
+  /** The indexes that the other branches of an `$or` also need. */
   readonly furtherIndexes?: readonly Readonly<Record<string, 1 | -1>>[] | undefined;
   /** The option `collation` that these indexes need. */
   readonly suggestedCollation?: Readonly<Record<string, unknown>> | undefined;
 }
 
-/** How a pipeline was answered: docs/aggregation.md. */
+/** How a pipeline was executed. See docs/aggregation.md. */
 export interface PipelineExplanation {
   /** The query that the leading stages became, or the search of the first stage. Absent after `$documents` and fusions. */
   readonly query?: Explanation;
-  /** The stages after it. */
+  /** The stages that ran after `query`. */
   readonly stages: readonly StageExplanation[];
   readonly documentsReturned: number;
-  /** In the database, without the network. */
+  /** The time spent in the database, excluding the network. */
   readonly timeMs: number;
 }
 
@@ -55,29 +64,35 @@ export interface StageExplanation {
 
 export interface PlanDescription {
   /**
-   * `scan` reads every document, `id` some by their `_id`, `index` one index, `union` one for each branch of an `$or`,
-   * `intersection` two that both have to have a document.
+   * How the plan finds documents. `scan` reads every document, `id` looks documents up by `_id`,
+   * `index` reads one index, `union` reads one index for each branch of an `$or`, and
+   * `intersection` keeps the documents that two indexes both find.
    */
   readonly type: "scan" | "id" | "index" | "union" | "intersection";
-  /** Empty for a scan. */
+  /** The indexes that the plan reads. The list is empty for a scan. */
   readonly reads: readonly IndexRead[];
-  /** Whether the entries of the index have all that the query needs. */
+  /** Whether the index entries hold every field that the query needs. */
   readonly isCovered: boolean;
-  /** Whether the filter is tested on what is read, because the bounds do not decide it. */
+  /**
+   * Whether the filter is tested on each document read, because the index bounds do not decide it.
+   */
   readonly filtersDocuments: boolean;
   /** Whether documents are sorted after they are read. */
   readonly sortsDocuments: boolean;
-  /** Set for a union whose indexes each give the order of the sort, and are read side by side. */
+  /**
+   * Set for a union whose indexes each provide the sort order, so that their results are merged.
+   */
   readonly isMerged?: boolean | undefined;
-  /** Entries or documents within the bounds, whatever the limit. */
+  /** The estimated number of index entries or documents within the bounds, ignoring the limit. */
   readonly estimatedRows: number;
 }
 
 export interface IndexRead {
-  /** Its name. */
+  /** The name of the index. */
   readonly index: string;
-  /** By field: `all`, or a count such as `1 value` and `2 ranges`. */
+  /** The bounds on each field: `all`, or a count such as `1 value` or `2 ranges`. */
   readonly bounds: Readonly<Record<string, string>>;
+  /** Whether the index is read backwards. */
   readonly isReverse: boolean;
 }
 

@@ -20,9 +20,12 @@ import type { DocumentRules } from "../data/document-rules.ts";
 
 /** A filter that documents must match, and how strictly. */
 export interface ValidatorOptions extends Pick<ValidationOptions, "validationAction"> {
-  /** `{}` demands nothing. */
+  /** A filter that every written document must match. `{}` accepts everything. */
   readonly validator?: object;
-  /** As that of a schema; `off` keeps the validator and checks nothing. */
+  /**
+   * Which writes the validator checks, as for a schema. `off` keeps the validator but checks
+   * nothing.
+   */
   readonly validationLevel?: "strict" | "moderate" | "off";
 }
 

@@ -41,11 +41,11 @@ export const COMPACT_OPTIONS: KnownOptions<CompactOptions> = new KnownOptions("c
 
 /** What a compaction did. */
 export interface CompactionResult {
-  /** By how many bytes the files of the store are shorter; on a server, those of `node`. */
+  /** How many bytes the store's files shrank by. On a server, it counts only those of `node`. */
   readonly bytesFreed: number;
-  /** The node that has compacted its files. `undefined` for a database in this process. */
+  /** The node that compacted its files, or `undefined` for an embedded database. */
   readonly node: string | undefined;
-  /** The other nodes of a cluster, if they were asked to do the same. They do it in the background. */
+  /** The cluster's other nodes that were asked to compact, which they do in the background. */
   readonly askedNodes: readonly string[];
 }
 

@@ -9,8 +9,9 @@ import type {
 } from "../../data/operation-lists.ts";
 
 /**
- * The work of the node to which the client is connected, over all protocols: docs/operating/operations.md. A server that is
- * older than these calls refuses them with `PROTOCOL_UNKNOWN_CODE`.
+ * Lists and stops the operations on the node that the client is connected to, across all protocols.
+ * A server that is too old for these calls throws `PROTOCOL_UNKNOWN_CODE`. See
+ * docs/operating/operations.md.
  *
  * @example
  * ```ts
@@ -21,25 +22,34 @@ import type {
  * ```
  */
 export interface Operations {
-  /** The caller's own operations; with the right `operations`, those of all accounts. */
+  /**
+   * Lists the caller's own operations, or those of all accounts if the caller has the `operations`
+   * permission.
+   */
   list(): Promise<OperationList>;
   /**
-   * Stops an operation, whose caller then gets `OPERATION_KILLED`. A write that is being committed goes on.
+   * Stops an operation, whose caller then gets `OPERATION_KILLED`. A write that is already
+   * committing continues.
    *
    * @returns `false` if this node has no such operation.
-   * @throws {KvsError} `FORBIDDEN` for that of another account, without the right `killOperation`.
+   * @throws {KvsError} `FORBIDDEN` for another account's operation, unless the caller has the
+   *   `killOperation` permission.
    */
   kill(id: number): Promise<boolean>;
-  /** The connections that have logged in, of the same accounts as in `list`. */
+  /** Lists the logged-in connections of the accounts that `list` covers. */
   connections(): Promise<ConnectionList>;
-  /** The requests to each collection since the node started. It needs the right `top`. */
+  /** Returns the load on each collection since the node started. It needs the `top` permission. */
   top(): Promise<TopList>;
-  /** The queries that took longer than the server's `log.slow_query`, by shape. It needs the right `slowQueries`. */
+  /**
+   * Returns the queries that took longer than the server's `log.slow_query`, grouped by shape. It
+   * needs the `slowQueries` permission.
+   */
   slowQueries(): Promise<SlowQueryList>;
   /**
-   * Replaces `log.slow_query` until the node restarts. It needs the right `setSlowQueryThreshold`.
+   * Overrides `log.slow_query` until the node restarts. It needs the `setSlowQueryThreshold`
+   * permission.
    *
-   * @param thresholdMs With 0 every query is slow, and with `undefined` none.
+   * @param thresholdMs Pass 0 to record every query, or `undefined` to record none.
    */
   setSlowQueryThreshold(thresholdMs: number | undefined): Promise<void>;
 }

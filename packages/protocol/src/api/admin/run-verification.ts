@@ -6,9 +6,12 @@ import { type Executor, PLAIN } from "../../executors/executor.ts";
 import { VERIFY_WAIT_MS } from "../../requests/verify-requests.ts";
 
 export interface VerifyOptions {
-  /** Is called with the report so far, at the start and then about once a second. */
+  /** Receives the report so far, at the start and then about once a second. */
   readonly onProgress?: ((report: VerifyReport) => void) | undefined;
-  /** Ends the wait within about a second. The run goes on, because other callers may have joined it. */
+  /**
+   * Stops waiting within about a second. The verification continues, because other callers may be
+   * waiting for it.
+   */
   readonly signal?: CancelSignal | undefined;
 }
 

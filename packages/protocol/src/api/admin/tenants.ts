@@ -22,67 +22,78 @@ import { KnownOptions } from "../../base/known-options.ts";
 import { checkPassword } from "./users.ts";
 
 /**
- * The tenants of a server or a cluster. A tenant is a database, the accounts that are bound to it, and its quotas. Every
- * call but `own` needs the role `admin`, held everywhere. See docs/operating/tenants.md.
+ * Manages the tenants of a server or a cluster. A tenant is a database with its own accounts and
+ * quotas. Every call except `own` requires the `admin` role on all databases, or a role for
+ * managing tenants. See docs/operating/tenants.md.
  *
- * ```ts
- * const { url } = await db.tenants().create("acme", { quotas: { storageBytes: 1 << 30 } });
- * ```
- *
- * A change is durable when its promise fulfils, and holds for open connections too. Every call throws {KvsError}
- * `FORBIDDEN`; `BAD_OPTION`; `TENANT_UNKNOWN`, except for `drop`; `CLUSTER_VERSION` while a node is too old for tenants.
+ * A change is durable when its promise resolves, and also applies to open connections. Any call can
+ * throw `FORBIDDEN`; `BAD_OPTION`; `TENANT_UNKNOWN`, except for `drop`; and `CLUSTER_VERSION` while
+ * a node is too old for tenants.
  */
 export interface Tenants {
   /**
-   * Makes a tenant, and a user of the same name who administers its database. With a `password` the call can be repeated:
-   * if the tenant exists and has that password, nothing changes.
+   * Creates a tenant, and a user of the same name who administers its database. With a `password`,
+   * the call is safe to retry: if the tenant exists and has that password, nothing changes.
    *
-   * @throws {KvsError} `TENANT_EXISTS`, also for a database that has data; `ACCOUNT_EXISTS` for a user of this name;
-   *   `ACCOUNT_NEEDED` before the first administrator; `TOO_MANY_ACCOUNTS`.
+   * @throws {KvsError} `TENANT_EXISTS` if the tenant exists or its database has data;
+   *   `ACCOUNT_EXISTS` if a user has this name; `ACCOUNT_NEEDED` if there is no administrator yet;
+   *   `TOO_MANY_ACCOUNTS`.
+   *
+   * @example
+   * ```ts
+   * const { url } = await db.tenants().create("acme", { quotas: { storageBytes: 1 << 30 } });
+   * ```
    */
   create(name: string, options?: NewTenant): Promise<TenantCredentials>;
-  /** All tenants by name, with their usage. */
+  /**
+   * Lists all tenants with their usage, sorted by name. It does not measure their storage again.
+   */
   list(): Promise<TenantDescription[]>;
-  /** One tenant. Its storage is measured anew. */
+  /** Measures a tenant's storage, and returns its state, quotas and usage. */
   get(name: string): Promise<TenantDescription>;
-  /** The tenant to which the caller's account is bound. It needs no right. */
+  /** Returns the tenant that the caller's account belongs to. It needs no permission. */
   own(): Promise<TenantDescription>;
-  /** Replaces the quotas that are given, and keeps the others. 0 removes one. */
+  /** Changes the given quotas, and keeps the others. 0 removes a quota. */
   setQuotas(name: string, quotas: TenantQuotas): Promise<void>;
-  /** Refuses the tenant's accounts, and ends their connections and operations. Its data stay. */
+  /** Locks out a tenant's accounts, and ends their connections and operations. The data is kept. */
   suspend(name: string): Promise<void>;
   /** Makes the tenant active again, from any state. */
   resume(name: string): Promise<void>;
   /**
-   * Sets a state. Once the call has fulfilled, no write that the state forbids can commit any more, except for a prepared
-   * transaction.
+   * Sets a tenant's state. Once the call has resolved, no write that the state forbids can commit,
+   * except for a prepared transaction.
    *
-   * @param movedTo For the state `moved`: the address that refused callers are told, such as `kvss://host:5000/acme`.
-   * @throws {KvsError} `DEADLINE_EXCEEDED` if the state is set and an earlier write still runs; repeat the call.
+   * @param movedTo For the state `moved`, the new address that refused callers receive, such as
+   *   `kvss://host:5000/acme`.
+   * @throws {KvsError} `DEADLINE_EXCEEDED` if the state was set, but an earlier write is still
+   *   running. Retry the call.
    */
   setState(
     name: string,
     state: NonNullable<TenantChange["state"]>,
     movedTo?: string,
   ): Promise<void>;
-  /** Gives the tenant's first user another password, by default a random one, and ends that user's connections. */
+  /**
+   * Replaces the password of the tenant's first user, by default with a random one, and closes that
+   * user's connections.
+   */
   newPassword(name: string, password?: string): Promise<TenantCredentials>;
   /**
    * Removes a tenant with its accounts, data and usage. After a failure, call it again.
    *
-   * @returns Whether there was one.
+   * @returns Whether the tenant existed.
    */
   drop(name: string): Promise<boolean>;
 }
 
 export interface NewTenant {
-  /** Default: a random one. */
+  /** The password of the tenant's first user. Default: a random password. */
   readonly password?: string | undefined;
-  /** Default: none. */
+  /** The tenant's quotas. Default: none. */
   readonly quotas?: TenantQuotas | undefined;
-  /** Default: `active`. */
+  /** The tenant's initial state. Default: `active`. */
   readonly state?: "active" | "readOnly" | "suspended" | undefined;
-  /** Whether a database that already has data becomes the tenant's. Default: false, and such a database is refused. */
+  /** Accepts a database that already has data, which is otherwise refused. Default: false. */
   readonly adopt?: boolean | undefined;
 }
 
@@ -91,9 +102,9 @@ export interface TenantCredentials {
   readonly database: string;
   readonly user: string;
   readonly password: string;
-  /** For `connect`, with the password and the addresses of the members. */
+  /** A URL for `connect`, with the password and the members' addresses. */
   readonly url: string;
-  /** For MongoDB's drivers. Absent if the node has no port for them. */
+  /** A URL for MongoDB's drivers, if the node has a port for them. */
   readonly mongodbUrl?: string;
 }
 

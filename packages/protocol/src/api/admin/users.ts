@@ -25,85 +25,118 @@ import {
 } from "../../security/scram.ts";
 
 /**
- * The users, roles and API keys of a server or a cluster, for all of its databases. Every call but `changePassword` needs
- * the role `admin`, held everywhere.
+ * Manages the users, roles and API keys of a server or a cluster, for all of its databases. Every
+ * call except `changePassword` requires the `admin` role on all databases.
  *
- * 1. A change is durable when its promise fulfils. It holds for every request after that, also on open connections.
- * 2. Passwords and the secrets of keys never leave the client: it sends what is derived from them.
+ * 1. A change is durable when its promise resolves. It applies to every later request, even on open
+ *    connections.
+ * 2. Passwords and the secrets of keys never leave the client, which sends only values derived from
+ *    them.
  *
- * Every call throws {KvsError} `FORBIDDEN`; `BAD_OPTION`; `ACCOUNT_UNKNOWN` for a user, role or key that does not exist;
- * `ACCOUNT_NEEDED` if no administrator would be left; `CLUSTER_VERSION` while a node is too old for accounts.
+ * Any call can throw `FORBIDDEN`; `BAD_OPTION`; `ACCOUNT_UNKNOWN` for a user, role or key that does
+ * not exist; `ACCOUNT_NEEDED` if no administrator would remain; and `CLUSTER_VERSION` while a node
+ * is too old for accounts.
  */
 export interface Users {
   /**
-   * Makes a user. The first one needs a password and the role `admin`, and makes the server ask for logins.
+   * Creates a user. The first user needs a password and the `admin` role, and makes the server
+   * require logins.
    *
    * @throws {KvsError} `ACCOUNT_EXISTS`, `TOO_MANY_ACCOUNTS`.
+   *
+   * @example
+   * ```ts
+   * await db.users().create("ada", { password, roles: ["write@shop"] });
+   * ```
    */
   create(name: string, options?: NewUser): Promise<void>;
-  /** Changes what is given, all at once. A new password ends the user's connections. */
+  /** Applies the given changes to a user together. A new password closes the user's connections. */
   change(name: string, change: UserChange): Promise<void>;
+  /** Removes a user, and closes the user's connections. */
   remove(name: string): Promise<void>;
-  /** All users, by name. */
+  /** Lists all users, sorted by name. */
   list(): Promise<UserDescription[]>;
   /** Adds roles to a user: `read`, or `write@shop` for one database. */
   grant(name: string, ...roles: string[]): Promise<void>;
-  /** @throws {KvsError} `BAD_OPTION` if the user does not hold one of them, so that a typing error is noticed. */
+  /**
+   * Removes roles from a user.
+   *
+   * @throws {KvsError} `BAD_OPTION` if the user lacks one of the roles, so that you notice a typo.
+   */
   revoke(name: string, ...roles: string[]): Promise<void>;
   /**
-   * Changes the password of the user who is logged in. That user's other connections end: connect again with the new one.
+   * Changes the caller's password, and closes the caller's other connections. Reconnect those with
+   * the new password.
    *
    * @throws {KvsError} `FORBIDDEN` if the old password is wrong.
    */
   changePassword(oldPassword: string, newPassword: string): Promise<void>;
-  /** Defines a role, or replaces its grants for all who hold it. @throws {KvsError} `TOO_MANY_ACCOUNTS`. */
+  /**
+   * Defines a role, or replaces its grants for everyone who holds it.
+   *
+   * @throws {KvsError} `TOO_MANY_ACCOUNTS`.
+   */
   setRole(name: string, grants: readonly Grant[]): Promise<void>;
-  /** @throws {KvsError} `ACCOUNT_NEEDED` while a user or a key holds it. */
+  /**
+   * Removes a role that nobody holds.
+   *
+   * @throws {KvsError} `ACCOUNT_NEEDED` while a user or a key holds the role.
+   */
   removeRole(name: string): Promise<void>;
-  /** All roles by name, with the built-in ones. */
+  /** Lists all roles, including the built-in ones, sorted by name. */
   roles(): Promise<RoleDescription[]>;
   /**
-   * Makes an API key.
+   * Creates an API key.
    *
-   * @returns The key. It cannot be shown again: the server has only a hash.
+   * @returns The key. It cannot be shown again, because the server stores only a hash.
    * @throws {KvsError} `ACCOUNT_EXISTS`, `TOO_MANY_ACCOUNTS`.
+   *
+   * @example
+   * ```ts
+   * const apiKey = await db.users().createApiKey("reports", { roles: ["read"] });
+   * ```
    */
   createApiKey(name: string, options?: NewApiKey): Promise<string>;
+  /** Changes an API key's roles or limits. */
   changeApiKey(name: string, change: ApiKeyChange): Promise<void>;
-  /** Removes a key, and ends its connections. */
+  /** Removes an API key, and closes its connections. */
   revokeApiKey(name: string): Promise<void>;
-  /** All keys by name, with the expired ones. */
+  /** Lists all API keys, including the expired ones, sorted by name. */
   apiKeys(): Promise<ApiKeyDescription[]>;
 }
 
 export interface NewUser {
-  /** Without one the user logs in by certificate alone. */
+  /** The user's password. Omit it for a user who logs in only with a certificate. */
   readonly password?: string | undefined;
-  /** Default: none. */
+  /** The account's roles, such as `["read", "write@shop"]`. Default: none. */
   readonly roles?: readonly string[] | undefined;
-  /** Default: those of the server. */
+  /** Overrides the server's limits for this account. Default: the server's limits. */
   readonly limits?: CallerLimits | undefined;
-  /** Binds the account to a tenant, for good. It holds its roles in that tenant's database alone, and shares its quotas. */
+  /**
+   * Binds the account to a tenant permanently. Its roles then apply only in that tenant's database,
+   * and it shares the tenant's quotas.
+   */
   readonly tenant?: string | undefined;
 }
 
 export interface NewApiKey extends Omit<NewUser, "password"> {
-  /** Milliseconds since 1970. Default: never. */
+  /** When the key expires, in milliseconds since 1970. Default: never. */
   readonly expiresAtMs?: number | undefined;
 }
 
 export interface ApiKeyChange {
   /** Roles to add. */
   readonly grant?: readonly string[] | undefined;
-  /** Roles to take away. */
+  /** Roles to remove. */
   readonly revoke?: readonly string[] | undefined;
-  /** Replaces all limits; `{}` returns to those of the server. */
+  /** Replaces all limits. `{}` restores the server's limits. */
   readonly limits?: CallerLimits | undefined;
 }
 
 export interface UserChange extends ApiKeyChange {
+  /** Sets the password, and closes the user's connections. */
   readonly password?: string | undefined;
-  /** A disabled user keeps password and roles, and cannot log in. */
+  /** Keeps the user from logging in. A disabled user keeps the password and roles. */
   readonly isDisabled?: boolean | undefined;
 }
 

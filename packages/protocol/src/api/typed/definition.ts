@@ -75,9 +75,15 @@ export interface CollectionDefinition
     Omit<CreateCollectionOptions, keyof ValidationOptions>,
     ValidationOptions,
     Pick<CollectionOptions<object>, "indexes"> {
-  /** A Standard Schema, such as one of zod. A JSON Schema gives no types and no defaults. */
+  /**
+   * The documents' schema: a Standard Schema, such as a zod schema. A JSON Schema also works, but
+   * provides no types and no defaults.
+   */
   readonly schema?: object;
-  /** Which documents each user may read and write: docs/rules.md. Without it, the rules of an earlier definition are removed. */
+  /**
+   * The access rules, which decide the documents that each user may read and write. If you omit
+   * them, the rules of an earlier definition are removed. See docs/rules.md.
+   */
   readonly rules?: DocumentRules;
 }
 

@@ -642,17 +642,27 @@ interface TypedCursor<Result, D, Index> extends Pick<
   Cursor<Result>,
   "toArray" | "first" | "page" | "count" | "explain" | "tail" | "live" | typeof Symbol.asyncIterator
 > {
+  /** Sets the query's filter. Call it before you use the cursor. */
   filter(filter: Filter<D>): this;
+  /** Sets the order of the results, as in `sort({ born: -1 })`. */
   sort(sort: SortOf<D>): this;
+  /** Sorts the results by one field, as in `sort("born", -1)`. */
   sort(field: Path<D>, direction: SortDirection): this;
+  /** Skips this many results. */
   skip(count: number): this;
+  /** Returns at most this many results. A limit of 0 means no limit. */
   limit(count: number): this;
+  /** Selects the fields to return, and narrows the type of the results to match. */
   project<const Given>(
     projection: Projection<D, Given>,
   ): TypedCursor<Projected<D, Given>, D, Index>;
+  /** Sets how the filter and the sort compare strings. */
   collation(collation: CollationOptions): this;
+  /** Selects the index to use, by its name or its fields. */
   hint(hint: Hint<D, Index>): this;
+  /** Makes the query fail with `QUERY_TIME_LIMIT` after this many milliseconds of work. */
   maxTimeMS(maxTimeMS: number): this;
+  /** Names the query in the slow query log. */
   comment(comment: unknown): this;
 }
 
