@@ -51,7 +51,8 @@ export interface Replica<Result = unknown> extends AsyncDisposable {
  * ```ts
  * const addressOf = (id: number) => `ws://127.0.0.1:${8000 + id}/`;
  * const network = { cluster: 1, host: "127.0.0.1", port: 8001, addressOf };
- * const { node } = await openReplica("./node-1", { self: 1, members: [1, 2, 3], machine, network });
+ * const members = [1, 2, 3];
+ * const { node } = await openReplica("./node-1", { self: 1, members, machine, network });
  * ```
  */
 export async function openReplica<Result = unknown>(

@@ -64,33 +64,39 @@ export interface Proposed {
 }
 
 /**
- * One replica of one group.
+ * The Raft algorithm for one replica of one group, without a clock, disk or network.
  *
- * Feed it messages, ticks and requests in any number, then take one `Ready` for all of them and do
- * what it asks: ready.ts numbers the driver's duties. Calls do not nest. An `AssertionFailure` leaves
- * the core unusable: the state can no longer be trusted.
+ * Pass it any number of messages, ticks and requests. Then take one `Ready` for all of them, and do
+ * what it asks. ready.ts numbers the driver's duties. Calls must not nest. After an
+ * `AssertionFailure`, the core's state cannot be trusted, so stop using it.
  */
 export class RaftCore {
   readonly #state: RaftState;
   #isInside = false;
 
-  /** @throws {KvsError} `RAFT_INVALID_OPTIONS` */
+  /**
+   * Creates a core from its options and its stored log.
+   *
+   * @throws {KvsError} `RAFT_INVALID_OPTIONS`.
+   */
   constructor(options: RaftOptions) {
     this.#state = new RaftState(options);
     trace(this.#state, "InitState");
   }
 
-  /** Takes in a message of a peer. What is late, damaged or hostile is dropped and counted. */
+  /**
+   * Processes a message from a peer. Late, damaged and hostile messages are dropped and counted.
+   */
   step(message: Message): void {
     this.#call(step, message);
   }
 
   /**
-   * Lets units of logical time pass.
+   * Advances logical time by `count` ticks.
    *
-   * @param nowMs The monotonic clock. Needed for leases only.
-   * @param count Ticks since the last call. A driver that is late says them in one call, not in several: what
-   *   began since then has not waited for them.
+   * @param nowMs The monotonic clock. Only leases need it.
+   * @param count The ticks since the last call. A late driver must report them in one call instead
+   *   of several, because timers that started in the meantime have not waited that long.
    */
   tick(nowMs = 0, count = 1): void {
     this.#call(onTick, nowMs, count);
@@ -102,29 +108,30 @@ export class RaftCore {
   }
 
   /**
-   * What there is to do since the last call, or `undefined` if nothing.
+   * Returns what to persist, send and apply since the last call, or `undefined` if there is
+   * nothing.
    *
-   * @param holdsApply Whether committed entries stay here, for a later Ready to hand out.
+   * @param holdsApply Holds committed entries back for a later `Ready`.
    */
   ready(holdsApply = false): Ready | undefined {
     return this.#call(takeReady, holdsApply);
   }
 
   /**
-   * Appends commands to the log. They are committed, or not, later: watch what is to be applied. The
-   * payloads belong to the core from now on.
+   * Appends commands to the log. They may be committed later, and then appear in the `apply` of a
+   * `Ready`. The core takes ownership of the payloads.
    *
    * @throws {KvsError} `RAFT_NOT_LEADER`, `RAFT_TRANSFERRING`, `RAFT_OVERLOADED` (all retryable) or
-   *   `RAFT_BATCH_TOO_LARGE`. Nothing was appended.
+   *   `RAFT_BATCH_TOO_LARGE`. In each case, nothing is appended.
    */
   propose(payloads: Payloads): Proposed {
     return this.#call(proposeCommands, payloads);
   }
 
   /**
-   * Asks for a point at which a read is linearizable. Its context comes back in `reads` or in
-   * `failedReads` of a later Ready. All calls between two Readys share one context. A follower asks
-   * its leader.
+   * Requests an index at which a read is linearizable. It returns a context, which appears in
+   * `reads` or `failedReads` of a later `Ready`. All calls between two Readys share one context. A
+   * follower asks its leader.
    *
    * @throws {KvsError} `RAFT_NOT_LEADER` if no leader is known, `RAFT_OVERLOADED` (both retryable).
    */
@@ -176,12 +183,12 @@ export class RaftCore {
     this.#call(setWithdrawn, isWithdrawn);
   }
 
-  /** Duty 3: the content of all Readys up to this number is durable. */
+  /** Reports that the content of all Readys up to this number is durable (duty 3). */
   persisted(number: number): void {
     this.#call(onPersisted, number);
   }
 
-  /** Duty 5: the state machine took in everything up to `index`. */
+  /** Reports that the state machine has applied all entries up to `index` (duty 5). */
   applied(index: LogIndex): void {
     this.#call(onApplied, index);
   }
@@ -260,6 +267,7 @@ export class RaftCore {
     return this.#state.self;
   }
 
+  /** This node's current role. */
   get role(): Role {
     return this.#state.role;
   }
@@ -268,7 +276,7 @@ export class RaftCore {
     return this.#state.term;
   }
 
-  /** Who leads this term, if this node knows. */
+  /** The id of this term's leader, if this node knows it. */
   get leader(): NodeId | undefined {
     return this.#state.leader === NOBODY ? undefined : this.#state.leader;
   }

@@ -6,7 +6,10 @@ import type { EntryReader, LoadedLog, LogPoint } from "./log.ts";
 import { invalidOptions } from "./raft-error.ts";
 import type { RaftObserver } from "./raft-trace.ts";
 
-/** Raft's timeouts and limits. docs/raft.md lists the trade-off of each setting. */
+/**
+ * Raft's timeouts and limits. The size of an entry counts its payload and a fixed overhead.
+ * docs/raft.md lists the trade-off of each setting.
+ */
 export interface RaftSettings {
   /**
    * The minimum election timeout: how long a follower waits for a silent leader before it

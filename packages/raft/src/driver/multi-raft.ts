@@ -30,25 +30,27 @@ import { LeaseClock } from "./read-by-lease.ts";
 import { type RaftTransport } from "./transport.ts";
 
 export interface MultiRaftOptions {
-  /** This process: unique among all, and another one after its disk was lost. */
+  /** The id of this node. It must be unique, and a node that has lost its disk needs a new one. */
   readonly self: NodeId;
-  /** Belongs to the groups from now on. */
+  /** The transport for all groups. `MultiRaft` takes ownership of it. */
   readonly transport: RaftTransport;
-  /** Length of a tick. Default 10. */
+  /** The length of a tick. Default: 10. */
   readonly tickMs?: number;
   /**
-   * Entries of all groups in memory, those apart that wait in the transport. Default 512 MiB. Beyond it
-   * caches shrink, then proposals are refused (`RAFT_OVERLOADED`); one proposal may exceed it.
+   * Limits the memory for the entries of all groups, excluding those that wait in the transport. As
+   * it fills, caches shrink, and then proposals are refused with `RAFT_OVERLOADED`. A single
+   * proposal may exceed it. Default: 512 MiB.
    */
   readonly memoryMaxBytes?: number;
   /**
-   * Whether the disk has room for entries of so many bytes that a leader elsewhere sends. If not, they are lost on the
-   * way, to Raft, and are sent again: so votes still find room in the log. Default: it always has.
+   * Returns whether the disk has room for this many bytes of entries from a remote leader. If not,
+   * the entries are dropped as if lost in transit, and are sent again. This leaves room in the log
+   * for votes. Default: always true.
    */
   readonly hasRoom?: (bytes: number) => boolean;
   /**
-   * Role, term or leader of a replica changed. Called at the end of the replica's turn: several changes
-   * within one are told as one. Calls into the replica are allowed.
+   * Receives changes of a replica's role, term or leader. It is called at the end of the replica's
+   * turn, with several changes in one turn reported as one. It may call into the replica.
    */
   readonly onRole?: (change: RoleChange) => void;
 }
@@ -58,6 +60,7 @@ const MEMORY_MAX_BYTES: number = 512 << 20;
 /** A timer that is later than this many ticks means that the process stood still. */
 const STALL_TICKS = 8;
 
+/** Runs the replicas of many Raft groups in one process, over one transport. */
 export class MultiRaft extends ManyFields implements AsyncDisposable {
   readonly self: NodeId;
   readonly #environment: Environment;

@@ -44,10 +44,16 @@ import { PeerLink } from "./peer-link.ts";
 import { type RaftTransport, type TransportHandlers } from "./transport.ts";
 
 export interface NetworkTransportOptions {
+  /** The id of this node. */
   readonly self: NodeId;
-  /** Keeps clusters apart: an integer in [0, 2^53), the same for all members. */
+  /**
+   * Identifies the cluster, so that nodes of different clusters refuse each other. It is an integer
+   * in [0, 2^53), the same for all members.
+   */
   readonly cluster: number;
-  /** Where a peer listens, as `ws://host:port/` or `wss://…`; `undefined` if nobody knows. */
+  /**
+   * Returns a peer's address as `ws://host:port/` or `wss://…`, or `undefined` if it is unknown.
+   */
   readonly addressOf: (node: NodeId) => string | undefined;
   /** Where this node listens, as host and port, for peers that know an earlier address of it. */
   readonly ownAddress?: () => string | undefined;
@@ -57,6 +63,7 @@ export interface NetworkTransportOptions {
   readonly greeted?: (cluster: number, address: string, peer: NodeId) => void;
   /** Whether the other end of a connection is this node, as its certificate tells. Default: always true. */
   readonly isPeer?: (node: NodeId, connection: Connection) => boolean;
+  /** The TLS settings for connections to peers with `wss://` addresses. */
   readonly clientTls?: ClientTls;
   /** Default: nothing is compressed, in either direction. */
   readonly compression?: PeerCompression | undefined;
@@ -69,8 +76,11 @@ export interface NetworkTransportOptions {
 }
 
 export interface ListeningTransportOptions extends NetworkTransportOptions {
+  /** The host to listen on. */
   readonly host: string;
+  /** The port to listen on. */
   readonly port: number;
+  /** The TLS settings for connections that this node accepts. */
   readonly serverTls?: ServerTls;
 }
 
