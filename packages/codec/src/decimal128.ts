@@ -28,11 +28,12 @@ const EXPONENT_MAX = 6111;
 
 /** A decimal number of up to 34 digits, for amounts that a double would round. */
 export class Decimal128 extends TypedValue {
-  /** Sixteen, the lowest first, as in BSON. */
+  /** The 16 bytes of the number, in little-endian order as in BSON. */
   readonly bytes: Uint8Array;
 
   /**
-   * @param value A text as for `fromString`, or sixteen bytes, which are not copied.
+   * Creates a decimal from a string such as `"19.99"`, or from 16 bytes, which are not copied.
+   *
    * @throws {KvsError} `CODEC_UNSUPPORTED`.
    */
   constructor(value: string | Uint8Array) {
@@ -43,9 +44,10 @@ export class Decimal128 extends TypedValue {
   }
 
   /**
-   * Reads digits with an optional sign, point and exponent, `NaN` or `Infinity`.
+   * Parses digits with an optional sign, point and exponent, or `NaN` or `Infinity`.
    *
-   * @throws {KvsError} `CODEC_UNSUPPORTED` for any other text, and for a number that would have to be rounded.
+   * @throws {KvsError} `CODEC_UNSUPPORTED` for any other string, and for a number that would have
+   *   to be rounded.
    */
   static fromString(text: string): Decimal128 {
     return new Decimal128(text);
@@ -76,7 +78,7 @@ export class Decimal128 extends TypedValue {
     return { kind: "finite", isNegative, coefficient, exponent };
   }
 
-  /** The text that MongoDB prints. `fromString` makes the same parts of it. */
+  /** Formats the number as MongoDB does. `fromString` parses the result into the same parts. */
   override toString(): string {
     const { kind, isNegative, coefficient, exponent } = this.toParts();
     if (kind === "nan") return "NaN";

@@ -10,10 +10,14 @@ export const OBJECT_ID_BYTES = 12;
 
 /** MongoDB's identifier of twelve bytes. */
 export class ObjectId extends TypedValue {
-  /** 24 digits in lower case. */
+  /** The id as 24 lowercase hexadecimal digits. */
   readonly hex: string;
 
-  /** @param id 24 hexadecimal digits, or twelve bytes. */
+  /**
+   * Wraps an existing id. It does not generate one, so the argument is required.
+   *
+   * @param id 24 hexadecimal digits, or 12 bytes.
+   */
   constructor(id: string | Uint8Array) {
     super();
     if (id instanceof Uint8Array && id.length === OBJECT_ID_BYTES) {
@@ -29,12 +33,12 @@ export class ObjectId extends TypedValue {
     return "ObjectId";
   }
 
-  /** A copy. */
+  /** Returns a copy of the id's 12 bytes. */
   get bytes(): Uint8Array {
     return bytesOfHex(this.hex);
   }
 
-  /** The second that the first four bytes count, which in generated ids is that of their creation. */
+  /** Returns the time in the id's first four bytes, which is when a generated id was created. */
   getTimestamp(): Date {
     return toDate(Number.parseInt(this.hex.slice(0, 8), 16) * 1000);
   }
@@ -56,7 +60,10 @@ export class ObjectId extends TypedValue {
   }
 }
 
-/** A signed integer that is stored with 64 bits, as a `bigint` is. It comes back as a number or a `bigint`. */
+/**
+ * A signed integer that is stored with 64 bits, like a `bigint`. It is read back as a number if it
+ * is a safe integer, and otherwise as a `bigint`.
+ */
 export class Long extends TypedValue {
   readonly value: bigint;
 
@@ -115,7 +122,7 @@ export class Double extends TypedValue {
 
 /** Bytes with one of BSON's subtypes. Those of subtype 0 come back as a `Uint8Array`. */
 export class Binary extends TypedValue {
-  /** Not copied: they must not change. */
+  /** The bytes. They are not copied, so do not change them. */
   readonly bytes: Uint8Array;
   readonly subtype: number;
 
@@ -136,14 +143,14 @@ export class Binary extends TypedValue {
 const UUID_SUBTYPE = 4;
 const UUID_BYTES = 16;
 
-/** Sixteen bytes of subtype 4. */
+/** A UUID, which is stored as a `Binary` of 16 bytes with subtype 4. */
 export class UUID extends Binary {
   /** @param id 32 hexadecimal digits, with or without the four hyphens, or sixteen bytes. */
   constructor(id: string | Uint8Array) {
     super(uuidBytes(id), UUID_SUBTYPE);
   }
 
-  /** In lower case, with hyphens. */
+  /** Formats the UUID in lowercase, with hyphens. */
   override toString(): string {
     return readHex(this.bytes, 0, UUID_BYTES).replace(/^(.{8})(.{4})(.{4})(.{4})/u, "$1-$2-$3-$4-");
   }
@@ -193,24 +200,30 @@ function timestampPart(part: unknown): number {
   throw refused("a Timestamp", "t and i, integers from 0 to 2^32 - 1", part);
 }
 
-/** Less than every other value. */
+/** A value that sorts before every other value. */
 export class MinKey extends TypedValue {
   get _bsontype(): "MinKey" {
     return "MinKey";
   }
 }
 
-/** Greater than every other value. */
+/** A value that sorts after every other value. */
 export class MaxKey extends TypedValue {
   get _bsontype(): "MaxKey" {
     return "MaxKey";
   }
 }
 
-/** A regular expression in MongoDB's syntax, as data: nothing compiles it here. */
+/**
+ * A regular expression in MongoDB's syntax. The class only holds the pattern, and does not compile
+ * it.
+ */
 export class RegularExpression extends TypedValue {
   readonly pattern: string;
-  /** Each letter once, in alphabetical order. Only `i`, `l`, `m`, `s`, `u` and `x` can be stored. */
+  /**
+   * The flags, each once and in alphabetical order. Only `i`, `l`, `m`, `s`, `u` and `x` can be
+   * stored.
+   */
   readonly options: string;
 
   constructor(pattern: string, options = "") {

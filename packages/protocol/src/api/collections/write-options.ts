@@ -114,9 +114,17 @@ export interface BulkResult<Id = string> extends Omit<UpdateResult, "upsertedId"
   readonly upsertedIds: Readonly<Record<number, Id>>;
 }
 
-/** Operations of a list have failed. The others are committed, and `result` counts them. */
+/**
+ * The error for a bulk write in which some operations failed. The successful operations are
+ * committed.
+ */
 export class BulkWriteError<Id = string> extends KvsError<"BULK_WRITE_FAILED"> {
+  /** The counts and ids of the successful operations. */
   readonly result: BulkResult<Id>;
+  /**
+   * The failed operations, each with its `index` and `code`. The first 1,000 also have `message`
+   * and `details`.
+   */
   readonly writeErrors: readonly OperationError[];
 
   constructor(answer: ModifyAnswer, writeErrors: readonly OperationError[]) {
