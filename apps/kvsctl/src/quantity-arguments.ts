@@ -13,15 +13,28 @@ export function durationIn(unit: keyof typeof UNIT_MS): (text: string) => number
   return (text) => {
     const isPlainNumber = /^\d+$/.test(text);
     const value = isPlainNumber ? Number(text) : (durationMsOf(text) ?? Number.NaN) / UNIT_MS[unit];
-    if (Number.isSafeInteger(value)) return value;
+    const isRoundedToZero = value === 0 && /[1-9]/.test(text);
+    if (Number.isSafeInteger(value) && !isRoundedToZero) return value;
     throw new InvalidArgumentError(
       `It must be a whole number of ${unit}, with or without a unit, such as 30d.`,
     );
   };
 }
 
-/** Parses a size such as `500MB` into bytes. As in the server's settings, units are powers of 1024. */
+/**
+ * Parses a size such as `500MB` into bytes. As in the server's settings, units are powers of 1024.
+ * A fraction of a byte, such as `1.5`, is rejected, because its unit was probably forgotten.
+ */
 export function size(text: string): number {
+  if (/^\d+\.\d+ ?b?$/i.test(text))
+    throw new InvalidArgumentError(
+      "It must be a whole number of bytes, or have a unit, such as 1.5GB.",
+    );
+  return quotaSize(text);
+}
+
+/** Parses a size like `size`, but rounds a fraction of a byte up, as the released tenant quotas do. */
+export function quotaSize(text: string): number {
   const [, amount, unit = ""] =
     /^(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?$/.exec(text.toLowerCase()) ?? [];
   const bytes = Math.ceil(Number(amount) * 1024 ** ["", "k", "m", "g", "t"].indexOf(unit));

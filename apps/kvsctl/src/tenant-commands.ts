@@ -7,7 +7,7 @@ import type * as Tenants from "./commands/tenants.ts";
 import type { Invocation } from "./invocation.ts";
 import { loginFlagsOf } from "./login-commands.ts";
 import { count, keyOptions } from "./options.ts";
-import { durationIn, size } from "./quantity-arguments.ts";
+import { durationIn, quotaSize } from "./quantity-arguments.ts";
 import { moment } from "./time-argument.ts";
 
 /** With the steps that follow the last round, a move then stops writes for less than two seconds. */
@@ -108,9 +108,9 @@ function withPassword(command: Command): Command {
 
 function withQuotas(command: Command): Command {
   return command
-    .option("--storage <size>", "keys, documents and indexes, such as 1GB", size)
+    .option("--storage <size>", "keys, documents and indexes, such as 1GB", quotaSize)
     .option("--requests <number>", "requests a second on each node", count)
-    .option("--bandwidth <size>", "bytes of requests and answers a second on each node", size)
+    .option("--bandwidth <size>", "bytes of requests and answers a second on each node", quotaSize)
     .option("--connections <number>", "connections to each node", count)
-    .option("--memory <size>", "memory of its queries on each node, at least 1MB", size);
+    .option("--memory <size>", "memory of its queries on each node, at least 1MB", quotaSize);
 }

@@ -16,6 +16,19 @@ test.each([
   expect(parseOnly(`${line} ${plain}`).options).toMatchObject({ [name]: plain });
 });
 
+test.each([
+  "collection create log --size 1.5",
+  "collection create log --size 1.5B",
+  "change-log set --max-bytes 1.5",
+  "user limit ada --limit bytesPerSecond=1.5",
+])("`%s` is rejected, because it is a fraction of a byte", (line) => {
+  expect(() => parseOnly(line)).toThrow("must be a whole number of bytes");
+});
+
+test("a tenant's quota still rounds a fraction of a byte up", () => {
+  expect(parseOnly("tenant set acme --storage 1.5").options).toMatchObject({ storage: 2 });
+});
+
 test("`user limit --limit` accepts a unit in a size, but not in a count", () => {
   const line = "user limit ada --limit bytesPerSecond=4MB --limit queryMemoryBytes=2048";
 
@@ -25,7 +38,7 @@ test("`user limit --limit` accepts a unit in a size, but not in a count", () => 
   expect(() => parseOnly("user limit ada --limit connections=1k")).toThrow("NAME=NUMBER");
 });
 
-test.each(["500ms", "1.5", "soon", "1M", "-1", "99999999999999999999"])(
+test.each(["500ms", "0.4ms", "1.5", "soon", "1M", "-1", "99999999999999999999"])(
   "`index create --expire-after` rejects %s, which is not a whole number of seconds",
   (value) => {
     expect(() => parseOnly(`index create logs at --expire-after ${value}`)).toThrow(
