@@ -29,9 +29,9 @@ export interface StoreOptions {
    */
   readonly temporaryPath?: string;
   /**
-   * The size of the page cache, at least 16 KiB (four pages). The default is 128 MiB for a `Store`.
-   * `open` of `kvsdb` derives it from the machine's memory: 1/8 below 1 GiB, 128 MiB up to 4 GiB,
-   * and then 1/32, at most 1 GiB.
+   * The size of the page cache, at least 16 KiB (four pages). The default is 128 MiB for a `Store`
+   * and for `":memory:"`. For a folder, `open` of `kvsdb` derives it from the memory of the machine
+   * or container: 1/8 below 1 GiB, 128 MiB up to 4 GiB, and then 1/32, at most 1 GiB.
    */
   readonly memoryBytes?: number;
   /**

@@ -28,8 +28,8 @@ export interface TransactionOptions {
   /** Makes the transaction read-only, so that it never waits or conflicts. Default: false. */
   readonly readOnly?: boolean;
   /**
-   * Rolls the transaction back after this many idle milliseconds: from 1 to an hour, or to 10
-   * minutes on a server. Default: 60,000.
+   * Rolls the transaction back after this many idle milliseconds, from 1 to an hour. A server caps
+   * it at `limits.transaction_timeout`, which is 10 minutes by default. Default: 60,000.
    */
   readonly timeoutMs?: number;
 }

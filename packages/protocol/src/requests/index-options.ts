@@ -33,7 +33,10 @@ export interface IndexOptions {
    * earliest date counts.
    */
   readonly expireAfterSeconds?: number;
-  /** How the index compares strings. Default: the collection's collation, or else by code point. */
+  /**
+   * How the index compares strings. Default: the collection's collation, or else by code point.
+   * Text, `2d`, search and vector indexes do not inherit the collection's collation.
+   */
   readonly collation?: object;
   /**
    * Keeps queries from using the index, while writes still maintain it. Use `changeCollection` to

@@ -23,8 +23,8 @@ import { checkPassword } from "./users.ts";
 
 /**
  * Manages the tenants of a server or a cluster. A tenant is a database with its own accounts and
- * quotas. Every call except `own` requires the `admin` role on all databases, or a role for
- * managing tenants. See docs/operating/tenants.md.
+ * quotas. Every call except `own` requires the `admin` role on all databases, or a role that grants
+ * the operations `tenants` and `changeTenant`. See docs/operating/tenants.md.
  *
  * A change is durable when its promise resolves, and also applies to open connections. Any call can
  * throw `FORBIDDEN`; `BAD_OPTION`; `TENANT_UNKNOWN`, except for `drop`; and `CLUSTER_VERSION` while
