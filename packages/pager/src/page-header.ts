@@ -79,7 +79,12 @@ export function pageIdOf(page: PageView): PageId {
   return page.u32[(page.base + PAGE_ID_OFFSET) >>> 2] as PageId;
 }
 
-/** Makes the frame an empty page of this type: all zeros behind a header that names it. */
+/**
+ * Initializes a frame as an empty page. It writes a header with the page's id and type, and fills
+ * the rest with zeros.
+ *
+ * @param bodyBytes The number of bytes after the header to leave unchanged. Default: 0.
+ */
 // oxlint-disable-next-line eslint/max-params -- an object a page would be garbage
 export function formatPage(page: PageView, id: PageId, type: PageType, bodyBytes = 0): void {
   clearPage(page, bodyBytes);

@@ -29,23 +29,33 @@ import { type GroupLog, type LogWrite } from "./store/group-log.ts";
 
 const NO_DAMAGE: LoadedLog["damaged"] = [];
 
+/**
+ * Stores a group's log in memory. Use it for tests, and for groups whose entries need not outlive
+ * the process.
+ */
 export class MemoryLogStore implements GroupLog {
   #hardState: HardState = { term: 0, votedFor: NOBODY, commitIndex: 0 };
   #base: LogPoint;
   /** Contiguous, from the base on. */
   #batches: EntryBatch[] = [];
 
-  /** @param founders The members that all founders of the group are told; none: to be invited. */
+  /**
+   * Creates the log of a new replica.
+   *
+   * @param founders The initial members, which must be the same on all founding nodes. Omit them
+   *   for a node that will be added to an existing group.
+   */
   constructor(founders: ConfigurationInput = { incoming: [] }) {
     this.#base = { index: 0, term: 0, configuration: toFounders(founders) };
   }
 
+  /** The index of the last entry, or of the log's base if there are no entries. */
   get lastIndex(): LogIndex {
     const last = this.#batches.at(-1);
     return last === undefined ? this.#base.index : lastIndexOf(last);
   }
 
-  /** Duty 2: writes what a Ready asks for. */
+  /** Performs the log writes that a `Ready` asks for (duty 2). */
   write(ready: LogWrite): void {
     if (ready.hardState !== undefined) this.#hardState = ready.hardState;
     if (ready.newBase !== undefined) this.#rebase(ready.newBase);
@@ -59,6 +69,7 @@ export class MemoryLogStore implements GroupLog {
       assert(lastIndexOf(batch) <= this.lastIndex, "it was written");
   }
 
+  /** Resolves immediately, because there is no disk to sync. */
   sync(): Promise<void> {
     return Promise.resolve();
   }
@@ -67,10 +78,10 @@ export class MemoryLogStore implements GroupLog {
     this.#batches = this.#batches.slice();
   }
 
-  /** Nothing is ever loaded: the listener is never called. */
+  /** Does nothing, because all entries are always in memory. */
   onLoaded(): void {}
 
-  /** What a core is made from. */
+  /** Returns the stored state from which to create a `RaftCore`. */
   image(): LoadedLog {
     const runs: TermSpan[] = [];
     const configurations: ConfigurationAt[] = [];

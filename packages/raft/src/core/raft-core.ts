@@ -55,9 +55,14 @@ import {
 } from "./snapshot.ts";
 import { onPeerLost, onStall, onTick, step } from "./step.ts";
 
-/** Where a proposal went: its entries follow `firstIndex`, if this leader stays in office. */
+/**
+ * The log position of a proposal. Its entries start at `firstIndex`, provided that this node
+ * remains the leader.
+ */
 export interface Proposed {
+  /** The index of the first entry of the proposal. */
   readonly firstIndex: LogIndex;
+  /** The index of the last entry of the proposal. */
   readonly lastIndex: LogIndex;
   /** The proposal is committed if the entry at its index, once applied, has this term. */
   readonly term: Term;
@@ -102,7 +107,7 @@ export class RaftCore {
     this.#call(onTick, nowMs, count);
   }
 
-  /** Heartbeats tell this to the others from now on. */
+  /** Sets the formats that this node announces to its peers in heartbeats. */
   tellFormats(formats: NodeFormats): void {
     this.#state.formats = formats;
   }
@@ -141,21 +146,27 @@ export class RaftCore {
     return context;
   }
 
-  /** Permission to read the state as of the returned index at once, or `undefined`: use `readIndex`. */
+  /**
+   * Returns a lease to read the state at the returned index immediately. If the result is
+   * `undefined`, use `readIndex` instead.
+   */
   leaseRead(nowMs: number): LeaseRead | undefined {
     return openLeaseRead(this.#state, nowMs);
   }
 
-  /** Whether a read under this permission, just made, is linearizable. If not, repeat it. */
+  /**
+   * Returns whether a read that was just made under this lease is linearizable. If not, retry it.
+   */
   confirmsLeaseRead(read: LeaseRead, nowMs: number): boolean {
     return confirmsLeaseRead(this.#state, read, nowMs);
   }
 
   /**
-   * Proposes other members. Returns the index of the entry that begins the change.
+   * Proposes a membership change, and returns the index of the entry that begins it.
    *
    * @throws {KvsError} `RAFT_NOT_LEADER`, `RAFT_TRANSFERRING`, `RAFT_CHANGE_PENDING`,
-   *   `RAFT_LEARNER_BEHIND`, `RAFT_VOTERS_SILENT` (all retryable) or `RAFT_INVALID_CHANGE`. Nothing was appended.
+   *   `RAFT_LEARNER_BEHIND`, `RAFT_VOTERS_SILENT` (all retryable) or `RAFT_INVALID_CHANGE`. In each
+   *   case, nothing is appended.
    */
   changeMembership(
     operations: readonly MembershipOperation[],
@@ -167,8 +178,8 @@ export class RaftCore {
   }
 
   /**
-   * Begins to pass leadership on. It succeeded once `leader` is the target; after an election timeout
-   * it has failed, and proposals are taken again.
+   * Starts a leadership transfer. It has succeeded once `leader` is the target. It fails after one
+   * election timeout, and the leader then accepts proposals again.
    *
    * @throws {KvsError} `RAFT_NOT_LEADER` (retryable) or `RAFT_INVALID_TRANSFER`.
    */
@@ -177,7 +188,7 @@ export class RaftCore {
     this.#call(wake);
   }
 
-  /** Says whether the state here cannot be trusted, so that other nodes should lead. */
+  /** Sets whether this node's state is untrusted, so that other nodes should lead. */
   setWithdrawn(isWithdrawn: boolean): void {
     this.#call(wake);
     this.#call(setWithdrawn, isWithdrawn);
@@ -193,51 +204,58 @@ export class RaftCore {
     this.#call(onApplied, index);
   }
 
-  /** Duty 4: the snapshot is installed and durable, or was found to be damaged. */
+  /**
+   * Reports that the snapshot is installed and durable, or with `false` that it is damaged (duty
+   * 4).
+   */
   snapshotInstalled(isGood: boolean): void {
     this.#call(onSnapshotInstalled, isGood);
   }
 
-  /** Duty 7: a snapshot of the state as of `index`, which was applied, can be sent to peers. */
+  /** Reports that a snapshot at an applied index can be sent to peers (duty 7). */
   snapshotTaken(snapshot: TakenSnapshot): void {
     this.#call(onSnapshotTaken, snapshot);
   }
 
-  /** Duty 7: the snapshot of this index is gone, or never was. Peers that need one are sent another. */
+  /**
+   * Reports that there is no snapshot at this index (duty 7). Peers that need a snapshot are sent
+   * another one.
+   */
   snapshotLost(index: LogIndex): void {
     this.#call(onSnapshotLost, index);
   }
 
-  /** Duty 7: whether a peer is being sent a snapshot, so that no other one may take its place. */
+  /** Whether a snapshot is being sent to a peer, and so must not be replaced (duty 7). */
   get isSendingSnapshot(): boolean {
     return isSendingSnapshot(this.#state);
   }
 
-  /** Duty 7: a chunk of a snapshot that a Ready asked for. */
+  /** Sends a snapshot chunk that a `Ready` asked for (duty 7). */
   sendSnapshotChunk(to: NodeId, chunk: SnapshotChunk): void {
     this.#call(sendChunk, to, chunk);
   }
 
-  /** Entries that `EntryReader.read` did not have can be read now. */
+  /** Reports that entries which `EntryReader.read` could not return earlier are now available. */
   entriesLoaded(): void {
     this.#call(onEntriesLoaded);
   }
 
   /**
-   * Drops entries up to `index`, or up to where they may still be needed: not applied, being sent as
-   * a snapshot, or, with witnesses, not yet held by all voters with data. Returns the new base.
+   * Drops log entries up to `index`, and returns the new base of the log. It stops early at entries
+   * that may still be needed: those that are not applied, are being sent as a snapshot, or, in a
+   * group with witnesses, are not yet held by all voters with data.
    */
   compact(index: LogIndex): LogIndex {
     return this.#call(compactLog, index);
   }
 
-  /** Drops payloads from memory that are applied and can be read back, whatever `cacheMaxBytes` is. */
+  /** Evicts applied payloads that can be read back from the log, regardless of `cacheMaxBytes`. */
   trim(): void {
     const { log, appliedIndex } = this.#state;
     log.evict(0, appliedIndex);
   }
 
-  /** Gives back memory that only work needs. Nothing is lost by it. For hibernating groups. */
+  /** Releases memory that a hibernating group does not need. No state is lost. */
   hibernate(): void {
     assert(this.#state.isHibernating, "the group hibernates");
     this.#state.hibernate();
@@ -249,20 +267,21 @@ export class RaftCore {
   }
 
   /**
-   * Duty 8: the event loop stood still for longer than a tick or two. Messages that wait are read
-   * first; until then the silence says nothing about the leader, and no lease counts.
+   * Reports that the event loop was blocked for more than a tick or two (duty 8). Until the waiting
+   * messages have been read, silence does not count against the leader, and no lease is valid.
    *
-   * @param count For how many ticks. They are not told of by `tick`.
+   * @param count The length of the stall in ticks. Do not also report these ticks with `tick`.
    */
   stalled(count = 0): void {
     this.#call(onStall, count);
   }
 
-  /** Duty 9: the connection to a peer broke, or its process fell silent. */
+  /** Reports that the connection to a peer broke, or that the peer has gone silent (duty 9). */
   peerLost(node: NodeId): void {
     this.#call(onPeerLost, node);
   }
 
+  /** The id of this node. */
   get self(): NodeId {
     return this.#state.self;
   }
@@ -272,6 +291,7 @@ export class RaftCore {
     return this.#state.role;
   }
 
+  /** This node's current term. */
   get term(): Term {
     return this.#state.term;
   }
@@ -281,20 +301,23 @@ export class RaftCore {
     return this.#state.leader === NOBODY ? undefined : this.#state.leader;
   }
 
+  /** The index of the newest entry that this node knows to be committed. */
   get commitIndex(): LogIndex {
     return this.#state.commitIndex;
   }
 
+  /** The index of the newest entry that the state machine has applied. */
   get appliedIndex(): LogIndex {
     return this.#state.appliedIndex;
   }
 
-  /** The last entry that was applied, and the members then. */
+  /** The index and term of the last applied entry, with the membership at that entry. */
   get appliedPoint(): LogPoint {
     const { appliedIndex: index, log, membership } = this.#state;
     return { index, term: log.termAt(index), configuration: membership.at(index) };
   }
 
+  /** The index of the last entry in this node's log. */
   get lastIndex(): LogIndex {
     return this.#state.log.lastIndex;
   }
@@ -304,16 +327,19 @@ export class RaftCore {
     return this.#state.membership.current;
   }
 
-  /** Whether this node may vote and campaign: none of its entries is damaged. */
+  /**
+   * Whether this node may vote and campaign, which requires that none of its entries is damaged.
+   */
   get isEligible(): boolean {
     return isEligible(this.#state);
   }
 
+  /** Whether this node is a witness, which votes but holds no data. */
   get isWitness(): boolean {
     return this.#state.isWitness;
   }
 
-  /** Whether the group is idle and its clocks stand: ticks have no effect. */
+  /** Whether the group is idle and its timers are paused, so that ticks have no effect. */
   get isHibernating(): boolean {
     return this.#state.isHibernating;
   }
@@ -323,7 +349,7 @@ export class RaftCore {
     return this.#state.isHibernating;
   }
 
-  /** All that the core knows, for `describe`, `findViolation` and tests. Not to be changed. */
+  /** The core's internal state, for `describe`, `findViolation` and tests. Do not modify it. */
   get state(): Readonly<RaftState> {
     return this.#state;
   }

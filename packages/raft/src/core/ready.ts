@@ -35,14 +35,14 @@ import type { AppendResponse, Message, SnapshotMetadata } from "./message.ts";
 import type { RaftState } from "./raft-state.ts";
 import { traceSend } from "./raft-trace.ts";
 
-/** A chunk of a snapshot that arrived, to be kept durably at its offset. */
+/** A received snapshot chunk, which the driver must store durably at its offset. */
 export interface ReceivedChunk {
   readonly snapshot: SnapshotMetadata;
   readonly offset: number;
   readonly data: Uint8Array;
 }
 
-/** A chunk of a snapshot to be read and sent. */
+/** A snapshot chunk that the driver must read and send. */
 export interface WantedChunk {
   readonly to: NodeId;
   readonly snapshot: SnapshotMetadata;
@@ -50,36 +50,67 @@ export interface WantedChunk {
   readonly length: number;
 }
 
-/** Entries up to `point` are dropped; those behind it too, unless they are kept. */
+/**
+ * A new start of the log. Entries up to `point` are dropped. Later entries are dropped too, unless
+ * `keepsSuffix` is true.
+ */
 export interface NewBase {
   readonly point: LogPoint;
   readonly keepsSuffix: boolean;
 }
 
-/** A read of this context may be served from a state that has applied `index`. */
+/** Allows the reads with this context to be served once the state machine has applied `index`. */
 export interface ConfirmedRead {
   readonly context: number;
   readonly index: LogIndex;
 }
 
+/**
+ * The work that a `RaftCore` asks its driver to do. Handle each `Ready` in order:
+ *
+ * 1. Send `messages`.
+ * 2. If `number` is not 0, write `hardState`, `newBase`, `cutFrom`, `entries`, `repairs` and
+ *    `receivedChunks`, in this order.
+ * 3. Once these and all earlier writes are durable, send `afterPersist` and call
+ *    `core.persisted(number)`. If a sync fails, stop the node.
+ * 4. Handle `install`, `apply`, `reads`, `failedReads`, `wantedChunks` and `isSnapshotWanted`.
+ */
 export interface Ready {
-  /** Ascending; 0 if nothing has to become durable and `afterPersist` is empty. */
+  /**
+   * The number to pass to `core.persisted`. Numbers increase, but it is 0 if there is nothing to
+   * persist and `afterPersist` is empty.
+   */
   readonly number: number;
+  /** The messages to send immediately, without waiting for the disk. */
   readonly messages: readonly Message[];
+  /** The messages to send once the writes of this and all earlier Readys are durable. */
   readonly afterPersist: readonly Message[];
-  /** Absent if it is as it was. */
+  /** The hard state to write, or `undefined` if it has not changed. */
   readonly hardState: HardState | undefined;
+  /** The new start of the log, or `undefined` if it has not changed. */
   readonly newBase: NewBase | undefined;
-  /** 0: nothing is cut off. */
+  /** The index from which to truncate the log before appending, or 0 to truncate nothing. */
   readonly cutFrom: LogIndex;
+  /** The entries to append to the log. */
   readonly entries: readonly EntryBatch[];
+  /** The entries whose stored payloads must be overwritten. */
   readonly repairs: readonly EntryBatch[];
+  /** The chunks to write to the snapshot that is being received. */
   readonly receivedChunks: readonly ReceivedChunk[];
+  /**
+   * The snapshot to install. Verify its checksum, make its state, applied index and members
+   * durable, and then call `core.snapshotInstalled`.
+   */
   readonly install: SnapshotMetadata | undefined;
+  /** The committed entries to apply to the state machine, in order. Then call `core.applied`. */
   readonly apply: readonly EntryBatch[];
+  /** The reads to serve once the state machine has applied their index. */
   readonly reads: readonly ConfirmedRead[];
+  /** The contexts of the reads to reject. Their callers may retry. */
   readonly failedReads: readonly number[];
+  /** The snapshot chunks to read and pass to `core.sendSnapshotChunk`. */
   readonly wantedChunks: readonly WantedChunk[];
+  /** Whether to take a snapshot, unless one is in progress, and then call `core.snapshotTaken`. */
   readonly isSnapshotWanted: boolean;
 }
 

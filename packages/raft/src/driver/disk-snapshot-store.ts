@@ -44,6 +44,7 @@ const TAIL_BYTES = 8;
 const FOOTER_BYTES_MAX: number = 64 << 10;
 const SUFFIXES: Readonly<Record<DraftName, string>> = { made: ".new", received: ".received" };
 
+/** Stores a group's snapshot in a file. After a crash, the file is either complete or absent. */
 export class DiskSnapshotStore implements SnapshotStore {
   readonly #environment: Environment;
   readonly #path: string;
@@ -51,13 +52,18 @@ export class DiskSnapshotStore implements SnapshotStore {
   /** Reads under way, each of which has the file open. */
   readonly #reads = new Set<Promise<unknown>>();
 
-  /** @param path The file, in a directory that exists. Drafts lie beside it. */
+  /**
+   * Creates a store for the snapshot at `path`.
+   *
+   * @param path The snapshot file, in a directory that exists. Drafts are written next to it.
+   */
   constructor(environment: Environment, path: string) {
     requirePath(path);
     this.#environment = environment;
     this.#path = path;
   }
 
+  /** Returns the stored snapshot, or `undefined` if there is none. */
   async load(): Promise<StoredSnapshot | undefined> {
     const { disk } = this.#environment;
     await this.#remove(this.#path + SUFFIXES.received);
@@ -70,6 +76,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     throw logDamaged("the snapshot of the state is damaged");
   }
 
+  /** Starts writing a new snapshot, which replaces the stored one when it is saved. */
   async draft(name: DraftName): Promise<SnapshotDraft> {
     requireOneOf("name", name, Object.keys(SUFFIXES));
     const path = this.#path + SUFFIXES[name];
@@ -87,6 +94,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     });
   }
 
+  /** Deletes the stored snapshot and any drafts. */
   async clear(): Promise<void> {
     if (this.#snapshot !== undefined) this.#snapshot.isReplaced = true;
     this.#snapshot = undefined;

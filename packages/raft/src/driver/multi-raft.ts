@@ -29,6 +29,7 @@ import { RaftNode } from "./raft-node.ts";
 import { LeaseClock } from "./read-by-lease.ts";
 import { type RaftTransport } from "./transport.ts";
 
+/** Options for `MultiRaft`. */
 export interface MultiRaftOptions {
   /** The id of this node. It must be unique, and a node that has lost its disk needs a new one. */
   readonly self: NodeId;
@@ -62,6 +63,7 @@ const STALL_TICKS = 8;
 
 /** Runs the replicas of many Raft groups in one process, over one transport. */
 export class MultiRaft extends ManyFields implements AsyncDisposable {
+  /** The id of this node. */
   readonly self: NodeId;
   readonly #environment: Environment;
   readonly #transport: RaftTransport;
@@ -128,26 +130,30 @@ export class MultiRaft extends ManyFields implements AsyncDisposable {
     }
   }
 
+  /** Returns this node's replica of a group, or `undefined` if it is not open. */
   node(group: GroupId): RaftNode | undefined {
     return this.#nodes.get(group);
   }
 
-  /** Messages for groups that are not here. */
+  /** The number of messages received for groups that have no replica here. */
   get unknownGroups(): number {
     return this.#unknownGroups;
   }
 
-  /** What entries of all groups take of memory, those apart that wait in the transport. */
+  /** The memory used by the entries of all groups, excluding those that wait in the transport. */
   get heldBytes(): number {
     return this.#memory.bytes;
   }
 
-  /** Messages with entries that were not taken in because the disk was full, or too far behind. */
+  /**
+   * The number of messages with entries that were dropped because the disk was full or too far
+   * behind.
+   */
   get deferredAppends(): number {
     return this.#deferredAppends;
   }
 
-  /** All replicas as text. */
+  /** Returns a readable description of all replicas. */
   describe(): string {
     return [...this.#nodes.values()].map((node) => node.describe()).join("\n");
   }
@@ -318,12 +324,12 @@ function isBulky(message: Message): message is AppendRequest {
   return message.type === "append-request" && message.entries.length > 0;
 }
 
-/** What a replica is in its group now. */
+/** A replica's role, term and leader after a change. */
 export interface RoleChange {
   readonly group: GroupId;
   readonly role: Role;
   readonly term: Term;
-  /** Who leads this term, if the replica knows. */
+  /** The id of this term's leader, if the replica knows it. */
   readonly leader: NodeId | undefined;
 }
 

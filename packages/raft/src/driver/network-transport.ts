@@ -43,6 +43,7 @@ import { type PeerCompression, compressing, restoring } from "./peer-compression
 import { PeerLink } from "./peer-link.ts";
 import { type RaftTransport, type TransportHandlers } from "./transport.ts";
 
+/** Options for a `NetworkTransport`. */
 export interface NetworkTransportOptions {
   /** The id of this node. */
   readonly self: NodeId;
@@ -55,26 +56,35 @@ export interface NetworkTransportOptions {
    * Returns a peer's address as `ws://host:port/` or `wss://…`, or `undefined` if it is unknown.
    */
   readonly addressOf: (node: NodeId) => string | undefined;
-  /** Where this node listens, as host and port, for peers that know an earlier address of it. */
+  /**
+   * Returns the host and port that this node listens on, for peers that have an outdated address.
+   */
   readonly ownAddress?: () => string | undefined;
-  /** Tells clusters apart that have the same number; 0 while it is not known. */
+  /** Returns a number that distinguishes clusters with the same `cluster` id, or 0 if unknown. */
   readonly origin?: () => number;
-  /** Somebody greets this node and says where it listens: a peer, or a node of another cluster, which is refused. */
+  /**
+   * Is called when a node connects and announces its address. The node may be a peer, or a node of
+   * another cluster, which is refused.
+   */
   readonly greeted?: (cluster: number, address: string, peer: NodeId) => void;
-  /** Whether the other end of a connection is this node, as its certificate tells. Default: always true. */
+  /**
+   * Returns whether the other end of a connection really is `node`, judging by its certificate.
+   * Default: always true.
+   */
   readonly isPeer?: (node: NodeId, connection: Connection) => boolean;
   /** The TLS settings for connections to peers with `wss://` addresses. */
   readonly clientTls?: ClientTls;
-  /** Default: nothing is compressed, in either direction. */
+  /** How to compress traffic between peers. Default: no compression in either direction. */
   readonly compression?: PeerCompression | undefined;
   /**
-   * A peer that is silent for this long counts as lost. It must be longer than it takes the peer to open a connection back,
-   * or each node would keep giving up the other's. Connecting may take twice as long. It grows with the election timeout.
-   * Default: 500.
+   * How long a peer may be silent before it counts as lost. It must be longer than the peer needs
+   * to open a connection back, or the two nodes keep dropping each other's connections. Connecting
+   * may take twice as long. The limit grows with the election timeout. Default: 500.
    */
   readonly silenceMs?: number;
 }
 
+/** Options for `NetworkTransport.open`. */
 export interface ListeningTransportOptions extends NetworkTransportOptions {
   /** The host to listen on. */
   readonly host: string;
@@ -84,7 +94,7 @@ export interface ListeningTransportOptions extends NetworkTransportOptions {
   readonly serverTls?: ServerTls;
 }
 
-/** What was lost, and why. */
+/** Counts the frames and messages that a transport has discarded, by cause. */
 export interface TransportStats {
   readonly framesRefused: number;
   readonly messagesForged: number;
@@ -104,6 +114,10 @@ const TAKES_PIECES = 1;
 const TAKES_COMPRESSED = 2;
 const HELLO = "KVSRAFT1";
 
+/**
+ * Carries Raft messages between processes over the network. Each node opens one connection to each
+ * peer for the messages that it sends.
+ */
 export class NetworkTransport implements RaftTransport {
   readonly #environment: Environment;
   readonly #options: NetworkTransportOptions;
@@ -125,7 +139,10 @@ export class NetworkTransport implements RaftTransport {
     messagesDropped: 0,
   };
 
-  /** For a process that listens itself: it hands over what peers open, with `accept`. */
+  /**
+   * Creates a transport that does not listen. Use it if your process has its own listener, and pass
+   * the connections from peers to `accept`.
+   */
   constructor(environment: Environment, options: NetworkTransportOptions) {
     checkTransportOptions(options);
     this.#environment = environment;
@@ -133,7 +150,11 @@ export class NetworkTransport implements RaftTransport {
     this.#silenceMs = options.silenceMs ?? SILENCE_MS;
   }
 
-  /** Listens for peers. @throws {KvsError} as `Network.listen`. */
+  /**
+   * Creates a transport that listens for peers.
+   *
+   * @throws {KvsError} The errors of `Network.listen`.
+   */
   static async open(
     environment: Environment,
     options: ListeningTransportOptions,
@@ -150,13 +171,14 @@ export class NetworkTransport implements RaftTransport {
     return transport;
   }
 
-  /** The port in use. */
+  /** The port that the transport listens on. */
   get port(): number {
     if (this.#listener === undefined)
       throw invalidOptions("a transport must come from NetworkTransport.open to have a port");
     return this.#listener.port;
   }
 
+  /** The numbers of discarded frames and messages. */
   get stats(): TransportStats {
     return { ...this.#counts };
   }
@@ -174,7 +196,7 @@ export class NetworkTransport implements RaftTransport {
     this.#counts.messagesDropped += dropped;
   }
 
-  /** Whether what this node says to a peer finds its way; also if it has said nothing yet. */
+  /** Returns whether this node's messages reach a peer. It is also true if none was sent yet. */
   reaches(peer: NodeId): boolean {
     return this.#links.get(peer)?.isOpen ?? true;
   }
@@ -229,7 +251,9 @@ export class NetworkTransport implements RaftTransport {
     return link;
   }
 
-  /** Takes a connection that a peer opened, in the turn in which it was handed out. */
+  /**
+   * Takes over a connection that a peer opened. Call it in the same turn in which you received it.
+   */
   accept(connection: Connection): void {
     let peer: NodeId | undefined;
     const joiner = new PieceJoiner();

@@ -3,36 +3,44 @@ import { type Environment } from "@kvs/env";
 import { type NodeId } from "../core/ids.ts";
 import { type Message } from "../core/message.ts";
 
-/** What a transport tells. Nothing is called inside the call that caused it. */
+/** The callbacks of a transport. They are never called from within the call that caused them. */
 export interface TransportHandlers {
-  /** Messages of a peer, addressed to this node, of any groups. */
+  /** Receives a peer's messages for this node. They may belong to any group. */
   received(messages: readonly Message[]): void;
-  /** The peer's connection broke, or nothing is heard of it any more. */
+  /** Reports that the connection to a peer broke, or that the peer has gone silent. */
   peerLost(node: NodeId): void;
-  /** How far election timeouts have grown. A transport should wait that much longer before it reports a silent peer as lost. */
+  /**
+   * Returns how much the election timeouts have grown. A transport should wait that much longer
+   * before it reports a silent peer as lost.
+   */
   extraSilenceMs?(): number;
 }
 
 /**
- * Carries messages between processes. It may lose, repeat, delay and reorder them; what it delivers is
- * what was sent, and `from` is who sent it.
+ * Carries messages between processes. It may lose, duplicate, delay and reorder messages. It must
+ * deliver them unaltered, and `from` must be the true sender.
  */
 export interface RaftTransport {
-  /** Begins delivery. Called once. */
+  /** Starts delivering messages to `handlers`. It is called once. */
   start(handlers: TransportHandlers): void;
-  /** Sends what one turn has for a peer, of all groups together. The messages are not changed later. */
+  /**
+   * Sends one turn's messages of all groups to a peer. The caller does not change them afterwards.
+   */
   send(to: NodeId, messages: readonly Message[]): void;
-  /** Why a peer is unreachable, for `RaftNode.describe`; `undefined` if no problem is known. */
+  /**
+   * Returns why a peer is unreachable, or `undefined` if no problem is known. `RaftNode.describe`
+   * shows the result.
+   */
   problemWith?(peer: NodeId): string | undefined;
-  /** Ends it; nothing is delivered any more. */
+  /** Closes the transport, which then delivers no more messages. */
   close(): Promise<void>;
 }
 
-/** Connects nodes of one process: for tests and examples. Messages are handed over as they are. */
+/** Connects nodes in one process, for tests and examples. Messages are passed without copying. */
 export class InProcessHub {
   readonly #nodes: Map<NodeId, TransportHandlers> = new Map();
 
-  /** The transport of one node. */
+  /** Creates the transport for the node `self`. */
   transport(environment: Pick<Environment, "clock">, self: NodeId): RaftTransport {
     const nodes = this.#nodes;
     return {

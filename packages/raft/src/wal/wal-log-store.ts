@@ -40,16 +40,17 @@ import { WalGroupLog } from "./wal-group-log.ts";
 /** Entries that were read back are kept up to here: a few messages for each of many peers. */
 const READ_CACHE_BYTES: number = 16 << 20;
 
+/** Options for `WalLogStore.open`. */
 export interface WalLogStoreOptions {
-  /** The log's directory; made if absent. */
+  /** The log's directory, which is created if necessary. */
   readonly path: string;
-  /** Default: that of `WalOptions`. */
+  /** The size of each segment file. See `WalOptions`, which also has the default. */
   readonly segmentBytes?: number;
-  /** As in `WalOptions`. */
+  /** Lets the segment size adapt between this size and `segmentBytes`. See `WalOptions`. */
   readonly smallestSegmentBytes?: number;
-  /** Memory for entries that were read back. Default 16 MiB. */
+  /** The size of the cache for entries that were read back from disk. Default: 16 MiB. */
   readonly readCacheBytes?: number;
-  /** Seals all records. Default: they are not sealed. */
+  /** The keys with which to encrypt all records. Default: no encryption. */
   readonly keys?: WalOptions["keys"];
 }
 
@@ -81,6 +82,15 @@ interface Group {
   log: WalGroupLog | undefined;
 }
 
+/**
+ * Stores the Raft logs of many groups in one write-ahead log, so that one sync serves them all.
+ *
+ * @example
+ * ```ts
+ * await using store = await WalLogStore.open(environment, { path: "raft-log" });
+ * console.log(store.groups());
+ * ```
+ */
 export class WalLogStore implements AsyncDisposable {
   readonly #wal: Wal;
   readonly #writer: RecordWriter;
@@ -102,10 +112,10 @@ export class WalLogStore implements AsyncDisposable {
   }
 
   /**
-   * Opens the log, or makes an empty one, and reads it once.
+   * Opens the log and reads it once, or creates an empty log.
    *
-   * @throws {KvsError} `RAFT_LOG_DAMAGED`, and as `Wal.open`. A payload that is damaged is no error:
-   *   its group tells in `image().damaged`.
+   * @throws {KvsError} `RAFT_LOG_DAMAGED`, and the errors of `Wal.open`. A damaged payload is not
+   *   an error: its group reports it in `image().damaged`.
    */
   static async open(environment: Environment, options: WalLogStoreOptions): Promise<WalLogStore> {
     requireObject("options", options);
@@ -128,23 +138,25 @@ export class WalLogStore implements AsyncDisposable {
     return store;
   }
 
-  /** The groups that have a log here, ascending. */
+  /** Returns the ids of the groups that have a log here, in ascending order. */
   groups(): GroupId[] {
     return [...this.#groups.keys()].toSorted((left, right) => left - right);
   }
 
-  /** Positions of the log, for measures: where it begins, what is durable, and where it ends. */
+  /** The positions of the log's start, its durable end and its end, for monitoring. */
   get extent(): { readonly head: number; readonly durable: number; readonly end: number } {
     const { headPosition: head, durableLsn: durable, endLsn: end } = this.#wal;
     return { head, durable, end };
   }
 
   /**
-   * The log of a group. Call it once for each.
+   * Returns the log of a group, and creates it if necessary. A new log is durable when the promise
+   * resolves. Call it once for each group.
    *
-   * @param founders If the group has no log here: the members that all its founders are told; none,
-   *   the default: it waits to be invited. That it exists is durable when this resolves.
-   * @throws {KvsError} `RAFT_LOG_CLOSED`, and as `Wal.sync`.
+   * @param founders The initial members of a new group, which must be the same on all founding
+   *   nodes. By default there are none, and the replica waits to be added to a group. It is ignored
+   *   if the group already has a log here.
+   * @throws {KvsError} `RAFT_LOG_CLOSED`, and the errors of `Wal.sync`.
    */
   async group(
     group: GroupId,
@@ -171,7 +183,10 @@ export class WalLogStore implements AsyncDisposable {
     return found.log;
   }
 
-  /** Forgets a group: its replica was removed. Durable when this resolves. Nobody uses its log. */
+  /**
+   * Deletes the log of a group whose replica was removed. The log must no longer be in use. The
+   * deletion is durable when the promise resolves.
+   */
   async drop(group: GroupId): Promise<void> {
     requireInteger("group", group, 1);
     if (this.#isClosed) throw logClosed();
@@ -184,9 +199,9 @@ export class WalLogStore implements AsyncDisposable {
   }
 
   /**
-   * Gives back the space of what no group needs any more. Call it after compacting, and now and then.
+   * Frees the disk space that no group needs any more. Call it after compacting, and periodically.
    *
-   * @throws {KvsError} as `Wal.sync` and `Wal.truncateBefore`.
+   * @throws {KvsError} The errors of `Wal.sync` and `Wal.truncateBefore`.
    */
   prune(): Promise<void> {
     if (this.#isClosed) return Promise.reject(logClosed());
@@ -194,12 +209,11 @@ export class WalLogStore implements AsyncDisposable {
   }
 
   /**
-   * As `prune`, for a log that is to be as small as it can: it goes on in shorter segments, and gives spare ones back.
+   * Makes the log as small as possible. It prunes the log, switches to smaller segments and frees
+   * spare ones. This may write the rest of a segment, and rewrite the remaining entries.
    *
-   * @param preferredBytes As for `Wal.preferSegments`.
-   * @throws {KvsError} as `prune`.
-   *
-   * Cost: may write the rest of a segment, and the entries that are left once more.
+   * @param preferredBytes The preferred segment size, as in `Wal.preferSegments`.
+   * @throws {KvsError} The errors of `prune`.
    */
   async shrink(preferredBytes: number): Promise<void> {
     numberFrom(0)("preferredBytes", preferredBytes);
@@ -220,24 +234,24 @@ export class WalLogStore implements AsyncDisposable {
     });
   }
 
-  /** Length of each of the log's files while it is busy. */
+  /** The size of each segment file while the log is busy. */
   get segmentBytes(): number {
     return Math.max(this.#grownBytes, this.#wal.stats().segmentBytes);
   }
 
-  /** The length of all its files together. */
+  /** The total size of the log's files. */
   get fileBytes(): number {
     return this.#wal.stats().fileBytes;
   }
 
-  /** The figures of the log that all groups share. */
+  /** Returns the statistics of the write-ahead log that all groups share. */
   stats(): ReturnType<Wal["stats"]> {
     return this.#wal.stats();
   }
 
   /**
-   * What the file system must have free so that entries of `bytes` in all can be written, and the reserve stays; 0 if
-   * there is room in the log's files. See `Wal.missingBytes`.
+   * Returns the free disk space needed to write `bytes` of entries and still keep the reserve, or 0
+   * if the log's files have room. See `Wal.missingBytes`.
    */
   missingBytes(bytes: number, request: SpaceRequest = {}): number {
     return this.#wal.missingBytes(bytes, request);
