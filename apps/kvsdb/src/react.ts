@@ -4,6 +4,7 @@ import type { JoiningCursor, LiveOptions, LiveResult } from "@kvs/protocol";
 import { useEffect, useMemo, useState } from "react";
 import { isAway, retryWhileAway } from "./while-away.ts";
 
+/** The result of `useLiveQuery`. */
 export interface LiveQueryState<T> {
   /**
    * The matching documents, or `undefined` until the first result arrives. An unchanged document
@@ -35,15 +36,21 @@ const LOADING: LiveQueryState<never> = {
 };
 
 /**
- * Renders a component again whenever the result of a query changes. On a server's render, the query does not run.
- * The hooks of one database handle advance together, so a render shows all of a transaction or none of it.
+ * Returns the result of a query, and re-renders the component whenever that result changes. The
+ * query does not run during server-side rendering. All hooks on one database handle update
+ * together, so a render shows either all of a transaction or none of it.
+ *
+ * @param find Returns the query's cursor, or `undefined` to run no query yet.
+ * @param dependencies The props and state that `find` uses, as in `useEffect`. The query restarts
+ *   when one of them changes.
  *
  * @example
  * ```tsx
- * const { documents, error } = useLiveQuery(() => tasks.find({ filter: { owner }, sort: { due: 1 } }), [owner]);
+ * const { documents, error } = useLiveQuery(
+ *   () => tasks.find({ filter: { owner }, sort: { due: 1 } }),
+ *   [owner],
+ * );
  * ```
- * @param find Makes the query, or returns `undefined` to run none yet.
- * @param dependencies The props and state that `find` uses, as in `useEffect`. If one changes, the query begins anew.
  */
 export function useLiveQuery<T>(
   find: Find<T>,

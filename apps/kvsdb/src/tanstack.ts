@@ -12,13 +12,18 @@ import { WriteQueue } from "./tanstack/write-queue.ts";
 import { isAway, retryWhileAway } from "./while-away.ts";
 
 /**
- * The options of a TanStack DB collection that holds the result of a query, and writes its mutations to the database.
+ * Returns the options for a TanStack DB collection that follows the result of a query, and writes
+ * its mutations to the database.
+ *
+ * @param db A database handle, which may also come from `db.as` or `db.with`.
+ * @param name The name of the collection in the database.
+ * @param query Selects the documents. Each needs an `_id` that is a string or a number. Default:
+ *   all documents.
  *
  * @example
  * ```ts
  * const tasks = createCollection(kvsCollectionOptions<Task>(db, "tasks", { filter: { team } }));
  * ```
- * @param query Default: all documents. Its results need an `_id` that is a string or a number.
  */
 export function kvsCollectionOptions<T extends Row>(
   db: Handle,
@@ -82,7 +87,7 @@ export function kvsCollectionOptions<T extends Row>(
   };
 }
 
-/** What `createCollection` of TanStack DB takes. Spread it to add further options. */
+/** The options for TanStack DB's `createCollection`. Spread them to add your own options. */
 export interface KvsCollectionOptions<T extends Row> {
   readonly getKey: (row: T) => T["_id"];
   readonly sync: {
@@ -93,7 +98,10 @@ export interface KvsCollectionOptions<T extends Row> {
   readonly onUpdate: Handler<T>;
   readonly onDelete: Handler<T>;
   readonly utils: {
-    /** Resolves once the collection has received all acknowledged writes of its handle. Await it last in your own `mutationFn`. */
+    /**
+     * Resolves once the collection has received all acknowledged writes of its database handle.
+     * Await it at the end of your own `mutationFn`.
+     */
     readonly caughtUp: () => Promise<void>;
   };
 }

@@ -9,11 +9,20 @@ import type {
 } from "./options.ts";
 import { badOption, requireState } from "./settings.ts";
 
+/** The lifecycle state of a `MongoMemoryReplSet`. */
 export type ReplSetState = "stopped" | "init" | "running";
 
-/** A replica set whose members share one copy of the data. Each change of state is emitted as `stateChange`. */
+/**
+ * A replica set for MongoDB drivers, whose members share one copy of the data.
+ *
+ * @example
+ * ```ts
+ * await using set = await MongoMemoryReplSet.create({ replSet: { count: 3 } });
+ * const client = await MongoClient.connect(set.getUri());
+ * ```
+ */
 export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetState] }> {
-  /** Empty before the first start, and after `cleanup`. */
+  /** The members. The list is empty before the first start and after `cleanup`. */
   servers: MongoMemoryServer[] = [];
   instanceOpts: InstanceOpts[];
   replSetOpts: ReplSetOpts;
@@ -21,6 +30,7 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
   readonly #own: OwnOpts;
   #state: ReplSetState = "stopped";
 
+  /** Creates a replica set without starting it. */
   constructor(opts: MongoMemoryReplSetOpts = {}) {
     super();
     this.instanceOpts = opts.instanceOpts ?? [];
@@ -30,18 +40,27 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
     if (this.replSetOpts.count! < 1) throw badOption("replSet.count must be at least 1");
   }
 
-  /** A set that runs. @throws as `start`. */
+  /**
+   * Creates a replica set and starts it.
+   *
+   * @throws The errors of `start`.
+   */
   static async create(opts?: MongoMemoryReplSetOpts): Promise<MongoMemoryReplSet> {
     const set = new this(opts);
     await set.start();
     return set;
   }
 
+  /** The current state. Each change is emitted as a `stateChange` event. */
   get state(): ReplSetState {
     return this.#state;
   }
 
-  /** @throws as `MongoMemoryServer.start`. */
+  /**
+   * Starts all members.
+   *
+   * @throws The errors of `MongoMemoryServer.start`.
+   */
   async start(): Promise<void> {
     requireState("start", this.#state, "stopped");
     const kept = this.servers.filter(({ instanceInfo }) => instanceInfo !== undefined);
@@ -59,13 +78,23 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
     this.#enter("running");
   }
 
-  /** @throws `MEMORY_SERVER_STATE` if it was not started, or if its start fails. */
+  /**
+   * Waits for a start that is in progress.
+   *
+   * @throws `MEMORY_SERVER_STATE` if the set was not started, or if its start fails.
+   */
   async waitUntilRunning(): Promise<void> {
     if (this.#state === "init") await once(this, "stateChange");
     requireState("waitUntilRunning", this.#state, "running");
   }
 
-  /** @throws `MEMORY_SERVER_STATE` unless it runs. */
+  /**
+   * Returns the `mongodb://` connection string, with all members and the name of the set.
+   *
+   * @param otherDb The database to name in the string. Default: none.
+   * @param otherIp The host to name in the string. Default: `127.0.0.1`.
+   * @throws `MEMORY_SERVER_STATE` if the set is not running.
+   */
   getUri(otherDb?: string, otherIp?: string): string {
     requireState("getUri", this.#state, "running");
     const members = this.servers.flatMap(({ instanceInfo }) => instanceInfo ?? []);
@@ -73,7 +102,7 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
     return `mongodb://${hosts}/${otherDb ?? ""}?replicaSet=${members[0]!.replSet}`;
   }
 
-  /** As `MongoMemoryServer.fork`. */
+  /** Starts another replica set with a copy of this set's data. See `MongoMemoryServer.fork`. */
   async fork(): Promise<MongoMemoryReplSet> {
     requireState("fork", this.#state, "running");
     const { replSetOpts: replSet, instanceOpts } = this;
@@ -84,13 +113,17 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
     return fork;
   }
 
-  /** As `MongoMemoryServer.reset`. */
+  /** Restores the data that the set began with. See `MongoMemoryServer.reset`. */
   async reset(): Promise<void> {
     requireState("reset", this.#state, "running");
     await this.#runningServer().reset();
   }
 
-  /** @returns false if there was nothing to stop. */
+  /**
+   * Stops all members, and by default discards their in-memory data.
+   *
+   * @returns `false` if there was nothing to stop.
+   */
   async stop(cleanup?: Cleanup): Promise<boolean> {
     if (this.#state === "init") await once(this, "stateChange");
     const hasStopped = await this.#stopAll(cleanup);
@@ -98,6 +131,7 @@ export class MongoMemoryReplSet extends EventEmitter<{ stateChange: [ReplSetStat
     return hasStopped;
   }
 
+  /** Discards a stopped set's in-memory data. With `force`, it also deletes the data folder. */
   async cleanup(cleanup?: Cleanup): Promise<void> {
     requireState("cleanup", this.#state, "stopped");
     await this.stop(cleanup);

@@ -11,13 +11,15 @@ import type { AutomaticAuth, Cleanup, InstanceOpts, MongoMemoryServerOpts } from
 import { requireState, settingsOf } from "./settings.ts";
 import type { Origin } from "./answer-calls.ts";
 
+/** The lifecycle state of a `MongoMemoryServer`. */
 export type ServerState = "new" | "starting" | "running" | "stopped";
 
+/** The address and storage of a server that has been started. */
 export interface InstanceInfo {
   readonly port: number;
   readonly ip: string;
   readonly dbName: string;
-  /** `:memory:` unless a folder was given. */
+  /** The data folder, or `:memory:` if none was given. */
   readonly dbPath: string;
   readonly storageEngine: string;
   readonly replSet: string | undefined;
@@ -32,10 +34,21 @@ const DEFAULT_AUTH: Required<AutomaticAuth> = {
   keyfileContent: "",
 };
 
-/** A server for MongoDB's drivers, in a thread of this process or in a process of its own. */
+/**
+ * A server for MongoDB drivers, which runs in a thread of this process or in a child process.
+ *
+ * @example
+ * ```ts
+ * const server = await MongoMemoryServer.create();
+ * const client = await MongoClient.connect(server.getUri());
+ * await client.close();
+ * await server.stop();
+ * ```
+ */
 export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState] }> {
+  /** The options that the server starts with. */
   opts: MongoMemoryServerOpts;
-  /** With the defaults filled in; `undefined` unless logins are enabled. */
+  /** The authentication options with their defaults, or `undefined` if authentication is off. */
   readonly auth: Required<AutomaticAuth> | undefined;
   #state: ServerState = "new";
   #info: InstanceInfo | undefined;
@@ -45,31 +58,42 @@ export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState]
   #starting: Promise<void> | undefined;
   #stopping: Promise<unknown> | undefined;
 
+  /** Creates a server without starting it. */
   constructor(opts: MongoMemoryServerOpts = {}) {
     super();
     this.opts = { ...opts };
     this.auth = opts.auth?.enable === true ? { ...DEFAULT_AUTH, ...opts.auth } : undefined;
   }
 
-  /** A server that runs. @throws as `start`. */
+  /**
+   * Creates a server and starts it.
+   *
+   * @throws The errors of `start`.
+   */
   static async create(opts?: MongoMemoryServerOpts): Promise<MongoMemoryServer> {
     const server = new MongoMemoryServer(opts);
     await server.start();
     return server;
   }
 
+  /** The current state. Each change is emitted as a `stateChange` event. */
   get state(): ServerState {
     return this.#state;
   }
 
-  /** `undefined` before the first start, and after `cleanup`. */
+  /**
+   * The server's address and storage. It is `undefined` before the first start and after `cleanup`.
+   */
   get instanceInfo(): InstanceInfo | undefined {
     return this.#info;
   }
 
   /**
-   * @param forceSamePort Fail if the port is taken, and do not choose another.
-   * @throws `MEMORY_SERVER_STATE`, `BAD_OPTION`, `NET_ADDRESS_IN_USE`, `DISK_LOCKED`: the error's `code`.
+   * Starts a new or stopped server. A server that was stopped without cleanup keeps its data.
+   *
+   * @param forceSamePort Fails if the port is in use, instead of choosing another port.
+   * @throws An error whose `code` is `MEMORY_SERVER_STATE`, `BAD_OPTION`, `NET_ADDRESS_IN_USE` or
+   *   `DISK_LOCKED`.
    */
   async start(forceSamePort?: boolean): Promise<void> {
     requireState("start", this.#state, "new", "stopped");
@@ -77,30 +101,47 @@ export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState]
     await (this.#starting = this.#start(isPortFixed, undefined));
   }
 
-  /** Starts it unless it runs. */
+  /** Starts the server if it is not running, and returns its `instanceInfo`. */
   async ensureInstance(): Promise<InstanceInfo> {
     if (this.#state === "starting") await this.#starting;
     else if (this.#state !== "running") await this.start();
     return this.#info!;
   }
 
-  /** @throws `MEMORY_SERVER_STATE` unless it runs. */
+  /**
+   * Returns the `mongodb://` connection string.
+   *
+   * @param otherDb The database to name in the string. Default: none.
+   * @param otherIp The host to name in the string. Default: `127.0.0.1`.
+   * @throws `MEMORY_SERVER_STATE` if the server is not running.
+   */
   getUri(otherDb?: string, otherIp?: string): string {
     requireState("getUri", this.#state, "running");
     return `mongodb://${otherIp || "127.0.0.1"}:${this.#info!.port}/${otherDb ?? ""}`;
   }
 
   /**
-   * Another server, on a port of its own, that begins with a copy of these data. The two share memory until they write.
+   * Starts another server on its own port, with a copy of this server's data. The two servers share
+   * memory until they write.
    *
-   * @throws `MEMORY_SERVER_STATE`; `BAD_OPTION` with `dbPath` or `auth`.
+   * @throws `MEMORY_SERVER_STATE` if this server is not running; `BAD_OPTION` if it uses `dbPath`
+   *   or `auth`.
+   *
+   * @example
+   * ```ts
+   * await using copy = await server.fork();
+   * const client = await MongoClient.connect(copy.getUri());
+   * ```
    */
   async fork(): Promise<MongoMemoryServer> {
     requireState("fork", this.#state, "running");
     return this.#startAnother("fork", { ...this.opts.instance, port: 0 });
   }
 
-  /** For `MongoMemoryReplSet`: another member of this running server's set, on a port of its own and with the same data. */
+  /**
+   * Starts another member of this running server's replica set, on its own port and with the same
+   * data. It is meant for `MongoMemoryReplSet`.
+   */
   startMember(own: InstanceOpts = {}): Promise<MongoMemoryServer> {
     const { port = 0, portGeneration } = own;
     return this.#startAnother("member", { ...this.opts.instance, port, portGeneration });
@@ -115,16 +156,22 @@ export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState]
   }
 
   /**
-   * Goes back to the data that it began with: those of the moment of `fork`, or none. Clients stay connected.
+   * Restores the data that the server began with: the data at the time of `fork`, or none if the
+   * server is not a fork. Clients stay connected.
    *
-   * @throws as `fork`.
+   * @throws The errors of `fork`.
    */
   async reset(): Promise<void> {
     requireState("reset", this.#state, "running");
     await this.#place!.host.call({ type: "reset", key: this.#place!.key });
   }
 
-  /** @returns false if there was nothing to stop. */
+  /**
+   * Stops the server, and by default calls `cleanup`. Pass `{ doCleanup: false }` to keep the data
+   * for the next `start`.
+   *
+   * @returns `false` if there was nothing to stop.
+   */
   async stop(cleanup: Cleanup = { doCleanup: true }): Promise<boolean> {
     if (this.#state === "starting") await this.#starting?.catch(() => undefined);
     if (this.#place === undefined) return false;
@@ -142,7 +189,7 @@ export class MongoMemoryServer extends EventEmitter<{ stateChange: [ServerState]
     return true;
   }
 
-  /** Drops the data in memory of a stopped server, and with `force` its folder. */
+  /** Discards a stopped server's in-memory data. With `force`, it also deletes the data folder. */
   async cleanup({ doCleanup, force }: Cleanup = { doCleanup: true }): Promise<void> {
     requireState("cleanup", this.#state, "stopped");
     if (doCleanup !== true) return;

@@ -3,17 +3,22 @@
 /** Options that only this package has. */
 export interface OwnOpts {
   /**
-   * An integer from 0. The same commands in the same order then give the same ids, times and random numbers in each run,
-   * as far as the server makes them. Not with `dbPath`.
+   * Makes the ids, times and random numbers that the server generates repeatable: the same commands
+   * in the same order give the same values in each run. It must be a non-negative integer, and
+   * cannot be combined with `dbPath`.
    */
   seed?: number | undefined;
-  /** Whether the server and its forks run in a child process. Default: in a thread of this one. */
+  /** Runs the server and its forks in a child process instead of a thread. Default: false. */
   ownProcess?: boolean | undefined;
 }
 
+/** Options for a `MongoMemoryServer`. */
 export interface MongoMemoryServerOpts extends OwnOpts {
+  /** The server's address and storage. */
   instance?: InstanceOpts | undefined;
+  /** Turns on authentication, and lists the users to create. */
   auth?: AutomaticAuth | undefined;
+  /** What `await using` does with the server. */
   dispose?: DisposeOptions | undefined;
   /** No effect: nothing is downloaded. */
   binary?: object | undefined;
@@ -21,83 +26,113 @@ export interface MongoMemoryServerOpts extends OwnOpts {
   spawn?: object | undefined;
 }
 
+/** The address and storage of one server. */
 export interface InstanceOpts {
-  /** Default: a free one. If it is taken, a free one is used, unless `portGeneration` is false. */
+  /**
+   * The port to listen on. If it is in use, the server chooses a free port, unless `portGeneration`
+   * is false. Default: a free port.
+   */
   port?: number | undefined;
+  /** Whether the server may choose another port if `port` is in use. Default: true. */
   portGeneration?: boolean | undefined;
   /** The address to listen on. Default: `127.0.0.1`. */
   ip?: string | undefined;
-  /** Only shown in `instanceInfo`; `getUri` takes the name of a database. */
+  /**
+   * A name that only appears in `instanceInfo`. To select a database, pass its name to `getUri`.
+   */
   dbName?: string | undefined;
-  /** A folder that keeps the data. Default: they are in memory. */
+  /** The folder in which to store the data. By default, the data stays in memory. */
   dbPath?: string | undefined;
-  /** Makes it answer as a replica set of this name. */
+  /** Makes the server present itself as a replica set with this name. */
   replSet?: string | undefined;
-  /** Flags of `mongod`. Those that change how clients connect are refused. Of the others, only some of `--setParameter` have an effect. */
+  /**
+   * Flags for `mongod`. Flags that change how clients connect are rejected. The others are ignored,
+   * except for some `--setParameter` flags.
+   */
   args?: string[] | undefined;
-  /** These four have no effect. */
+  /** Has no effect. */
   storageEngine?: string | undefined;
+  /** Has no effect. */
   launchTimeout?: number | undefined;
+  /** Has no effect. */
   keyfileLocation?: string | undefined;
+  /** Has no effect. */
   replicaMemberConfig?: object | undefined;
 }
 
+/** Options for a `MongoMemoryReplSet`. */
 export interface MongoMemoryReplSetOpts extends OwnOpts {
+  /** The options of the set as a whole. */
   replSet?: ReplSetOpts | undefined;
-  /** One for each member. Of all but the first, only `port` and `portGeneration` count. */
+  /** The options of each member. After the first member, only `port` and `portGeneration` apply. */
   instanceOpts?: InstanceOpts[] | undefined;
+  /** No effect: nothing is downloaded. */
   binary?: object | undefined;
 }
 
+/** The options that apply to a replica set as a whole. */
 export interface ReplSetOpts
   extends
     Pick<InstanceOpts, "args" | "dbName" | "ip" | "storageEngine">,
     Pick<MongoMemoryServerOpts, "auth" | "dispose" | "spawn"> {
-  /** Default: `testset`. */
+  /** The name of the replica set. Default: `testset`. */
   name?: string | undefined;
-  /** The number of members, at least 1. They share one copy of the data. */
+  /** The number of members, at least 1. They share one copy of the data. Default: 1. */
   count?: number | undefined;
+  /** Has no effect. */
   configSettings?: object | undefined;
 }
 
+/** Authentication options for a server. */
 export interface AutomaticAuth {
   /** Whether clients must log in. Default: false. */
   enable?: boolean;
-  /** Default: `mongodb-memory-server-root`. */
+  /** The name of the root user. Default: `mongodb-memory-server-root`. */
   customRootName?: string;
-  /** Default: `rootuser`. */
+  /** The password of the root user. Default: `rootuser`. */
   customRootPwd?: string;
+  /** The users to create in addition to the root user. */
   extraUsers?: CreateUser[];
-  /** These two have no effect: users that are missing are always created. */
+  /** Has no effect, because missing users are always created. */
   force?: boolean;
+  /** Has no effect. */
   keyfileContent?: string;
 }
 
+/** A user to create when the server starts. */
 export interface CreateUser {
+  /** The name of the user. */
   createUser: string;
+  /** The user's password. */
   pwd: string;
+  /** The user's roles. */
   roles: Role | Role[];
-  /** That of the roles that name none. Default: `admin`. */
+  /** The database for roles that do not name one. Default: `admin`. */
   database?: string;
-  /** Refused unless it is empty. */
+  /** Not supported: a list that is not empty is rejected. */
   authenticationRestrictions?: object[];
-  /** These three have no effect: every login is by SCRAM-SHA-256. */
+  /** Has no effect. */
   customData?: object;
+  /** Has no effect, because every login uses SCRAM-SHA-256. */
   mechanisms?: string[];
+  /** Has no effect. */
   digestPassword?: boolean;
 }
 
 type Role = string | { role: string; db: string };
 
+/** Options for `stop` and `cleanup`. */
 export interface Cleanup {
-  /** Whether data in memory are dropped, and the state becomes `new`. */
+  /** Discards the in-memory data, and returns the server to the state `new`. */
   doCleanup?: boolean;
-  /** Whether that also removes the folder `dbPath`. */
+  /** Also deletes the folder `dbPath` during the cleanup. */
   force?: boolean;
 }
 
+/** Options for disposal by `await using`. */
 export interface DisposeOptions {
   /** Whether `await using` stops the server. Default: true. */
   enabled?: boolean;
+  /** The options that are passed to `stop`. */
   cleanup?: Cleanup;
 }

@@ -3,10 +3,13 @@ import { type Database, badArgument, protocolError } from "@kvs/protocol";
 import { type ClientOptions } from "./client-options.ts";
 import { ClientDatabase, type LoginCalls, openClient } from "./open-client.ts";
 
-/** Options of `connect` over a platform's WebSocket. The platform decides about TLS, and nothing is compressed. */
+/**
+ * Options for `connect` over a platform's WebSocket. There is no `tls` option, because the platform
+ * handles TLS, and no `compression` option.
+ */
 export type WebClientOptions = Omit<ClientOptions, "tls" | "compression">;
 
-/** A database on a server, or on a cluster, without the calls that administer them. */
+/** A database on a server or a cluster, without the administration calls. */
 export interface WebDatabase extends Database, LoginCalls {}
 
 /** As `connectWith`, for an environment whose connections are WebSockets of a browser, or like them. */

@@ -15,15 +15,15 @@ import { type IteratorOptions, StoreIterator } from "./store-iterator.ts";
 /** Reads of `getMany` and `hasMany` that wait for pages at once. */
 const READS_MAX = 256;
 
-/** Options of the database, and of the store below it. */
+/** Options for the `abstract-level` database and for its underlying store. */
 export interface StoreLevelOptions<K, V>
   extends AbstractDatabaseOptions<K, V>, Omit<StoreOptions, "path" | "onProgress"> {}
 
-/** What `open()` is given besides, or the constructor. */
+/** Options for opening the database. Pass them to the constructor or to `open()`. */
 export interface StoreOpenOptions {
-  /** Default: true. */
+  /** Creates the database if it does not exist. Default: true. */
   readonly createIfMissing?: boolean;
-  /** Default: false. */
+  /** Fails to open if the database already exists. Default: false. */
   readonly errorIfExists?: boolean;
 }
 

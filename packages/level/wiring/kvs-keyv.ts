@@ -2,7 +2,7 @@ import { KeyvStore } from "../src/keyv-store.ts";
 import { Level } from "./level.ts";
 
 /**
- * A store for Keyv, in a directory of this machine.
+ * A Keyv store that keeps its data in a local folder.
  *
  * @example
  * ```ts
@@ -11,7 +11,11 @@ import { Level } from "./level.ts";
  * ```
  */
 export class KvsKeyv extends KeyvStore<string, string> {
-  /** @param database A directory, `:memory:`, or a database that others use as well. */
+  /**
+   * Creates a store to pass to `Keyv`.
+   *
+   * @param database A folder, `":memory:"`, or a `Level` database that is shared with other code.
+   */
   constructor(database: string | Level) {
     const isOpen = typeof database === "object" && database !== null;
     super(isOpen ? database : new Level(database));

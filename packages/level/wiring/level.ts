@@ -5,11 +5,11 @@ import { StoreLevel, type StoreLevelOptions, type StoreOpenOptions } from "../sr
 /** The location that means: keep everything in memory. */
 const IN_MEMORY = ":memory:";
 
-/** Options of a database; `LevelOptions` of `level` fit. */
+/** Options for a `Level` database. It also accepts the `LevelOptions` of the package `level`. */
 export type LevelOptions<K, V> = StoreLevelOptions<K, V> & StoreOpenOptions;
 
 /**
- * A database in a directory of this machine, with the interface of `abstract-level`. It opens itself.
+ * A database in a local folder, with the `abstract-level` interface. It opens automatically.
  *
  * @example
  * ```ts
@@ -19,7 +19,13 @@ export type LevelOptions<K, V> = StoreLevelOptions<K, V> & StoreOpenOptions;
  * ```
  */
 export class Level<K = string, V = string> extends StoreLevel<K, V> {
-  /** @param location A directory of its own; or `:memory:`, to lose everything at the end. */
+  /**
+   * Creates the database, and begins to open it.
+   *
+   * @param location A folder for the database alone. Pass `":memory:"` to keep all data in memory,
+   *   where it is lost at the end.
+   * @throws {TypeError} If `location` is empty or is a URL.
+   */
   constructor(location: string, options: LevelOptions<K, V> = {}) {
     if (typeof location !== "string" || location === "") {
       throw new TypeError("The first argument 'location' must be a non-empty string");

@@ -23,26 +23,39 @@ import { NodeTimeZones } from "./node-time-zones.ts";
 import { IS_WINDOWS } from "./disk/windows-files.ts";
 import { WsNetwork } from "./network/ws-network.ts";
 
+/** Options for `createNodeEnvironment`. */
 export interface NodeEnvironmentOptions {
-  /** The directory that relative paths start from. Default: the current directory, now. */
+  /**
+   * The directory against which relative paths are resolved. Default: the current directory at the
+   * time of the call.
+   */
   readonly root?: string;
-  /** Where events go. Default: nowhere. */
+  /** Receives trace events. By default, they are discarded. */
   readonly trace?: Trace;
-  /** Default: `noTestHooks`. */
+  /** The hooks for tests. Default: `noTestHooks`. */
   readonly hooks?: TestHooks;
-  /** Such as that of `createThreadedNetwork`. Default: sockets on this thread. */
+  /** The network, for example from `createThreadedNetwork`. Default: sockets on this thread. */
   readonly network?: Network | undefined;
-  /** Such as those of `createThreadedCompressors`. Default: they work on this thread. */
+  /**
+   * The compressors, for example from `createThreadedCompressors`. By default, compression runs on
+   * this thread.
+   */
   readonly compressors?: Compressors | undefined;
-  /** What requests may hold together. Default: what they need. */
+  /** Limits the memory that requests may hold together. Default: no limit. */
   readonly memory?: MemoryBudget;
 }
 
 /**
- * The real world: the host's clock, files, sockets and generator, OpenSSL and zlib.
+ * Creates an environment that uses the host's clock, files, sockets and random number generator,
+ * with OpenSSL and zlib.
  *
- * Make one for a process and pass it to everything. It holds nothing open by itself: files, locks,
- * listeners, connections and timers belong to whoever made them.
+ * Create one per process, and pass it to every layer. The environment itself holds nothing open:
+ * files, locks, listeners, connections and timers belong to the code that created them.
+ *
+ * @example
+ * ```ts
+ * const environment = createNodeEnvironment({ root: "./data" });
+ * ```
  */
 export function createNodeEnvironment(options: NodeEnvironmentOptions = {}): Environment {
   const trace = options.trace ?? noTrace;

@@ -6,10 +6,11 @@ import { connectWebSocket } from "./web-connection.ts";
 import { createWebHashes, webRandom } from "./web-crypto.ts";
 
 /**
- * Connects to the database that a URL names, over the platform's WebSocket: `kvss://host:port/database`. The server's
- * `network.allowed_origins` must name the origin of a page.
+ * Connects to a server or a cluster over the platform's WebSocket. For a web page, the server's
+ * `network.allowed_origins` must include the page's origin.
  *
- * @throws {KvsError} `CONNECTION_FAILED` if none of the hosts answers, and others that say what is wrong.
+ * @param url The hosts and the database, as in `kvss://host:port/database`.
+ * @throws {KvsError} `CONNECTION_FAILED` if no host responds. Other codes describe other problems.
  *
  * @example
  * ```ts
