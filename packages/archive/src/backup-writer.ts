@@ -82,21 +82,32 @@ export interface ScheduledVerification {
   readonly store?: RestoredStoreOptions | undefined;
 }
 
-/** What a writer knows without asking the target. Times are milliseconds since 1970. */
+/**
+ * The status of a continuous backup, as its writer knows it without contacting the target. Points
+ * in time are in milliseconds since 1970.
+ */
 export interface BackupStatus {
-  /** `starting`: the newest commits cannot be restored until a full backup is complete, which is under way. `failing`: see `error`. */
+  /**
+   * The state of the backup. While it is `starting`, a full backup is in progress, and the newest
+   * commits cannot be restored until that is complete. If it is `failing`, see `error`.
+   */
   readonly state: "starting" | "ok" | "failing" | "stopped";
+  /** The number of the timeline that is being written, or `undefined` if it is not known yet. */
   readonly timeline: number | undefined;
-  /** The newest commit in the target. */
+  /** The version of the newest commit in the target. */
   readonly archivedVersion: Timestamp | undefined;
-  /** How long the oldest commit that is not in the target has waited; 0 if there is none. */
+  /** How long the oldest commit that is not yet in the target has waited, or 0 if there is none. */
   readonly lagMs: number;
-  /** When the timeline's newest full backup was complete, and when a restore last matched the source. */
+  /** When the timeline's newest full backup was completed. */
   readonly lastFullBackupMs: number | undefined;
+  /** When a test restore last matched the source. */
   readonly lastProofMs: number | undefined;
-  /** When this writer last found that commits were lost to the backup. */
+  /** When this writer last found that commits were missing from the backup. */
   readonly lastGapMs: number | undefined;
-  /** A failure that has not ended: of the log, a full backup, retention or a verification, in this order. */
+  /**
+   * The current failure, if any. If there are several, it is the first in this order: archiving the
+   * log, a full backup, retention, verification.
+   */
   readonly error: KvsError | undefined;
 }
 

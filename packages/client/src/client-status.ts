@@ -1,6 +1,12 @@
 import { type HostAddress, describeHost } from "./connection-url.ts";
 
-/** A change of a client's connections, for logs and displays. */
+/**
+ * A change in a client's connections, for logging and status displays.
+ *
+ * - `connected`: a connection to the node at `address` was established.
+ * - `disconnected`: a connection was lost or could not be established. `reason` says why.
+ * - `leader-changed`: the node at `address` is now known to be the leader, and requests go there.
+ */
 export type ClientEvent =
   | { readonly type: "connected"; readonly address: string }
   /** @member reason Why the connection is gone, or could not be made. */

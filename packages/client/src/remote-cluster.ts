@@ -43,8 +43,12 @@ const ADD_OPTIONS: KnownOptions<AddNodeOptions> = new KnownOptions("addNode", {
   ttlMs: true,
 });
 
+/** Options for promoting a standby. */
 export interface PromoteOptions {
-  /** Goes on if the primary cannot be fenced. Its writes that the standby lacks are then lost. Default: false. */
+  /**
+   * Promotes the standby even if the primary cannot be fenced. Writes that the standby has not
+   * received are then lost. Default: false.
+   */
   readonly force?: boolean;
 }
 

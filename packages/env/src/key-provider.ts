@@ -1,41 +1,43 @@
 /**
- * Where master keys live: a file, an environment variable, a key management service. A store has
- * random keys of its own for its data (envelope encryption); the provider only wraps and unwraps
- * those, so that a master key is never near the data, and changing it rewrites a few bytes.
+ * Gives access to master keys in a file, an environment variable or a key management service. A
+ * store encrypts its data with its own random data keys (envelope encryption), and the provider
+ * only wraps and unwraps those. A master key is therefore never stored with the data, and changing
+ * it rewrites only a few bytes.
  */
 export interface KeyProvider {
-  /** What to call it in messages: never contains a key. */
+  /** The name of the provider in messages. It must never contain a key. */
   readonly name: string;
   /**
-   * Seals a data key under the newest master key.
+   * Encrypts a data key with the newest master key.
    *
-   * @param dataKey `KEY_BYTES` long; not kept.
-   * @param context A provider may bind the result to it: `unwrap` is given the same.
+   * @param dataKey The data key, which is `KEY_BYTES` long. The provider must not retain it.
+   * @param context Identifies the data key. `unwrap` receives the same context, so the provider may
+   *   bind the result to it.
    * @throws {KvsError} `KEY_UNAVAILABLE`.
    */
   wrap(dataKey: Uint8Array, context?: KeyContext): Promise<WrappedKey>;
   /**
-   * Opens what `wrap` made, under whichever master key it names.
+   * Decrypts a result of `wrap` with the master key that it names.
    *
-   * @returns `KEY_BYTES` fresh bytes, the caller's to wipe.
+   * @returns A new buffer of `KEY_BYTES` bytes. The caller is responsible for wiping it.
    * @throws {KvsError} `KEY_UNKNOWN_MASTER`, `KEY_REFUSED`, `KEY_UNAVAILABLE`.
    */
   unwrap(wrapped: WrappedKey, context?: KeyContext): Promise<Uint8Array>;
 }
 
-/** Which data key is meant. It is no secret, and stays the same in copies of the store. */
+/** Identifies a data key. The context is not secret, and stays the same in copies of the store. */
 export interface KeyContext {
   /** The id of the store or of the cluster's log, as 16 hexadecimal digits. */
   readonly storeId: string;
-  /** The key's number there. */
+  /** The number of the data key in that store or log. */
   readonly keyId: number;
 }
 
-/** A data key, sealed. It tells nothing without the master key that it names. */
+/** An encrypted data key. It reveals nothing without the master key that it names. */
 export interface WrappedKey {
-  /** The master key's name: 1 to 64 characters of ASCII. */
+  /** The name of the master key: 1 to 64 ASCII characters. */
   readonly masterKeyName: string;
-  /** At most 1,024 bytes; what they mean is the provider's affair. */
+  /** The encrypted key, in a format that the provider chooses. It has at most 1,024 bytes. */
   readonly bytes: Uint8Array;
 }
 

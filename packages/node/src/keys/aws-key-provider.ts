@@ -20,13 +20,16 @@ export interface AwsKeySource {
   readonly type: "aws-kms";
   /** The key's id or ARN, or `alias/NAME`. */
   readonly key: string;
-  /** Default: that of an ARN, else as the SDK finds it. */
+  /** The AWS region. Default: the region in the key's ARN, or else the one that the SDK finds. */
   readonly region?: string;
-  /** Default: that of the region. */
+  /** The endpoint of the service. Default: the region's endpoint. */
   readonly endpoint?: string;
-  /** A folder in which the SDK was installed. Default: it is installed beside KVS. */
+  /** The folder in which the SDK is installed. By default, it must be installed next to KVS. */
   readonly sdkDir?: string;
-  /** Of one call, with the SDK's retries and its search for credentials. Default: 10,000. */
+  /**
+   * The timeout for one call, including the SDK's retries and its search for credentials. Default:
+   * 10,000.
+   */
   readonly timeoutMs?: number;
 }
 

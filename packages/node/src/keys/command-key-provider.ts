@@ -12,9 +12,9 @@ const AFTER_EXIT_MS = 200;
 /** A program that prints the lines of a key file. */
 export interface CommandKeySource {
   readonly type: "command";
-  /** The program and its arguments. No shell sees them. */
+  /** The program and its arguments. They are not passed through a shell. */
   readonly command: readonly string[];
-  /** Default: 10,000. */
+  /** The timeout for one run of the program. Default: 10,000. */
   readonly timeoutMs?: number;
 }
 

@@ -6,7 +6,10 @@ import { badSource } from "./key-service.ts";
 import { variableKeyProvider } from "./variable-key-provider.ts";
 import { type VaultKeySource, vaultKeyProvider } from "./vault-key-provider.ts";
 
-/** Where master keys are. It holds no secret. */
+/**
+ * Describes where to get master keys: a key file, an environment variable, a command, HashiCorp
+ * Vault or AWS KMS. The description itself contains no secret.
+ */
 export type KeySource =
   | { readonly type: "file"; readonly path: string }
   | { readonly type: "variable"; readonly name: string }

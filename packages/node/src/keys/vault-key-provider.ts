@@ -31,20 +31,26 @@ import { setTimeout } from "../real-timers.ts";
 /** A key of the transit engine of HashiCorp Vault. */
 export interface VaultKeySource {
   readonly type: "vault";
-  /** `https://host:port`; `http:` only on this machine. */
+  /**
+   * The address of Vault, as `https://host:port`. `http:` is allowed only for the local machine.
+   */
   readonly address: string;
   /** The name of the key, up to 48 characters. */
   readonly key: string;
   /** Where the engine is mounted. Default: `transit`. */
   readonly mount?: string;
+  /** The Vault namespace, if any. */
   readonly namespace?: string;
-  /** A file with the PEM certificates that Vault's is checked against. Default: those of the system. */
+  /**
+   * A file with the PEM certificates against which Vault's certificate is verified. Default: the
+   * system's certificate authorities.
+   */
   readonly authority?: string;
   /** A file with the token, read for every request. Give this or `tokenVariable`. */
   readonly tokenFile?: string;
   /** An environment variable with the token. */
   readonly tokenVariable?: string;
-  /** Of one request. Default: 10,000. */
+  /** The timeout for one request. Default: 10,000. */
   readonly timeoutMs?: number;
 }
 

@@ -1,54 +1,73 @@
-/** Statistics of a database. Counts may lag behind by the writes under way. */
+/** Statistics of a database. The counts may not include writes that are in progress. */
 export interface DatabaseStats {
+  /** The name of the database. */
   readonly name: string;
-  /** Names of the collections, sorted. */
+  /** The names of the collections, sorted. */
   readonly collections: readonly string[];
   /** The newest version that readers see. */
   readonly version: number;
-  /** Bytes of all files, log included; for a database in memory, of its virtual files. */
+  /**
+   * The size of all files, including the log. For a database in memory, these are virtual files.
+   */
   readonly diskBytes: number;
-  /** Bytes of the page cache in use. */
+  /** The number of bytes in use in the page cache. */
   readonly memoryBytes: number;
-  /** Bytes of log that recovery would read. */
+  /** The number of log bytes that recovery would read. */
   readonly logBytes: number;
+  /** The number of open cursors. */
   readonly openCursors: number;
-  /** Covers all databases of the same store. */
+  /** Statistics of transactions. They cover all databases in the same store. */
   readonly transactions: TransactionFigures;
-  /** Absent if history is off. */
+  /** How far back this node can read. Absent if history is off. */
   readonly history?: HistoryStatus;
 }
 
 /** Statistics of a store's transactions. Counters start when the store opens. */
 export interface TransactionFigures {
+  /** The number of open transactions. */
   readonly open: number;
-  /** Milliseconds since the oldest open one began; 0 if there is none. */
+  /** The age of the oldest open transaction, or 0 if there is none. */
   readonly oldestMs: number;
-  /** Keys that are locked, and calls that wait for one. */
+  /** The number of locked keys. */
   readonly locks: number;
+  /** The number of calls that are waiting for a lock. */
   readonly waits: number;
+  /** The number of transactions that have committed. */
   readonly committed: number;
+  /** The number of transactions that have rolled back. */
   readonly rolledBack: number;
+  /** The number of conflicts that have occurred. */
   readonly conflicts: number;
+  /** The number of deadlocks that have been detected. */
   readonly deadlocks: number;
-  /** Prepared transactions that wait for a decision. */
+  /** The number of prepared transactions that are waiting for a commit or a rollback. */
   readonly inDoubt: number;
-  /** Milliseconds since the oldest of them was prepared; 0 if there is none. */
+  /** The time since the oldest in-doubt transaction was prepared, or 0 if there is none. */
   readonly inDoubtOldestMs: number;
-  /** Memory that the writes of open transactions take, where it is counted. */
+  /** The memory used by the writes of open transactions. Absent if it is not tracked. */
   readonly writeBytes?: number;
 }
 
-/** The past that a node can read. */
+/** How far into the past a node can read. */
 export interface HistoryStatus {
   /** The setting `history`, in milliseconds. */
   readonly windowMs: number;
-  /** The oldest moment that is kept, as a version and in milliseconds since 1970. */
+  /** The oldest version that is retained. */
   readonly oldestVersion: number;
+  /** The time of the oldest retained version, in milliseconds since 1970. */
   readonly oldestMs: number;
-  /** Whether the limit in bytes has removed a part of the window. Only `stats` has this and the next two, and not for a tenant. */
+  /**
+   * Whether the size limit has removed part of the window. Only `stats` returns `isShortened`,
+   * `bytes` and `maxBytes`, and it omits them for a tenant.
+   */
   readonly isShortened?: boolean;
-  /** What the old versions took on the disk when they were last counted. Absent before the first count. */
+  /**
+   * The disk space used by old versions when last measured. Absent before the first measurement.
+   */
   readonly bytes?: number;
-  /** What they may take. Absent without a limit, and while a store of less than 64 MiB has the default one. */
+  /**
+   * The disk space that old versions may use. Absent if there is no limit, or if the store has the
+   * default limit and is smaller than 64 MiB.
+   */
   readonly maxBytes?: number;
 }

@@ -36,32 +36,43 @@ export interface IndexAdvice {
 
 /** How a pipeline was executed. See docs/aggregation.md. */
 export interface PipelineExplanation {
-  /** The query that the leading stages became, or the search of the first stage. Absent after `$documents` and fusions. */
+  /**
+   * The query that the leading stages were turned into, or the search of the first stage. Absent if
+   * the pipeline begins with `$documents` or a fusion stage.
+   */
   readonly query?: Explanation;
   /** The stages that ran after `query`. */
   readonly stages: readonly StageExplanation[];
+  /** The number of documents in the result. */
   readonly documentsReturned: number;
   /** The time spent in the database, excluding the network. */
   readonly timeMs: number;
 }
 
+/** How one stage of a pipeline was executed. */
 export interface StageExplanation {
-  /** Such as `$group`. */
+  /** The name of the stage, such as `$group`. */
   readonly name: string;
+  /** The number of documents that the stage produced. */
   readonly documentsReturned: number;
-  /** Of a join, `index`, `hash` or `scan`; of a `$group` or `$count` that the query answered, `count`. */
+  /**
+   * How the stage was executed. A join uses `index`, `hash` or `scan`. `count` means that the query
+   * itself computed the result of a `$group` or `$count`.
+   */
   readonly method?: "index" | "hash" | "scan" | "count";
-  /** Of a stage that reads another collection: what all queries within it have examined. */
+  /** The number of index entries read by all queries in a stage that reads another collection. */
   readonly keysExamined?: number;
+  /** The number of documents read by all queries in a stage that reads another collection. */
   readonly documentsExamined?: number;
-  /** Of a search: the name of its index, and how that has answered. */
+  /** The index that a search stage used, with details of how it was searched. */
   readonly search?: { readonly index: string } & Readonly<
     Record<string, string | number | boolean>
   >;
-  /** Whether its groups did not fit in memory, and were sorted. */
+  /** Set if the stage's groups did not fit in memory, and were sorted instead. */
   readonly hasSpilled?: true;
 }
 
+/** A plan for finding the documents of a query. */
 export interface PlanDescription {
   /**
    * How the plan finds documents. `scan` reads every document, `id` looks documents up by `_id`,
@@ -87,6 +98,7 @@ export interface PlanDescription {
   readonly estimatedRows: number;
 }
 
+/** How a plan reads one index. */
 export interface IndexRead {
   /** The name of the index. */
   readonly index: string;

@@ -2,122 +2,166 @@
 import type { Principal } from "../base/principal.ts";
 import type { IndexAdvice } from "./explanation.ts";
 
+/** The operations that are in progress on a node. */
 export interface OperationList {
+  /** The name of the node. */
   readonly node: string;
-  /** The oldest first, at most 1000. */
+  /** Up to 1000 operations, oldest first. */
   readonly operations: readonly OperationDescription[];
-  /** How many younger ones are left out. */
+  /** The number of newer operations that were omitted. */
   readonly omittedCount: number;
 }
 
-/** Who has asked. */
+/** The client behind an operation or a connection. */
 export interface CallerDescription {
-  /** The connection as logs name it; 0 over HTTP. */
+  /** The id of the connection, as it appears in logs. It is 0 for HTTP. */
   readonly connection: number;
-  /** `kvs`, `mongodb` or `http`. */
+  /** The client's protocol: `kvs`, `mongodb` or `http`. */
   readonly protocol: string;
+  /** The kind of account that the client logged in with. */
   readonly accountType: Principal["type"];
-  /** Empty if anonymous. */
+  /** The name of the account, or an empty string for an anonymous client. */
   readonly account: string;
-  /** The host, with the port if the caller has one connection. */
+  /** The client's host, with the port if the caller has a single connection. */
   readonly address: string;
-  /** What the client calls its software. */
+  /** The name of the client's software, as the client reports it. */
   readonly client: string;
-  /** What one of MongoDB's drivers calls its application. */
+  /** The application name that a MongoDB driver reports. */
   readonly appName?: string | undefined;
 }
 
+/** A request, cursor, transaction or index build that is in progress. */
 export interface OperationDescription extends CallerDescription {
+  /** The id of the operation on its node. Pass it to `kill`. */
   readonly id: number;
+  /** The kind of operation. */
   readonly type: "request" | "cursor" | "transaction" | "indexBuild";
-  /** The type of its request, such as `find`, or the name of MongoDB's command. Absent for a transaction. */
+  /**
+   * The request type, such as `find`, or the name of the MongoDB command. Absent for a transaction.
+   */
   readonly name?: string | undefined;
   readonly database?: string | undefined;
   readonly collection?: string | undefined;
+  /** The time since the operation started. */
   readonly ageMs: number;
-  /** False for a cursor or a transaction that waits for its client. */
+  /** Whether the operation is running. A cursor or transaction that waits for its client is not. */
   readonly isActive: boolean;
-  /** Whether it was killed, and has yet to end. */
+  /** Whether the operation has been killed, but has not ended yet. */
   readonly isKilled: boolean;
-  /** The id of the transaction that it is, or belongs to. */
+  /** The id of this transaction, or of the transaction that the operation belongs to. */
   readonly transaction?: string | undefined;
-  /** Its filter, update or pipeline with `?` for each value. */
+  /** The operation's filter, update or pipeline, with `?` in place of each value. */
   readonly shape?: string | undefined;
-  /** The same with the values, for the operation's own account and for those who may read the collection. */
+  /**
+   * The filter, update or pipeline with its values. It is shown only to the operation's own
+   * account, and to accounts that may read the collection.
+   */
   readonly query?: string | undefined;
-  /** The short members of MongoDB's command, for the same readers. */
+  /** The short fields of the MongoDB command. They are shown to the same accounts as `query`. */
   readonly command?: object | undefined;
+  /** The lock that the operation is waiting for, if any. */
   readonly waitsFor?: LockWaitDescription | undefined;
 }
 
+/** A lock that an operation is waiting for. */
 export interface LockWaitDescription {
   /** The id of the transaction that holds the lock, or the name of a single write. */
   readonly holder: string;
-  /** The operation to kill in order to free the lock. Absent for a prepared transaction, and for the node's own work. */
+  /**
+   * The operation to kill in order to release the lock. Absent if a prepared transaction or the
+   * node's own work holds the lock.
+   */
   readonly operation?: number | undefined;
+  /** How long the operation has been waiting. */
   readonly waitedMs: number;
-  /** The locked key or document, for the same readers as `query`. */
+  /** The locked key or document. It is shown to the same accounts as the operation's `query`. */
   readonly key?: string | undefined;
 }
 
+/** The client connections of a node. */
 export interface ConnectionList {
+  /** The name of the node. */
   readonly node: string;
-  /** The oldest first, at most 10,000. */
+  /** Up to 10,000 connections, oldest first. */
   readonly connections: readonly ConnectionDescription[];
+  /** The number of connections that were omitted. */
   readonly omittedCount: number;
 }
 
+/** An open client connection. */
 export interface ConnectionDescription extends CallerDescription {
-  /** Absent where each request names its database. */
+  /** The connection's database. Absent if each request names its own database. */
   readonly database?: string | undefined;
+  /** The time since the connection was opened. */
   readonly ageMs: number;
-  /** Its requests, cursors and transactions. */
+  /** The number of requests, cursors and transactions that the connection has open. */
   readonly operationCount: number;
 }
 
+/** The time that a node has spent on each collection. */
 export interface TopList {
+  /** The name of the node. */
   readonly node: string;
-  /** Those with the most time first, at most 1000. */
+  /** Up to 1000 collections, sorted by time spent, highest first. */
   readonly collections: readonly CollectionUsage[];
 }
 
-/** `queries` are the first steps of cursors, and all other reads of documents. `steps` are the further steps. */
+/**
+ * A category of requests. `queries` counts the first batch of each cursor, and all other document
+ * reads. `steps` counts the later batches of cursors.
+ */
 export type UsageKind = "queries" | "steps" | "inserts" | "updates" | "deletes" | "other";
 
+/** The requests on one collection, by category and in total. */
 export interface CollectionUsage extends Readonly<Record<UsageKind | "total", Usage>> {
   readonly database: string;
   readonly collection: string;
 }
 
+/** The number and duration of the requests in one category. */
 export interface Usage {
+  /** The number of requests. */
   readonly count: number;
-  /** From the start of each request to its answer, waits included. */
+  /** The total time from the start of each request to its response, including waits. */
   readonly timeMs: number;
 }
 
+/** The slow queries that a node has recorded. */
 export interface SlowQueryList {
-  /** From this time on a query is slow. Absent if none is. */
+  /** The duration at which a query counts as slow. Absent if no query counts as slow. */
   readonly thresholdMs?: number | undefined;
-  /** Those with the most time first, at most 500. */
+  /** Up to 500 query shapes, sorted by total time, highest first. */
   readonly queries: readonly SlowQuery[];
 }
 
-/** The slow queries of one collection that differ only in their values. Figures are sums, unless their name says otherwise. */
+/**
+ * The slow queries on one collection that differ only in their values. The figures are totals over
+ * these queries, unless stated otherwise.
+ */
 export interface SlowQuery extends IndexAdvice {
   readonly database: string;
   readonly collection: string;
-  /** Paths and operators, as in the server's log: `$and(age $gt, city $eq) sort name 1`. */
+  /** The paths and operators, as in the server's log: `$and(age $gt, city $eq) sort name 1`. */
   readonly shape: string;
-  /** The latest one with `?` for each value: `{filter: {age: {$gt: ?}, city: ?}, sort: {name: 1}}`. Older servers send none. */
+  /**
+   * The latest query, with `?` in place of each value: `{filter: {age: {$gt: ?}, city: ?}, sort:
+   * {name: 1}}`. Older servers omit it.
+   */
   readonly text?: string;
+  /** The number of slow queries with this shape. */
   readonly count: number;
+  /** The total duration of these queries. */
   readonly timeMs: number;
+  /** The duration of the slowest query. */
   readonly timeMsMax: number;
+  /** The number of index entries that were read. */
   readonly keysExamined: number;
+  /** The number of documents that were read. */
   readonly documentsExamined: number;
+  /** The number of documents that were returned. */
   readonly documentsReturned: number;
-  /** When the latest one ended, in milliseconds since 1970. */
+  /** When the latest query ended, in milliseconds since 1970. */
   readonly lastAtMs: number;
-  /** Of the latest one, such as `scan, filter, sort`. */
+  /** The plan of the latest query, such as `scan, filter, sort`. */
   readonly plan: string;
 }

@@ -1,82 +1,118 @@
-/** The report of a verification, for a folder, a single server and a cluster alike. It is plain JSON, and has no values of rows. */
+/**
+ * The report of a verification. It has the same form for a folder, a single server and a cluster.
+ * It is plain JSON, and contains no row values.
+ */
 export interface VerifyReport {
   /** Identifies the run. */
   readonly id: string;
-  /** Whether the schedule began the run, and not a caller. */
+  /** Whether the run was started by the schedule instead of a caller. */
   readonly isScheduled: boolean;
-  /** In milliseconds since 1970. */
+  /** When the run started, in milliseconds since 1970. */
   readonly startedMs: number;
+  /** When the run ended, in milliseconds since 1970. Absent while it is in progress. */
   readonly endedMs?: number;
-  /** Absent while the run goes on. `incomplete` means that nothing wrong was found, but something was not checked. */
+  /**
+   * The result, which is absent while the run is in progress. `incomplete` means that no problem
+   * was found, but something was not checked.
+   */
   readonly verdict?: "ok" | "failed" | "incomplete";
+  /** How far the run has progressed. */
   readonly progress: VerifyProgress;
+  /** The findings for each copy of the data. */
   readonly copies: readonly VerifiedCopy[];
   /** The first 100 indexes that disagree with their documents. */
   readonly indexFindings: readonly IndexFinding[];
-  /** Present with a continuous backup. `lastProofMs` is when a restore last proved it, and is absent if none is known. */
+  /**
+   * The state of the continuous backup, if there is one. `lastProofMs` is when a test restore last
+   * verified the backup, and is absent if no such restore is known.
+   */
   readonly backup?: { readonly lastProofMs?: number };
-  /** Sentences that say what to do. */
+  /** The recommended actions, as sentences. */
   readonly advice: readonly string[];
 }
 
+/** The progress of a verification. */
 export interface VerifyProgress {
+  /** The current phase. */
   readonly phase: "rows" | "pages" | "indexes" | "repair";
-  /** Both count within the phase. The estimate is never below what is done. */
+  /** The number of bytes processed in this phase. */
   readonly doneBytes: number;
+  /** The estimated total for this phase. It is never less than `doneBytes`. */
   readonly estimatedBytes: number;
 }
 
-/** What a verification found of one copy of the data. */
+/** The findings of a verification for one copy of the data. */
 export interface VerifiedCopy {
   /** The name of the node, or the path of the folder. */
   readonly name: string;
+  /** What holds the copy: a folder, or a node in this role. */
   readonly kind: "folder" | "voter" | "learner" | "read-replica" | "standby";
+  /** Whether the node is the leader. */
   readonly isLeader: boolean;
-  /** `undecided` means that the copies differ and no majority agrees. A sole copy `agrees` if all of it can be read. */
+  /**
+   * The result for this copy. `undecided` means that the copies differ and no majority agrees. If
+   * there is only one copy, it `agrees` when all of it can be read.
+   */
   readonly state: "agrees" | "differs" | "damaged" | "not-compared" | "undecided";
   /** Why the state is not `agrees`. */
   readonly reason?: string;
-  /** The first row in which this copy departs from the majority. */
+  /** The first row in which this copy differs from the majority. */
   readonly difference?: RowDifference;
   /** The numbers of the first 100 damaged pages. */
   readonly damagedPages: readonly number[];
+  /** The total number of damaged pages. */
   readonly damagedPageCount: number;
+  /** The number of rows that were read. */
   readonly rowsRead: number;
+  /** The number of pages that were read. */
   readonly pagesRead: number;
-  /** Whether the node has stopped serving reads and copies. */
+  /** Whether the node has stopped serving reads and copies of its data. */
   readonly isQuarantined: boolean;
-  /** Present if the node led while its data were wrong, so that the writes which it evaluated may be wrong on every node. */
+  /**
+   * Set if the node was the leader while its data was wrong. The writes that it evaluated may then
+   * be wrong on every node.
+   */
   readonly hasLedWhileWrong?: true;
-  /** The folder on that node in which a repair has kept the old files. */
+  /** The folder on that node in which a repair saved the old files. */
   readonly oldFilesPath?: string;
 }
 
-/** Where a row belongs, for people. */
+/** The location of a row, in a form for display. */
 export interface RowPlace {
   readonly space: "documents" | "index" | "keys" | "internal";
   readonly database?: string;
   readonly collection?: string;
   readonly index?: string;
-  /** The key or `_id` as messages show it. For an entry of an index, it is the `_id` of the entry's document. */
+  /**
+   * The key or `_id`, formatted as in messages. For an index entry, it is the `_id` of the entry's
+   * document.
+   */
   readonly key?: string;
-  /** All of this in words, such as `document "a" of collection "users" of database "app"`. */
+  /** The location in words, such as `document "a" of collection "users" of database "app"`. */
   readonly description: string;
 }
 
+/** A row in which one copy differs from the majority. */
 export interface RowDifference extends RowPlace {
+  /** Whether the copy lacks the row, has an extra row, or has different contents in it. */
   readonly kind: "missing" | "extra" | "altered";
 }
 
+/** A disagreement between an index and the documents of its collection. */
 export interface IndexFinding {
-  /** Both are absent if no name leads to the collection. */
+  /** The name of the database. Absent if no name refers to the collection. */
   readonly database?: string;
+  /** The name of the collection. Absent if no name refers to it. */
   readonly collection?: string;
-  /** Absent if the finding is about the collection's own rows. */
+  /** The name of the index. Absent if the finding is about the collection's own rows. */
   readonly index?: string;
+  /** A description of the problem. */
   readonly problem: string;
 }
 
+/** The current and the most recent verification. */
 export interface VerifyStatus {
+  /** The run that is in progress, if any. */
   readonly running?: VerifyReport;
   /** The run that ended last. */
   readonly last?: VerifyReport;

@@ -23,45 +23,55 @@ const STATES = [
 
 /** The role of a node's site, as that node sees it. */
 export interface StandbyStatus {
+  /** The name of the node that responded. */
   readonly nodeName: string;
-  /** A `fenced` cluster was a primary, and refuses writes. */
+  /** The role of the site. A `fenced` cluster is a former primary that refuses writes. */
   readonly role: (typeof ROLES)[number];
   /**
-   * A primary is `active`, or in `conflict` with another primary. A fenced cluster is `waiting` for a promotion. A standby
-   * is `connecting`, `copying`, `following`, `promoting`, or `outdated` if its program is too old for the data. A node
-   * with commits that the primary lacks is `diverged`.
+   * The state of the node.
+   *
+   * - A primary is `active`, or in `conflict` with another primary.
+   * - A fenced cluster is `waiting` for a promotion.
+   * - A standby is `connecting`, `copying`, `following` or `promoting`. It is `outdated` if its
+   *   software is too old for the data.
+   * - A node with commits that the primary lacks is `diverged`.
    */
   readonly state: (typeof STATES)[number];
-  /** Of the node's newest commit. */
+  /** The version of the node's newest commit. */
   readonly version: number;
-  /** The timelines of its data, the oldest first, each with the last commit of the one before it. */
+  /**
+   * The timelines of the node's data, oldest first. `forkTs` is the last commit of the preceding
+   * timeline.
+   */
   readonly history: readonly {
     readonly id: string;
     readonly forkTs: number;
-    /** The timelines on other branches whose primary gives way to this one. */
+    /** The timelines on other branches whose primaries are superseded by this timeline. */
     readonly replaces?: readonly string[] | undefined;
   }[];
   /** The URL of `--standby-of`, without credentials. */
   readonly otherSite?: string | undefined;
-  /** On a standby: how far its data are behind. */
+  /** How far a standby's data is behind the primary. */
   readonly lagMs?: number | undefined;
-  /** The last commit that the node shares with the primary, if it has later ones. */
+  /** The last commit that the node shares with the primary, if the node has later commits. */
   readonly forkVersion?: number | undefined;
   /** What is wrong, and what to do. */
   readonly cause?: string | undefined;
-  /** On a standby: the ids of its nodes' data directories, by which a fence names it. */
+  /**
+   * The ids of the data directories of a standby's nodes. A fence identifies the standby by them.
+   */
   readonly disks?: readonly string[] | undefined;
-  /** Present while a node that is `promoting` fetches the commits that it lacks. */
+  /** The progress of a `promoting` node while it fetches the commits that it lacks. */
   readonly catchUp?: CatchUpProgress | undefined;
 }
 
-/** How far a standby's node is on its way to the commit at which it is promoted. */
+/** The progress of a standby node toward the commit at which it will be promoted. */
 export interface CatchUpProgress {
   /** The commit that the node must reach. */
   readonly version: number;
-  /** If the node needs a copy of all data: the bytes that it has received. */
+  /** The number of bytes received, if the node needs a full copy of the data. */
   readonly copiedBytes?: number | undefined;
-  /** About how long that copy is, if its source tells. */
+  /** The approximate size of the full copy, if the source reports it. */
   readonly totalBytes?: number | undefined;
 }
 

@@ -4,49 +4,72 @@ import type { ScramVerifier } from "./scram.ts";
 
 export type Access = "read" | "write" | "admin";
 
-/** One right. An absent member means all. */
+/** One permission of a role. Omit `database`, `collection` or `operations` to cover all of them. */
 export interface Grant {
   /**
-   * `admin` includes all others. `write` does not include `read`. `ruled` reads and writes the documents that the rules of
-   * their collection allow.
+   * The kind of access. `admin` includes all the others, but `write` does not include `read`.
+   * `ruled` allows reading and writing the documents that their collection's rules permit.
    */
   readonly access: Access | "ruled";
+  /** The database that the grant applies to. Default: all databases. */
   readonly database?: string | undefined;
-  /** A grant with a collection does not cover the keys of its database. */
+  /**
+   * The collection that the grant applies to. A grant with a collection does not cover the keys of
+   * its database. Default: all collections.
+   */
   readonly collection?: string | undefined;
-  /** Names of requests, such as `insert`. They narrow the access, and never widen it. */
+  /**
+   * Restricts the grant to these request types, such as `insert`. The list never allows more than
+   * `access` does.
+   */
   readonly operations?: readonly string[] | undefined;
 }
 
+/** A user account. */
 export interface UserDescription {
+  /** The name that the user logs in with. */
   readonly name: string;
-  /** Each is held everywhere, as `write`, or in one database, as `write@shop`. */
+  /**
+   * The user's roles. A role applies to all databases, like `write`, or to one, like `write@shop`.
+   */
   readonly roles: readonly string[];
+  /** The resource limits that are set for the user. */
   readonly limits: CallerLimits;
-  /** A user without a password logs in by certificate. */
+  /** Whether the user has a password. A user without one logs in with a certificate. */
   readonly hasPassword: boolean;
+  /** Whether the user is barred from logging in. */
   readonly isDisabled: boolean;
+  /** When the user was created, in milliseconds since 1970. */
   readonly createdAtMs: number;
-  /** The tenant to which it is bound, if any. */
+  /** The tenant that the user belongs to, if any. */
   readonly tenant?: string | undefined;
 }
 
+/** A role, which is a named set of permissions. */
 export interface RoleDescription {
+  /** The name of the role. */
   readonly name: string;
+  /** The permissions that the role gives. */
   readonly grants: readonly Grant[];
+  /** Whether the role is predefined. */
   readonly isBuiltIn: boolean;
 }
 
+/** An API key, without its secret. */
 export interface ApiKeyDescription {
+  /** The name that the key was created with. */
   readonly name: string;
   /** The part of the key between `kvs_` and the secret. */
   readonly id: string;
+  /** The key's roles, such as `write` or `write@shop`. */
   readonly roles: readonly string[];
+  /** The resource limits that are set for the key. */
   readonly limits: CallerLimits;
+  /** When the key was created, in milliseconds since 1970. */
   readonly createdAtMs: number;
-  /** Absent if it never expires. */
+  /** When the key expires, in milliseconds since 1970. Absent if it never expires. */
   readonly expiresAtMs?: number | undefined;
-  /** The tenant to which it is bound, if any. */
+  /** The tenant that the key belongs to, if any. */
   readonly tenant?: string | undefined;
 }
 

@@ -2,17 +2,17 @@ import { KvsError } from "@kvs/env";
 import { protocolError } from "../base/protocol-error.ts";
 
 /**
- * What one user, API key or address may use of each node. Every value is an integer of at least 0. An absent one means
- * the server's default, and 0 means no limit.
+ * Limits the resources that one user, API key or address may use on each node. Each value is a
+ * non-negative integer. An omitted value means the server's default, and 0 means no limit.
  */
 export interface CallerLimits {
-  /** Requests in a second, over all of its connections. */
+  /** The maximum number of requests per second, across all of the caller's connections. */
   readonly requestsPerSecond?: number;
-  /** Bytes of requests and answers together in a second. */
+  /** The maximum number of bytes per second, for requests and responses combined. */
   readonly bytesPerSecond?: number;
-  /** Connections that are open at once. */
+  /** The maximum number of open connections. */
   readonly connections?: number;
-  /** Memory that one query may take. A larger sort goes on in a temporary file. */
+  /** The memory that one query may use. A larger sort spills to a temporary file. */
   readonly queryMemoryBytes?: number;
 }
 

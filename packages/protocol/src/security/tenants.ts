@@ -7,55 +7,79 @@ import { checkVerifier } from "./account-change.ts";
 import { QUERY_MEMORY_BYTES_MIN } from "./caller-limits.ts";
 import type { ScramVerifier } from "./scram.ts";
 
-/** What all accounts of a tenant may use together. Each is an integer, and 0 is no limit. */
+/**
+ * Limits the resources that all accounts of a tenant may use together. Each value is an integer,
+ * and 0 means no limit.
+ */
 export interface TenantQuotas {
-  /** Keys, documents and indexes, before compression. It is soft: writes are refused once the size is measured to be at it. */
+  /**
+   * The maximum size of keys, documents and indexes, before compression. This is a soft limit:
+   * writes are refused once a measurement shows that it has been reached.
+   */
   readonly storageBytes?: number | undefined;
-  /** On each node. */
+  /** The maximum number of requests per second on each node. */
   readonly requestsPerSecond?: number | undefined;
-  /** Bytes of requests and answers together, on each node. */
+  /** The maximum number of bytes per second on each node, for requests and responses combined. */
   readonly bytesPerSecond?: number | undefined;
-  /** On each node. */
+  /** The maximum number of open connections on each node. */
   readonly connections?: number | undefined;
-  /** Of its queries together on each node, at least 1 MiB. A sort that needs more goes on in a temporary file. */
+  /**
+   * The memory that the tenant's queries may use together on each node, at least 1 MiB. A sort that
+   * needs more spills to a temporary file.
+   */
   readonly queryMemoryBytes?: number | undefined;
 }
 
 /**
- * | state | the tenant's accounts | other accounts with rights in its database |
+ * The state of a tenant, which decides who may use its database.
+ *
+ * | state | the tenant's accounts | other accounts with permissions in its database |
  * |---|---|---|
  * | `active` | read and write | read and write |
  * | `readOnly` | read | read |
  * | `suspended` | get `TENANT_SUSPENDED` | read and write |
  * | `moved` | get `TENANT_MOVED`, with the address | read, and may drop the database |
- * | `dropping` | are gone | read |
+ * | `dropping` | have been removed | read |
  */
 export type TenantState = "active" | "readOnly" | "suspended" | "moved" | "dropping";
 
-/** What a tenant has used of all nodes since it was created. No figure ever falls, so a bill is a difference. */
+/**
+ * A tenant's usage on all nodes since it was created. The counters never decrease, so bill the
+ * difference between two readings.
+ */
 export interface TenantUsage {
-  /** As the quota of requests counts them: a step of a cursor is one, and so is a batch. */
+  /**
+   * The number of requests, counted as for the request quota. Each fetch from a cursor counts as
+   * one request, and so does a batch.
+   */
   readonly requests: number;
-  /** Bytes of requests, and of their answers. */
+  /** The total size of the requests. */
   readonly bytesIn: number;
+  /** The total size of the responses. */
   readonly bytesOut: number;
-  /** Each stored byte adds 1 in an hour. */
+  /** The storage used over time. One byte stored for one hour adds 1. */
   readonly storageByteHours: number;
 }
 
+/** A tenant with its state, quotas and usage. */
 export interface TenantDescription {
-  /** Also that of its database, and of its first user. */
+  /** The name of the tenant, which is also the name of its database and of its first user. */
   readonly name: string;
-  /** Differs from that of an earlier tenant of this name. */
+  /** An id that distinguishes this tenant from earlier tenants with the same name. */
   readonly id: string;
+  /** The current state of the tenant. */
   readonly state: TenantState;
-  /** In the state `moved`: the address of the cluster that has it. */
+  /** The address of the cluster that now has the tenant, if the state is `moved`. */
   readonly movedTo?: string | undefined;
-  /** Those that are set. */
+  /** The quotas that are set. */
   readonly quotas: TenantQuotas;
+  /** When the tenant was created, in milliseconds since 1970. */
   readonly createdAtMs: number;
-  /** As last measured. That of a large collection is estimated from a sample. */
+  /**
+   * The storage used when last measured. The size of a large collection is estimated by sampling.
+   */
   readonly storageBytes: number;
+  /** The tenant's usage since it was created. */
   readonly usage: TenantUsage;
 }
 

@@ -20,23 +20,25 @@ export type MemberRole = (typeof MEMBER_ROLES)[number];
 export interface ClusterStatus extends SiteState {
   /** The unique id of the cluster; 0 for a server without one. */
   readonly clusterId: number;
-  /** The node that was asked. */
+  /** The name of the node that responded. */
   readonly nodeName: string;
-  /** Its member id. Older servers omit it. */
+  /** The member id of this node. Older servers omit it. */
   readonly nodeId?: number;
+  /** The current role of this node. */
   readonly role: NodeRole;
+  /** The current Raft term of this node. */
   readonly term: number;
-  /** The leader as this node knows it; `undefined` if it knows none. */
+  /** The name of the leader, or `undefined` if this node knows of no leader. */
   readonly leaderName: string | undefined;
-  /** The newest entry of the log that it knows to be on a majority. */
+  /** The index of the newest log entry that this node knows to be stored on a majority. */
   readonly commitIndex: number;
-  /** The newest entry that it has applied. */
+  /** The index of the newest log entry that this node has applied. */
   readonly appliedIndex: number;
   /** The id that the next node will get. This node knows no member with that id or a higher one. 0 if unknown. */
   readonly nextId: number;
-  /** Every member, in the order of their names. */
+  /** All members, sorted by name. */
   readonly members: readonly ClusterMember[];
-  /** The read replicas that serve reads, in the order of their names. Absent if there is none. */
+  /** The read replicas that are serving reads, sorted by name. Absent if there are none. */
   readonly replicas?: readonly ReadReplicaStatus[];
   /** The region in which the leader should be: the one that most members prefer. Absent if none has a preference. */
   readonly preferredRegion?: string;
@@ -44,68 +46,90 @@ export interface ClusterStatus extends SiteState {
   readonly survival?: Survival;
   /** The delays that this node observes. Absent on older servers, read replicas and standby nodes. */
   readonly timing?: NodeTiming;
-  /** True while this node does not want leadership for its region, because it shuts down or its disk is full. */
+  /**
+   * Whether this node declines to lead for its region, because it is shutting down or its disk is
+   * full.
+   */
   readonly declinesLeadership?: boolean;
   /** How the cluster was founded, or is being founded. Absent on nodes that joined later. */
   readonly founding?: FoundingRecord;
-  /** Host and port of this node's gateways, by their protocol. Only `GET /cluster` has it. */
+  /**
+   * The host and port of each of this node's gateways, by protocol. Only `GET /cluster` returns
+   * this field.
+   */
   readonly gateways?: Readonly<Record<string, string>>;
-  /** Whether change streams read from this follower. Only `GET /cluster` has it. */
+  /** Whether change streams read from this follower. Only `GET /cluster` returns this field. */
   readonly isWatched?: boolean;
 }
 
+/** The delays that a node observes, and the election timeout that results from them. */
 export type NodeTiming = {
   /** The effective election timeout. It grows from `cluster.election_timeout` with observed delays, and shrinks again. */
   readonly electionTimeoutMs: number;
-  /** How long the latest syncs of the log took, or the one under way if that is longer. */
+  /** The duration of the latest log syncs, or of the sync in progress if that is longer. */
   readonly syncMs: number;
-  /** Whether the syncs keep taking 100 ms or more. */
+  /** Whether syncs consistently take 100 ms or more. */
   readonly isDiskSlow: boolean;
 };
 
-/** By these a client tells a primary from its standby, and from a primary that a promotion has replaced. */
+/**
+ * The fields by which a client distinguishes a primary from its standby, and from a former primary
+ * that a promotion has replaced.
+ */
 export interface SiteState {
-  /** True on the nodes of a standby, and of a primary that is fenced. */
+  /** Whether the node belongs to a standby or to a fenced primary. */
   readonly isStandby?: boolean | undefined;
-  /** The version at which the node's timeline began. Each promotion gives a greater one. Absent if the node has no timelines. */
+  /**
+   * The version at which the node's timeline began. Each promotion increases it. Absent if the node
+   * has no timelines.
+   */
   readonly timelineStart?: number | undefined;
 }
 
-/** A node that copies the cluster's data and serves reads. It is no member: it never votes, and no write waits for it. */
+/**
+ * A node that copies the cluster's data and serves reads. It is not a member, so it never votes and
+ * no write waits for it.
+ */
 export interface ReadReplicaStatus extends Pick<NodeLocation, "region" | "zone"> {
   readonly name: string;
-  /** Host and port. */
+  /** The replica's host and port. */
   readonly address: string;
-  /** The name of the member or replica from which it takes the commits. */
+  /** The name of the member or replica from which this replica receives commits. */
   readonly source: string;
-  /** How far its data are behind, in milliseconds. Known to the leader and to the replica itself. */
+  /** How far the replica's data is behind. Only the leader and the replica itself report it. */
   readonly lagMs?: number;
-  /** Host and port of its gateways, by their protocol. */
+  /** The host and port of each of the replica's gateways, by protocol. */
   readonly gateways?: Readonly<Record<string, string>>;
 }
 
-/** What a cluster can lose at once. */
+/** A failure domain: a part of a cluster that can fail as a whole. */
 export type LossUnit = (typeof LOSS_UNITS)[number];
 
-/** The losses after which a majority of the voters would still answer. */
+/** The failures after which a majority of the voters would still respond. */
 export type Survival = {
-  /** The largest unit of which the cluster can lose any one. */
+  /** The largest kind of failure domain of which the cluster can lose any one. */
   readonly largest: LossUnit;
-  /** The same if all members were up, and the voters were chosen best. */
+  /** The value that `largest` would have with all members up and the best choice of voters. */
   readonly possible: LossUnit;
   /** How many more nodes can fail, whichever they are. */
   readonly nodes: number;
-  /** The zones of which one can fail, each as `zone` or `region/zone`. */
+  /** The zones of which any one can fail, each as `zone` or `region/zone`. */
   readonly zones: readonly string[];
-  /** The regions of which one can fail. */
+  /** The regions of which any one can fail. */
   readonly regions: readonly string[];
 };
 
-/** What a founder knows of the others: the cluster begins once all of them are known to hold no data. */
+/**
+ * What a founding node knows about the other founders. The cluster starts once all of them are
+ * known to hold no data.
+ */
 export type FoundingRecord = {
-  /** Identifies the node's data directory: an empty disk in its place gets another one. */
+  /** The id of the node's data directory. An empty replacement disk gets a different id. */
   readonly diskId: string;
-  /** The founders it knows of, itself among them. Once `isDone`, those with which the cluster began. */
+  /**
+   * The founders that this node knows of, including itself. Once `isDone` is true, these are the
+   * founders with which the cluster started.
+   */
   readonly founders: readonly Founder[];
   /** Whether the cluster has begun, as far as this node knows. The record never changes after that. */
   readonly isDone: boolean;
@@ -125,21 +149,33 @@ export interface NodeLocation {
   readonly preferredRegion?: string;
 }
 
+/** A member of a cluster. */
 export interface ClusterMember extends NodeLocation {
-  /** The node's number, which no other node of the cluster ever had or will have. */
+  /** The node's id, which the cluster never reuses. */
   readonly id: number;
+  /** The name of the node. */
   readonly name: string;
-  /** Host and port, for clients and for the other nodes. */
+  /** The host and port that clients and other nodes connect to. */
   readonly address: string;
+  /** The member's configured role. */
   readonly role: MemberRole;
+  /** Whether this member is the leader. */
   readonly isLeader: boolean;
-  /** Whether it has ever held log entries. If so, it cannot return under its id with an empty disk. */
+  /**
+   * Whether the member has ever held log entries. If so, it cannot rejoin under its id with an
+   * empty disk.
+   */
   readonly hasJoined: boolean;
-  /** The newest entry that it is known to hold. Known to the leader only. */
+  /**
+   * The index of the newest log entry that the member is known to hold. Only the leader reports it.
+   */
   readonly matchIndex: number | undefined;
-  /** Whether it answers. Known to the leader only. */
+  /** Whether the member is responding. Only the leader reports it. */
   readonly isActive: boolean | undefined;
-  /** Set while `isActive` is only assumed: a leader gives each member two election timeouts for its first answer. */
+  /**
+   * Set while `isActive` is only assumed. A leader gives each member two election timeouts for its
+   * first response.
+   */
   readonly isPresumed?: boolean;
 }
 

@@ -132,13 +132,19 @@ export interface JobSelection<State> {
 
 /** A job, as `queue.jobs` lists it. */
 export interface JobDescription<Data = DocumentValue> {
+  /** The key that identifies the job in its queue. */
   readonly key: string;
+  /** The data that was passed to `add`. */
   readonly data: Data;
   /** The number of attempts that have started. */
   readonly attempt: number;
+  /** When the job was added. */
   readonly addedAt: Date;
+  /** When a ready or delayed job is due to run. */
   readonly runAt?: Date;
+  /** When the current attempt of a running job started. */
   readonly startedAt?: Date;
+  /** When the job entered the state `failed`. */
   readonly failedAt?: Date;
   /** The error of the last failed attempt. */
   readonly error?: string;
