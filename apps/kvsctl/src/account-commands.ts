@@ -44,14 +44,14 @@ function addUserCommands(user: Command, add: Add): void {
   withPassword(
     add(
       user,
-      "password [name]",
+      "set-password [name]",
       "set a user's password; without a name, your own",
       (all) => all.setPassword,
     ),
   );
   add(user, "grant <name> <roles...>", "add roles, such as read or write@shop", (all) => all.grant);
   add(user, "revoke <name> <roles...>", "take roles away", (all) => all.revoke);
-  withLimits(add(user, "limit <name>", "replace a user's limits", (all) => all.limitUser));
+  withLimits(add(user, "set-limits <name>", "replace a user's limits", (all) => all.limitUser));
   add(
     user,
     "disable <name>",
@@ -59,7 +59,7 @@ function addUserCommands(user: Command, add: Add): void {
     (all) => all.disable,
   );
   add(user, "enable <name>", "let a disabled user log in again", (all) => all.enable);
-  add(user, "remove <name>", "remove a user", (all) => all.removeUser);
+  add(user, "delete <name>", "remove a user", (all) => all.removeUser);
 }
 
 function addRoleCommands(role: Command, add: Add): void {
@@ -70,7 +70,7 @@ function addRoleCommands(role: Command, add: Add): void {
     "define a role; a grant is ACCESS[@DATABASE[/COLLECTION]][:OPERATION,…], * is any database",
     (all) => all.setRole,
   );
-  add(role, "remove <name>", "remove a role that nobody holds", (all) => all.removeRole);
+  add(role, "delete <name>", "remove a role that nobody holds", (all) => all.removeRole);
 }
 
 function addKeyCommands(key: Command, add: Add): void {
@@ -85,14 +85,9 @@ function addKeyCommands(key: Command, add: Add): void {
     duration,
   );
   withRights(
-    add(
-      key,
-      "change <name>",
-      "add roles, take roles away, or replace limits",
-      (all) => all.changeKey,
-    ),
+    add(key, "set <name>", "add roles, take roles away, or replace limits", (all) => all.changeKey),
   ).option("--without-role <role>", "a role to take away; may be repeated", gather);
-  add(key, "revoke <name>", "remove a key, and end its connections", (all) => all.revokeKey);
+  add(key, "delete <name>", "remove a key, and end its connections", (all) => all.revokeKey);
 }
 
 function withPassword(command: Command): Command {

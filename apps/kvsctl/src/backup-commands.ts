@@ -1,4 +1,5 @@
 import { type Command, type CommandOptions, Option } from "commander";
+import { findCommand } from "./aliases.ts";
 import type { TargetFlags, VerifyFlags } from "./commands/backups.ts";
 import type { RestoreFlags } from "./commands/restore.ts";
 import { withHelpArgument } from "./help.ts";
@@ -15,32 +16,42 @@ interface Shared {
   readonly defaultDataDir: string;
 }
 
-/** `kvsctl backup`, `kvsctl backups …` and `kvsctl restore`. */
-export function addBackupCommands(program: Command, shared: Shared): void {
-  const { invocationOf } = shared;
-  const backup = withHelpArgument(program.command("backup <file>"))
-    .usage("[options] <file>")
-    .description("copy all databases of a running server into a file; - is standard output")
-    .action(async (file: string, _flags, command: Command) =>
-      (await import("./commands/backup.ts")).backup(invocationOf(command), file),
-    );
-  const backups = program.command("backups").description("the continuous backups in a target");
-  addTargetCommands(backups, shared);
-  addRestoreCommand(program, shared);
+/** Words after `backup` that were probably meant as a command, and must not name a file. */
+const MISTAKEN_VERBS: ReadonlySet<string> = new Set(
+  "show info ls check delete drop remove rm prune new save start stop run now".split(" "),
+);
 
-  // Without these aliases, `backup verify` would write a file named `verify` and report success.
-  addTargetCommands(backup, shared, { hidden: true });
-  addRestoreCommand(backup, shared, { hidden: true });
+/** Adds `backup` and its subcommands, and the released `backup FILE`, `backups` and `restore`. */
+export function addBackupCommands(program: Command, shared: Shared): void {
+  const createBackup = async (file: string, _flags: object, command: Command): Promise<void> =>
+    (await import("./commands/backup.ts")).backup(shared.invocationOf(command), file);
+  const backup = withHelpArgument(program.command("backup [file]"))
+    .usage("[options] [command]")
+    .description("create, list, verify and restore backups")
+    .action((file: string | undefined, flags: object, command: Command) => {
+      if (file === undefined) return command.help({ error: true });
+      if (MISTAKEN_VERBS.has(file))
+        command.error(
+          `error: unknown command '${file}'; to write a file of that name, use ./${file}`,
+        );
+      return createBackup(file, flags, command);
+    });
+  withHelpArgument(backup.command("create <file>"))
+    .description("copy all databases of a running server into a file; - is standard output")
+    .action(createBackup);
+  addTargetCommands(backup, shared);
+  findCommand(backup, "list").alias("status");
+  addRestoreCommand(backup, shared);
+
+  const backups = program.command("backups", { hidden: true });
+  addTargetCommands(backups.description("manage continuous backups"), shared);
+  addRestoreCommand(program, shared, { hidden: true });
 }
 
 /** Adds the commands for continuous backups: `list`, `log`, `verify` and `take`. */
-function addTargetCommands(
-  parent: Command,
-  { invocationOf, keyOptions }: Shared,
-  options: CommandOptions = {},
-): void {
+function addTargetCommands(parent: Command, { invocationOf, keyOptions }: Shared): void {
   const reading = (name: string): Command =>
-    keyOptions(parent.command(name, options).requiredOption("--from <url>", FROM));
+    keyOptions(parent.command(name).requiredOption("--from <url>", FROM));
   reading("list")
     .description("print the restore window; exit code 1 if there is none, or an object is missing")
     .action(async (flags: TargetFlags, command: Command) =>
@@ -63,7 +74,7 @@ function addTargetCommands(
       (await import("./commands/backups.ts")).verify(invocationOf(command), flags),
     );
   parent
-    .command("take", options)
+    .command("take")
     .description("have the server at --url take a full backup now, and wait for it")
     .action(async (_flags, command: Command) =>
       (await import("./commands/backups.ts")).take(invocationOf(command)),

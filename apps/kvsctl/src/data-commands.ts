@@ -1,5 +1,7 @@
 /** The shell, and the commands for queries, for changes, and for collections and databases as a whole. */
 import { type Command, Option } from "commander";
+import { movedCommand } from "./aliases.ts";
+import type { DeleteFlags } from "./commands/change-documents.ts";
 import type { CollectionFlags, RetentionFlags } from "./commands/catalog.ts";
 import type { QueryFlags } from "./commands/queries.ts";
 import type { SearchFlags } from "./commands/search.ts";
@@ -12,6 +14,7 @@ import { durationIn, size } from "./quantity-arguments.ts";
 
 const load = {
   catalog: () => import("./commands/catalog.ts"),
+  changeDocuments: () => import("./commands/change-documents.ts"),
   queries: () => import("./commands/queries.ts"),
   search: () => import("./commands/search.ts"),
   shell: () => import("./shell/shell.ts"),
@@ -127,24 +130,39 @@ function problemOfUpdate(hasId: boolean, flags: UpdateFlags): string | undefined
 }
 
 export function addCatalogCommands(program: Command, invocationOf: InvocationOf): void {
-  readingAt(program.command("databases"))
-    .description("list the databases")
-    .action(async (_flags, command: Command) =>
-      (await load.catalog()).listDatabases(invocationOf(command)),
-    );
-  program
-    .command("drop-database <name>")
-    .description("delete all keys and collections of the database in --url")
-    .option("--yes", "do not ask for confirmation")
-    .action(async (name: string, flags: { yes?: boolean }, command: Command) =>
-      (await load.catalog()).dropDatabase(invocationOf(command), name, flags),
-    );
-  readingAt(program.command("collections"))
-    .description("list the collections and their options")
-    .action(async (_flags, command: Command) =>
-      (await load.catalog()).listCollections(invocationOf(command)),
-    );
-  const collection = program.command("collection").description("create, change or rename one");
+  addDatabaseCommands(program, invocationOf);
+  addCollectionCommands(program, invocationOf);
+  addChangeLogCommands(program, invocationOf);
+}
+
+function addDatabaseCommands(program: Command, invocationOf: InvocationOf): void {
+  const database = program.command("database").description("list and delete databases");
+  for (const list of movedCommand(database, "list", "databases")) {
+    readingAt(list)
+      .description("list the databases")
+      .action(async (_flags, command: Command) =>
+        (await load.catalog()).listDatabases(invocationOf(command)),
+      );
+  }
+  for (const drop of movedCommand(database, "delete <name>", "drop-database <name>")) {
+    drop
+      .description("delete all keys and collections of a database, which --url must also name")
+      .option("--yes", "do not ask for confirmation")
+      .action(async (name: string, flags: { yes?: boolean }, command: Command) =>
+        (await load.catalog()).dropDatabase(invocationOf(command), name, flags),
+      );
+  }
+}
+
+function addCollectionCommands(program: Command, invocationOf: InvocationOf): void {
+  const collection = program.command("collection").description("manage collections");
+  for (const list of movedCommand(collection, "list", "collections")) {
+    readingAt(list)
+      .description("list the collections and their options")
+      .action(async (_flags, command: Command) =>
+        (await load.catalog()).listCollections(invocationOf(command)),
+      );
+  }
   limitOptions(validatorOptions(collection.command("create <name>")))
     .description("create an empty collection with options; a write creates any other")
     .option("--collation <collation>", COLLATION)
@@ -155,7 +173,7 @@ export function addCatalogCommands(program: Command, invocationOf: InvocationOf)
     .action(async (name: string, flags: CollectionFlags, command: Command) =>
       (await load.catalog()).createCollection(invocationOf(command), name, flags),
     );
-  limitOptions(validatorOptions(collection.command("change <name>")))
+  limitOptions(validatorOptions(collection.command("set <name>")))
     .description(
       "change the limits, the retention, or the validator, which checks later writes only",
     )
@@ -169,8 +187,27 @@ export function addCatalogCommands(program: Command, invocationOf: InvocationOf)
     .action(async (name: string, to: string, flags: { dropTarget?: boolean }, command: Command) =>
       (await load.catalog()).renameCollection(invocationOf(command), name, to, flags),
     );
+  for (const empty of movedCommand(collection, "empty <name>", "empty <collection>")) {
+    empty
+      .description("delete all documents of a collection, but keep the collection")
+      .option("--yes", "do not ask for confirmation")
+      .action(async (name: string, flags: DeleteFlags, command: Command) =>
+        (await load.changeDocuments()).empty(invocationOf(command), name, flags),
+      );
+  }
+  for (const drop of movedCommand(collection, "delete <name>", "drop <collection>")) {
+    drop
+      .description("delete a collection and all its documents")
+      .option("--yes", "do not ask for confirmation")
+      .action(async (name: string, flags: DeleteFlags, command: Command) =>
+        (await load.changeDocuments()).drop(invocationOf(command), name, flags),
+      );
+  }
+}
+
+function addChangeLogCommands(program: Command, invocationOf: InvocationOf): void {
   const log = program.command("change-log").description("the log that watch reads");
-  reading(log.command("status"))
+  reading(log.command("show"))
     .description("print its settings and its size")
     .action(async (_flags, command: Command) =>
       (await load.catalog()).showChangeLog(invocationOf(command)),

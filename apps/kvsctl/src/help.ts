@@ -9,21 +9,19 @@ const COMMON_COMMANDS: Readonly<Record<string, readonly (readonly [string, strin
     ["find, count, aggregate", "query documents"],
     ["insert, update, delete", "write documents"],
     ["import, export", "read and write JSON, GeoJSON and CSV files"],
-    ["databases, collections", "list databases or collections"],
+    ["database, collection", "list and manage databases and collections"],
     ["index, schema, rules", "manage a collection's indexes, schema and rules"],
   ],
   Servers: [
     ["demo", "run a temporary cluster until Ctrl-C"],
     ["cluster", "show the status; add, remove and repair nodes"],
-    ["stats, operations, top", "show sizes, running requests and load"],
+    ["stats, operation, top", "show sizes, running requests and load"],
     ["setup", "create the first administrator"],
     ["user, role, api-key", "manage accounts and permissions"],
-    ["certificates", "create and revoke TLS certificates"],
+    ["certificate", "create and revoke TLS certificates"],
   ],
   Backups: [
-    ["backup", "copy all databases of a running server into a file"],
-    ["backups", "list, verify and take continuous backups"],
-    ["restore", "restore a data directory or one collection"],
+    ["backup", "create, list, verify and restore backups"],
     ["check", "verify the data directory of a stopped server"],
   ],
 };
@@ -40,8 +38,8 @@ Examples:
   kvsctl find people '{"filter":{"age":{"$gt":30}}}'
   kvsctl user create ada --role admin
   kvsctl cluster status --url kvs://db.example.org:5000
-  kvsctl backup monday.copy
-  kvsctl restore monday.copy --data-dir restored
+  kvsctl backup create monday.copy
+  kvsctl backup restore monday.copy --data-dir restored
 
 Run "kvsctl <command> --help" for a command's arguments and options.
 Run "kvsctl --help-all" for all commands and global options.`;

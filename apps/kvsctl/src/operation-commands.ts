@@ -1,5 +1,6 @@
 import { durationMsOf } from "@kvs/env";
 import { type Command, InvalidArgumentError } from "commander";
+import { findCommand, movedCommand } from "./aliases.ts";
 import type { DiagnoseFlags } from "./commands/diagnose.ts";
 import type * as Commands from "./commands/operations.ts";
 import { withHelpArgument } from "./help.ts";
@@ -7,48 +8,38 @@ import type { Invocation } from "./invocation.ts";
 
 const load = (): Promise<typeof Commands> => import("./commands/operations.ts");
 
-/** `kvsctl operations`, `connections`, `top` and `slow-queries`. Each is about the node that the URL names, and `diagnose` about all. */
+/** Adds `operation`, `connection`, `top` and `slow-query` for the URL's node, and `diagnose` for all. */
 export function addOperationCommands(
   program: Command,
   invocationOf: (command: Command) => Invocation,
   count: (text: string) => number,
 ): void {
-  const operations = program
-    .command("operations")
-    .description(
-      "the running requests, open cursors and transactions of a node, and who waits for whom",
-    )
-    .action(async (_flags, command: Command) =>
-      (await load()).listOperations(invocationOf(command)),
-    );
-  operations
-    .command("kill")
-    .description("stop an operation; a write that is being committed goes on")
-    .argument("<id>", "as operations prints it", count)
-    .action(async (id: number, _flags, command: Command) =>
-      (await load()).killOperation(invocationOf(command), id),
-    );
-  program
-    .command("connections")
-    .description("the connections to a node")
-    .action(async (_flags, command: Command) =>
-      (await load()).listConnections(invocationOf(command)),
-    );
+  addListAndKill(program, invocationOf, count);
+  const connection = program.command("connection").description("list a node's connections");
+  for (const list of movedCommand(connection, "list", "connections")) {
+    list
+      .description("list the open connections to a node")
+      .action(async (_flags, command: Command) =>
+        (await load()).listConnections(invocationOf(command)),
+      );
+  }
   program
     .command("top")
-    .description("the time and count of a node's requests, by collection")
+    .description("show the duration and number of a node's requests, by collection")
     .action(async (_flags, command: Command) => (await load()).showTop(invocationOf(command)));
-  program
-    .command("slow-queries")
-    .description("a node's slow queries by shape, with the index that would help")
-    .option(
-      "--threshold <time>",
-      "first set the time from which a query is slow, until the node restarts, such as 20ms; off: none is",
-      threshold,
-    )
-    .action(async (flags: { threshold?: number | "off" }, command: Command) =>
-      (await load()).listSlowQueries(invocationOf(command), flags.threshold),
-    );
+  const slowQuery = program.command("slow-query").description("list a node's slow queries");
+  for (const list of movedCommand(slowQuery, "list", "slow-queries")) {
+    list
+      .description("list a node's slow queries by shape, and suggest indexes for them")
+      .option(
+        "--threshold <time>",
+        "first set the slow query threshold until the node restarts, such as 20ms, or off",
+        threshold,
+      )
+      .action(async (flags: { threshold?: number | "off" }, command: Command) =>
+        (await load()).listSlowQueries(invocationOf(command), flags.threshold),
+      );
+  }
   withHelpArgument(program.command("diagnose [file]"))
     .description("write an archive about all nodes for a bug report, without data or secrets")
     .option("--data-dir <folder>", "describe this folder, and ask no server")
@@ -57,6 +48,30 @@ export function addOperationCommands(
       const { diagnose } = await import("./commands/diagnose.ts");
       await diagnose(invocationOf(command), file, flags, program.version());
     });
+}
+
+function addListAndKill(
+  program: Command,
+  invocationOf: (command: Command) => Invocation,
+  count: (text: string) => number,
+): void {
+  const operation = program.command("operation").description("list and stop a node's operations");
+  for (const list of movedCommand(operation, "list", "operations")) {
+    list
+      .description("list a node's running requests, cursors and transactions, and what blocks them")
+      .action(async (_flags, command: Command) =>
+        (await load()).listOperations(invocationOf(command)),
+      );
+  }
+  for (const parent of [operation, findCommand(program, "operations")]) {
+    parent
+      .command("kill")
+      .description("stop an operation; a write that is already being committed completes")
+      .argument("<id>", "the id that `operation list` prints", count)
+      .action(async (id: number, _flags, command: Command) =>
+        (await load()).killOperation(invocationOf(command), id),
+      );
+  }
 }
 
 function threshold(text: string): number | "off" {

@@ -1,5 +1,6 @@
 import { Argument, Command, InvalidArgumentError, Option } from "commander";
 import { addAccountCommands } from "./account-commands.ts";
+import { addAliases } from "./aliases.ts";
 import { addTenantCommands } from "./tenant-commands.ts";
 import { addAuditCommands } from "./audit-commands.ts";
 import { addBackupCommands } from "./backup-commands.ts";
@@ -26,6 +27,7 @@ import {
 } from "./data-commands.ts";
 import type { DemoOptions } from "./demo/demo-cluster.ts";
 import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "@kvs/transfer";
+import { addExamples } from "./examples.ts";
 import { addHelp, visibleSubcommands, withHelpArgument } from "./help.ts";
 import { type GlobalOptions, type Invocation, newInvocation } from "./invocation.ts";
 import { addLoginCommands, addLoginOptions, credentialsOf } from "./login-commands.ts";
@@ -75,8 +77,8 @@ export function createProgram(version: string): Command {
     .version(version)
     .showHelpAfterError("(--help lists what there is)")
     .showSuggestionAfterError()
-    .configureOutput({ outputError: (text, write) => write(explainUsage(text)) })
-    .configureHelp({ subcommandTerm })
+    .configureOutput({ outputError: (text, write) => write(explainUsage(text, true)) })
+    .configureHelp({ subcommandTerm, commandUsage })
     .enablePositionalOptions()
     .exitOverride();
   program.commandsGroup("Data:");
@@ -87,7 +89,6 @@ export function createProgram(version: string): Command {
   addSearchCommand(program, invocationOf);
   addUpdateCommand(program, invocationOf);
   addChangeCommands(program);
-  addDropCommand(program);
   addFileCommands(program);
   addIndexCommands(program);
   addSchemaCommands(program);
@@ -122,12 +123,15 @@ export function createProgram(version: string): Command {
     const words = [...parentsOf(command).map((each) => each.name()), subcommandTerm(command)];
     if (below !== "") words.push(`<${below}>`);
     command.showHelpAfterError(`(usage: ${words.join(" ")}; --help has more)`);
+    command.configureOutput({ outputError: (text, write) => write(explainUsage(text, false)) });
   }
+  addAliases(program);
+  addExamples(program);
   addHelp(program);
   return program;
 }
 
-/** What other programs call commands that there are. */
+/** Maps the names that other programs use to the top-level commands of kvsctl. */
 const OTHER_WORDS: Readonly<Record<string, string>> = {
   set: "put",
   rm: "del or delete",
@@ -136,22 +140,22 @@ const OTHER_WORDS: Readonly<Record<string, string>> = {
   list: "scan or find",
   query: "find",
   select: "find",
-  dbs: "databases",
-  tables: "collections",
+  dbs: "database list",
+  tables: "collection list",
   rename: "collection rename",
   tail: "watch",
-  dump: "export or backup",
+  dump: "export or backup create",
   load: "import",
   ping: "stats",
   status: "cluster status",
 };
 
 /** What commander says of a wrong command line, as kvsctl says it. */
-function explainUsage(text: string): string {
+function explainUsage(text: string, isTopLevel: boolean): string {
   const [, word = ""] = /unknown command '([^']*)'/.exec(text) ?? [];
   const meant = Object.hasOwn(OTHER_WORDS, word) ? OTHER_WORDS[word] : undefined;
   const message = text.replace(/^error:/, "kvsctl:");
-  if (meant === undefined) return message;
+  if (meant === undefined || !isTopLevel) return message;
   return `${message.split("\n", 1)[0]}\n(Did you mean ${meant}?)\n`;
 }
 
@@ -160,8 +164,15 @@ function parentsOf({ parent }: Command): Command[] {
   return parent === null ? [] : [...parentsOf(parent), parent];
 }
 
-/** How help names a command: every one has options, so that these are no news. */
+/** Returns the usage line of a command's help. Commander's own would show hidden aliases. */
+function commandUsage(command: Command): string {
+  const names = [...parentsOf(command), command].map((each) => each.name());
+  return [...names, command.usage()].join(" ");
+}
+
+/** Returns a command's name and arguments. It omits `[options]`, which every command has. */
 function subcommandTerm(command: Command): string {
+  if (visibleSubcommands(command).length > 0) return command.name();
   const words = command.registeredArguments.map((argument) => {
     const name = `${argument.name()}${argument.variadic ? "…" : ""}`;
     return argument.required ? `<${name}>` : `[${name}]`;
@@ -276,23 +287,6 @@ function addChangeCommands(program: Command): void {
     .action(async (collection: string, ids: string[], flags: DeleteFlags, command: Command) =>
       (await load.changeDocuments()).deleteDocuments(invocationOf(command), collection, ids, flags),
     );
-  program
-    .command("empty <collection>")
-    .description("delete all documents of a collection")
-    .option("--yes", "do not ask for confirmation")
-    .action(async (collection: string, flags: DeleteFlags, command: Command) =>
-      (await load.changeDocuments()).empty(invocationOf(command), collection, flags),
-    );
-}
-
-function addDropCommand(program: Command): void {
-  program
-    .command("drop <collection>")
-    .description("delete all documents of a collection, and the collection")
-    .option("--yes", "do not ask for confirmation")
-    .action(async (collection: string, flags: DeleteFlags, command: Command) =>
-      (await load.changeDocuments()).drop(invocationOf(command), collection, flags),
-    );
 }
 
 function addFileCommands(program: Command): void {
@@ -394,7 +388,7 @@ function addIndexCommands(program: Command): void {
       (await load.indexes()).listIndexes(invocationOf(command), collection),
     );
   index
-    .command("change <collection> <name>")
+    .command("set <collection> <name>")
     .description("hide an index from queries, show it again, or change its expiry")
     .addOption(new Option("--hide", "keep it up to date, but do not use it").conflicts("unhide"))
     .option("--unhide", "use it again")
@@ -407,7 +401,7 @@ function addIndexCommands(program: Command): void {
       (await load.indexes()).changeIndex(invocationOf(command), collection, name, flags),
     );
   index
-    .command("drop <collection> <name>")
+    .command("delete <collection> <name>")
     .description("remove an index; exit code 1 if there is none")
     .action(async (collection: string, name: string, _flags, command: Command) =>
       (await load.indexes()).dropIndex(invocationOf(command), collection, name),
@@ -430,7 +424,7 @@ function addSchemaCommands(program: Command): void {
     .action(async (collection: string, given: string, flags: SchemaFlags, command: Command) =>
       (await load.schema()).setSchema(invocationOf(command), collection, given, flags),
     );
-  readingAt(schema.command("get <collection>"))
+  readingAt(schema.command("show <collection>"))
     .description("print the schema; exit code 1 if there is none")
     .action(async (collection: string, _flags, command: Command) =>
       (await load.schema()).getSchema(invocationOf(command), collection),
@@ -441,7 +435,7 @@ function addSchemaCommands(program: Command): void {
       (await load.schema()).checkSchema(invocationOf(command), collection, given),
     );
   schema
-    .command("drop <collection>")
+    .command("delete <collection>")
     .description("remove the schema; exit code 1 if there is none")
     .action(async (collection: string, _flags, command: Command) =>
       (await load.schema()).dropSchema(invocationOf(command), collection),
@@ -449,7 +443,7 @@ function addSchemaCommands(program: Command): void {
 }
 
 function addMigrationCommands(program: Command): void {
-  const migrations = program.command("migrations").description("the migrations of a database");
+  const migrations = program.command("migration").description("the migrations of a database");
   reading(migrations.command("status", { isDefault: true }))
     .description("show their state; exit code 1 after a failure")
     .action(async (_flags, command: Command) =>
@@ -480,7 +474,7 @@ function addClusterCommands(program: Command): void {
       (await load.cluster()).transfer(invocationOf(command), node),
     );
   cluster
-    .command("members")
+    .command("list")
     .description("list the members: number, name, address, role")
     .action(async (_flags, command: Command) =>
       (await load.cluster()).members(invocationOf(command)),
@@ -571,7 +565,7 @@ function addOfflineCommands(program: Command): void {
 
 function addTransactionCommands(program: Command): void {
   const txn = program.command("txn").description("prepared transactions");
-  reading(txn.command("in-doubt"))
+  reading(txn.command("list"))
     .description("list the transactions that wait for their coordinator's decision")
     .action(async (_flags, command: Command) =>
       (await load.inDoubt()).listInDoubt(invocationOf(command)),
@@ -621,9 +615,9 @@ function addCopyCommand(program: Command): void {
 }
 
 function addKeysCommands(program: Command): void {
-  const keys = program.command("keys").description("keys of encrypted data");
+  const keys = program.command("encryption-key").description("keys of encrypted data");
   keys
-    .command("new")
+    .command("create")
     .description("print a line with a fresh master key")
     .option("--name <name>", "the key's name; default: a random one")
     .action(async (flags: { name?: string }, command: Command) =>

@@ -5,7 +5,7 @@ import { reading, writing } from "./options.ts";
 
 const load = (): Promise<typeof Commands> => import("./commands/rules.ts");
 
-/** `kvsctl rules show`, `set`, `drop` and `explain`. */
+/** `kvsctl rules show`, `set`, `delete` and `explain`. */
 export function addRulesCommands(
   program: Command,
   invocationOf: (command: Command) => Invocation,
@@ -23,7 +23,7 @@ export function addRulesCommands(
     .action(async (name: string, given: string, _flags: object, command: Command) =>
       (await load()).setRules(invocationOf(command), name, given),
     );
-  writing(rules.command("drop <collection>"))
+  writing(rules.command("delete <collection>"))
     .description("remove the rules, which closes the collection to ruled callers")
     .action(async (name: string, _flags: object, command: Command) =>
       (await load()).dropRules(invocationOf(command), name),

@@ -47,12 +47,12 @@ export function addTenantCommands(
   add("resume <name>", "make a tenant active again", (all) => all.resume);
   withPassword(
     add(
-      "password <name>",
+      "set-password <name>",
       "replace a tenant's password, and print the new one",
       (all) => all.password,
     ),
   );
-  add("drop <name>", "remove a tenant with its accounts and data", (all) => all.drop).option(
+  add("delete <name>", "remove a tenant with its accounts and data", (all) => all.drop).option(
     "--yes",
     "do not ask",
   );

@@ -1,4 +1,4 @@
-/** The command `certificates`, and the options with which other commands reach a server over TLS. */
+/** The command `certificate`, and the options with which other commands reach a server over TLS. */
 import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import type { ClientOptions } from "@kvs/client";
@@ -11,10 +11,10 @@ import { durationIn } from "./quantity-arguments.ts";
 const load = () => import("./commands/certificates.ts");
 
 const FILES = {
-  authority: "the authorities that sign the servers' certificates",
-  certificate: "this client's certificate",
-  key: "its private key",
-  revoked: "lists of revoked certificates",
+  authority: "trust these certificate authorities for kvss://",
+  certificate: "present this client certificate for kvss://",
+  key: "use this private key for the client certificate",
+  revoked: "reject the certificates in these revocation lists",
 } as const;
 const AUTHORITY_DAYS = 3650;
 const HOLDER_DAYS = 365;
@@ -25,7 +25,7 @@ export function addCertificateCommands(
   invocationOf: (command: Command) => Invocation,
 ): void {
   const group = program
-    .command("certificates")
+    .command("certificate")
     .description("a small authority for TLS; needs no server");
   const add = (name: string, description: string): Command =>
     group
@@ -36,12 +36,12 @@ export function addCertificateCommands(
     add(name, description)
       .addOption(daysOption(HOLDER_DAYS))
       .option("--replace", "renew a certificate that exists");
-  add("authority", "make the authority")
+  add("create-authority", "make the authority")
     .addOption(daysOption(AUTHORITY_DAYS))
     .action(async (flags: CertificateFlags, command: Command) =>
       (await load()).authority(invocationOf(command), flags),
     );
-  addHolder("node <name>", "make the certificate of the node with this name")
+  addHolder("create-node <name>", "make the certificate of the node with this name")
     .option(
       "--host <host>",
       "name or address at which clients reach it; may be repeated (default: its name)",
@@ -50,7 +50,7 @@ export function addCertificateCommands(
     .action(async (name: string, flags: CertificateFlags, command: Command) =>
       (await load()).node(invocationOf(command), name, flags),
     );
-  addHolder("client <user>", "make a certificate that logs in as this user").action(
+  addHolder("create-client <user>", "make a certificate that logs in as this user").action(
     async (name: string, flags: CertificateFlags, command: Command) =>
       (await load()).client(invocationOf(command), name, flags),
   );
@@ -68,12 +68,15 @@ export function addCertificateCommands(
 export function addTlsOptions(command: Command): void {
   const options = Object.entries(FILES).map(
     ([name, what]) =>
-      new Option(`--tls-${name} <file>`, `for kvss://: ${what} (KVS_TLS_${name.toUpperCase()})`),
+      new Option(`--tls-${name}-file <file>`, `${what} (KVS_TLS_${name.toUpperCase()})`),
   );
-  const what =
-    "for kvss://: the name in the servers' certificates, if not the host (KVS_TLS_SERVER_NAME)";
-  options.push(new Option("--tls-server-name <name>", what));
+  const nameHelp =
+    "expect this name in the servers' certificates, instead of the host (KVS_TLS_SERVER_NAME)";
+  options.push(new Option("--tls-server-name <name>", nameHelp));
   for (const option of options) command.addOption(option.hideHelp(command.parent !== null));
+  // The released flags lack the suffix `-file`, which the flags of kvs-server have.
+  for (const [name, what] of Object.entries(FILES))
+    command.addOption(new Option(`--tls-${name} <file>`, what).hideHelp());
 }
 
 /**
@@ -82,28 +85,31 @@ export function addTlsOptions(command: Command): void {
  * certificate, so each new connection gets what the files hold then.
  */
 export function tlsOf(command: Command): (url: string) => Promise<ClientOptions["tls"]> {
-  const flagOf = (name: string): string | undefined => {
-    const key = `tls-${name}`.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
-    for (let each: Command | null = command; each !== null; each = each.parent) {
-      const value = each.getOptionValue(key) as string | undefined;
-      if (value !== undefined) return value;
-    }
-    return undefined;
-  };
   const valueOf = (name: string): string | undefined =>
-    flagOf(name) ?? (process.env[`KVS_TLS_${name.toUpperCase().replace("-", "_")}`] || undefined);
+    tlsFlagOf(command, name)?.value ??
+    (process.env[`KVS_TLS_${name.toUpperCase().replace("-", "_")}`] || undefined);
   let following: Promise<ClientTlsFiles> | undefined;
   return async (url) => {
     if (url.startsWith("kvss://")) {
       const files = await (following ??= followFiles(valueOf));
       return () => ({ ...files.texts, serverName: valueOf("server-name") });
     }
-    const flag = [...Object.keys(FILES), "server-name"].find((name) => flagOf(name) !== undefined);
+    const flag = [...Object.keys(FILES), "server-name"]
+      .map((name) => tlsFlagOf(command, name)?.flag)
+      .find((each) => each !== undefined);
     if (flag === undefined) return undefined;
-    throw new CommandFailure(
-      `--tls-${flag} needs a URL that begins with kvss://; say --url, or KVS_URL`,
-    );
+    throw new CommandFailure(`${flag} needs a URL that begins with kvss://; say --url, or KVS_URL`);
   };
+}
+
+/** Returns the given flag `--tls-NAME-file` or `--tls-NAME`. A subcommand's flag overrides its parent's. */
+function tlsFlagOf(command: Command, name: string): { flag: string; value: string } | undefined {
+  for (const flag of [`--tls-${name}-file`, `--tls-${name}`]) {
+    const option = command.options.find(({ long }) => long === flag);
+    const value = option && (command.getOptionValue(option.attributeName()) as string | undefined);
+    if (value !== undefined) return { flag, value };
+  }
+  return command.parent === null ? undefined : tlsFlagOf(command.parent, name);
 }
 
 /** A change that is unusable is passed over. If the earlier files then fail, the connection's error says why. */

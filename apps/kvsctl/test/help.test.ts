@@ -1,9 +1,10 @@
 import { expect, test } from "vitest";
+import { visibleSubcommands } from "../src/help.ts";
 import { createProgram } from "../src/program.ts";
 import { parseOnly } from "./parse-only.ts";
 
 const program = createProgram("0");
-const commandNames = program.commands.map((command) => command.name());
+const commandNames = visibleSubcommands(program).map((command) => command.name());
 const help = parseOnly("--help").output;
 
 test("--help fits in 50 lines of 80 columns, and names --help-all", () => {
@@ -34,15 +35,15 @@ test("--help-all lists every command and global option", () => {
   const { output } = parseOnly("--help-all");
 
   for (const name of commandNames) expect(output).toContain(`\n  ${name} `);
-  for (const { flags } of program.options) expect(output).toContain(flags);
+  for (const { flags, hidden } of program.options) expect(output.includes(flags)).toBe(!hidden);
 });
 
 test("a command's --help lists its own options, but no hidden aliases", () => {
-  const { output } = parseOnly("backup --help");
+  const { output } = parseOnly("index delete --help");
 
-  expect(output).toMatch(/^Usage: kvsctl backup \[options\] <file>\n/);
+  expect(output).toMatch(/^Usage: kvsctl index delete \[options\] <collection> <name>\n/);
   expect(output).toContain("--url <url>");
-  expect(output).not.toContain("verify");
+  expect(output).not.toContain("drop");
 });
 
 test("--help shows default durations with their units", () => {

@@ -17,7 +17,7 @@ function hasFile(name: string): boolean {
   return existsSync(join(kvsctl.folder, name));
 }
 
-test.each(["list", "log", "verify"])(
+test.each(["list", "status", "log", "verify"])(
   "`backup %s` without --from asks for the option and writes no file",
   async (verb) => {
     const ending = await run(`backup ${verb}`);
@@ -37,6 +37,37 @@ test.each(["list --from none", "log --from none", "verify --from none", "--json 
   },
 );
 
+test.each(["create", "show", "check", "delete"])(
+  "`backup %s` fails and writes no file",
+  async (verb) => {
+    expect(await run(`backup ${verb}`)).toMatchObject({ exitCode: 2 });
+    expect(hasFile(verb)).toBe(false);
+  },
+);
+
+test("`backup create FILE` and the released `backup FILE` both write the file", async () => {
+  expect(await run("backup create monday")).toMatchObject({ exitCode: 0 });
+  expect(await run("backup tuesday")).toMatchObject({ exitCode: 0 });
+
+  expect(["monday", "tuesday", "create"].filter(hasFile)).toEqual(["monday", "tuesday"]);
+});
+
+test("`collection list` prints the same as the released `collections`", async () => {
+  await run("insert people {}");
+
+  const ending = await run("collection list");
+
+  expect(ending.stdout).toContain("people");
+  expect(ending).toEqual(await run("collections"));
+});
+
+test("`collection ls` does not suggest top-level commands", async () => {
+  const ending = await run("collection ls");
+
+  expect(ending.exitCode).toBe(2);
+  expect(ending.stderr).not.toContain("scan");
+});
+
 test("`backup ./verify` writes a file, and `backup restore` restores that file", async () => {
   expect(await run("backup ./verify")).toMatchObject({ exitCode: 0 });
   expect(await run("backup restore")).toMatchObject({ exitCode: 2 });
@@ -45,7 +76,7 @@ test("`backup ./verify` writes a file, and `backup restore` restores that file",
   expect(["verify", "restored", "restore"].filter(hasFile)).toEqual(["verify", "restored"]);
 });
 
-test.each(["backup", "copy", "diagnose", "standby export"])(
+test.each(["backup", "backup create", "copy", "diagnose", "standby export"])(
   "`%s help` prints the command's help and writes no file",
   async (command) => {
     const ending = await run(`${command} help`);
