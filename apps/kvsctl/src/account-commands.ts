@@ -31,63 +31,79 @@ export function addAccountCommands(
       await action(invocationOf(command), command.args, command.opts());
     });
   };
-  addUserCommands(program.command("user").description("users, their passwords and roles"), add);
-  addRoleCommands(program.command("role").description("roles and their grants"), add);
-  addKeyCommands(program.command("api-key").description("keys with which programs log in"), add);
+  addUserCommands(
+    program.command("user").description("manage users, their passwords and their roles"),
+    add,
+  );
+  addRoleCommands(program.command("role").description("manage roles and their grants"), add);
+  addKeyCommands(
+    program.command("api-key").description("manage the API keys that programs use to log in"),
+    add,
+  );
 }
 
 function addUserCommands(user: Command, add: Add): void {
-  add(user, "list", "print all users", (all) => all.listUsers);
+  add(user, "list", "list all users", (all) => all.listUsers);
   withPassword(
     withTenant(withRights(add(user, "create <name>", "create a user", (all) => all.createUser))),
-  ).option("--certificate-only", "give the user no password");
+  ).option("--certificate-only", "create the user without a password, for login by certificate");
   withPassword(
     add(
       user,
       "set-password [name]",
-      "set a user's password; without a name, your own",
+      "set a user's password (default: your own)",
       (all) => all.setPassword,
     ),
   );
-  add(user, "grant <name> <roles...>", "add roles, such as read or write@shop", (all) => all.grant);
-  add(user, "revoke <name> <roles...>", "take roles away", (all) => all.revoke);
+  add(
+    user,
+    "grant <name> <roles...>",
+    "grant roles to a user, such as read or write@shop",
+    (all) => all.grant,
+  );
+  add(user, "revoke <name> <roles...>", "revoke roles from a user", (all) => all.revoke);
   withLimits(add(user, "set-limits <name>", "replace a user's limits", (all) => all.limitUser));
   add(
     user,
     "disable <name>",
-    "end a user's connections, and refuse its logins",
+    "close a user's connections, and reject new logins",
     (all) => all.disable,
   );
   add(user, "enable <name>", "let a disabled user log in again", (all) => all.enable);
-  add(user, "delete <name>", "remove a user", (all) => all.removeUser);
+  add(user, "delete <name>", "delete a user", (all) => all.removeUser);
 }
 
 function addRoleCommands(role: Command, add: Add): void {
-  add(role, "list", "print all roles", (all) => all.listRoles);
+  add(role, "list", "list all roles", (all) => all.listRoles);
   add(
     role,
     "set <name> <grants...>",
-    "define a role; a grant is ACCESS[@DATABASE[/COLLECTION]][:OPERATION,…], * is any database",
+    "create or replace a role; a grant is ACCESS[@DATABASE[/COLLECTION]][:OPERATION,…], and * means any database",
     (all) => all.setRole,
   );
-  add(role, "delete <name>", "remove a role that nobody holds", (all) => all.removeRole);
+  add(role, "delete <name>", "delete a role that no account has", (all) => all.removeRole);
 }
 
 function addKeyCommands(key: Command, add: Add): void {
-  add(key, "list", "print all keys, without their secrets", (all) => all.listKeys);
+  add(key, "list", "list all API keys, without their secrets", (all) => all.listKeys);
   withRights(
     withTenant(
-      add(key, "create <name>", "create a key, and print it once", (all) => all.createKey),
+      add(key, "create <name>", "create an API key, and print it once", (all) => all.createKey),
     ),
   ).option(
     "--expires <time>",
-    "the key's lifetime, such as 90d, 12h or 30m (default: never)",
+    "expire the key after this duration, such as 90d, 12h or 30m (default: never)",
     duration,
   );
   withRights(
-    add(key, "set <name>", "add roles, take roles away, or replace limits", (all) => all.changeKey),
-  ).option("--without-role <role>", "a role to take away; may be repeated", gather);
-  add(key, "delete <name>", "remove a key, and end its connections", (all) => all.revokeKey);
+    add(
+      key,
+      "set <name>",
+      "grant or revoke an API key's roles, or replace its limits",
+      (all) => all.changeKey,
+    ),
+  ).option("--without-role <role>", "revoke this role; may be repeated", gather);
+  add(key, "delete <name>", "delete an API key, and close its connections", (all) => all.revokeKey);
 }
 
 function withPassword(command: Command): Command {
@@ -98,19 +114,22 @@ function withPassword(command: Command): Command {
 }
 
 function withRights(command: Command): Command {
-  const help = "a role, such as read or write@shop; may be repeated";
+  const help = "grant this role, such as read or write@shop; may be repeated";
   return withLimits(command.option("--role <role>", help, gather));
 }
 
 function withTenant(command: Command): Command {
-  return command.option("--tenant <name>", "bind it to a tenant, whose quotas it shares");
+  return command.option(
+    "--tenant <name>",
+    "assign the account to this tenant, whose quotas it shares",
+  );
 }
 
 function withLimits(command: Command): Command {
   const names = "requestsPerSecond, bytesPerSecond, connections, queryMemoryBytes";
   return command.option(
     "--limit <name=number>",
-    `one of ${names}; sizes accept units, such as 4MB; may be repeated`,
+    `set one of the limits ${names}; sizes accept units, such as 4MB; may be repeated`,
     limit,
   );
 }

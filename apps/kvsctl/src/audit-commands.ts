@@ -13,33 +13,42 @@ export function addAuditCommands(
 ): void {
   const audit = program
     .command("audit")
-    .description("read and check a node's audit log; its server may run");
+    .description("read and verify a node's audit log, even while the server runs");
   audit
     .command("verify <folder>")
-    .description("check the chain of hashes, and print its head; exit code 1 if it does not hold")
-    .option("--key-file <file>", "file with the audit log's keys, if it has any")
-    .option("--head <seq:hash>", "a head that was kept elsewhere; the chain must lead through it")
-    .option("--from <seq>", "begin at the file with this record", count)
+    .description("verify the hash chain, and print its head; exit code 1 if the chain is broken")
+    .option("--key-file <file>", "read the audit log's keys from this file, if the log has keys")
+    .option("--head <seq:hash>", "require the chain to include this previously saved head")
+    .option("--from <seq>", "start at the file that contains this record", count)
     .action(async (folder: string, flags: VerifyFlags, command: Command) =>
       (await import("./commands/audit.ts")).verify(invocationOf(command), folder, flags),
     );
   audit
     .command("show <folder>")
-    .description("print records; with --json as they are in the files")
-    .option("--user <name>", "only of this user, API key or subject")
-    .option("--database <name>", "only of this database")
-    .option("--collection <name>", "only of this collection")
-    .addOption(new Option("--category <category>", "only of this category").choices(CATEGORIES))
-    .option("--action <action>", "only this action, such as put")
-    .option("--address <host>", "only from this address")
-    .option("--transaction <id>", "only of this transaction")
-    .option("--outcome <outcome>", "only this outcome: ok, or the code of an error")
-    .option("--failed", "only failures and refusals")
-    .option("--since <time>", "from this time on: 2026-03-01T12:00Z, or 2h for two hours ago", time)
-    .option("--until <time>", "before this time", time)
-    .option("--after <seq:hash>", "begin after this record")
-    .option("--position-file <file>", "keeps the last record that was read, and continues there")
-    .option("--follow", "wait for new records, also in new files")
+    .description("print audit records; with --json, print them as they are stored")
+    .option("--user <name>", "show only records of this user, API key or subject")
+    .option("--database <name>", "show only records of this database")
+    .option("--collection <name>", "show only records of this collection")
+    .addOption(
+      new Option("--category <category>", "show only records of this category").choices(CATEGORIES),
+    )
+    .option("--action <action>", "show only this action, such as put")
+    .option("--address <host>", "show only records from this client address")
+    .option("--transaction <id>", "show only records of this transaction")
+    .option("--outcome <outcome>", "show only this outcome: ok, or an error code")
+    .option("--failed", "show only failed and denied requests")
+    .option(
+      "--since <time>",
+      "show records from this time on: 2026-03-01T12:00Z, or 2h for two hours ago",
+      time,
+    )
+    .option("--until <time>", "show records before this time", time)
+    .option("--after <seq:hash>", "start after this record")
+    .option(
+      "--position-file <file>",
+      "resume from the position in this file, and keep it up to date",
+    )
+    .option("--follow", "keep running, and print new records, including those in new files")
     .action(async (folder: string, flags: ShowFlags, command: Command) =>
       (await import("./commands/audit.ts")).show(invocationOf(command), folder, flags),
     );

@@ -6,7 +6,8 @@ import { withHelpArgument } from "./help.ts";
 import type { Invocation } from "./invocation.ts";
 import { moment } from "./time-argument.ts";
 
-export const FROM = "the backup target: a folder, s3://bucket/prefix or azblob://container/prefix";
+export const FROM =
+  "read this backup target: a directory, s3://bucket/prefix or azblob://container/prefix";
 
 /** What the commands share with the rest of the program. */
 interface Shared {
@@ -53,29 +54,35 @@ function addTargetCommands(parent: Command, { invocationOf, keyOptions }: Shared
   const reading = (name: string): Command =>
     keyOptions(parent.command(name).requiredOption("--from <url>", FROM));
   reading("list")
-    .description("print the restore window; exit code 1 if there is none, or an object is missing")
+    .description(
+      "print the restore window of a continuous backup; exit code 1 if there is none, or an object is missing",
+    )
     .action(async (flags: TargetFlags, command: Command) =>
       (await import("./commands/backups.ts")).list(invocationOf(command), flags),
     );
   reading("log")
-    .description("print the drops and large deletions, each with the version before it")
+    .description(
+      "list the drops and large deletions in a continuous backup, each with the preceding version",
+    )
     .action(async (flags: TargetFlags, command: Command) =>
       (await import("./commands/backups.ts")).log(invocationOf(command), flags),
     );
   reading("verify")
     .description(
-      "restore into a scratch folder and compare with the source's hash; exit code 1 if that fails",
+      "verify a continuous backup by restoring it into a scratch directory and comparing hashes; exit code 1 on failure. To verify a backup file, restore it and run `kvsctl check`",
     )
     .option(
       "--scratch-dir <folder>",
-      "needs room for the data twice; default: the system's temporary folder",
+      "restore into this directory, which needs space for twice the data (default: the system's temporary directory)",
     )
     .action(async (flags: VerifyFlags, command: Command) =>
       (await import("./commands/backups.ts")).verify(invocationOf(command), flags),
     );
   parent
     .command("take")
-    .description("have the server at --url take a full backup now, and wait for it")
+    .description(
+      "make the server write a full backup to its continuous backup target now, and wait for it",
+    )
     .action(async (_flags, command: Command) =>
       (await import("./commands/backups.ts")).take(invocationOf(command)),
     );
@@ -89,27 +96,34 @@ function addRestoreCommand(
   const restore = parent
     .command("restore [file]", options)
     .description(
-      "restore a data directory from a file (- is standard input) or a target, or one collection",
+      "restore a data directory from a file (- is standard input), or a data directory or one collection from a continuous backup",
     )
-    .option("--data-dir <folder>", "where the data will be", defaultDataDir)
+    .option("--data-dir <folder>", "restore into this data directory", defaultDataDir)
     .option("--from <url>", FROM)
     .option(
       "--at <moment>",
-      '2026-03-01T12:00Z, "10m ago", or the version of a commit; default: the newest',
+      'restore the data as of 2026-03-01T12:00Z, "10m ago", or a commit version (default: the latest)',
       moment,
     )
-    .option("--timeline <number>", "default: the timeline that was current at that moment", count)
+    .option(
+      "--timeline <number>",
+      "restore from this timeline (default: the timeline that was current at --at)",
+      count,
+    )
     .addOption(
       new Option(
         "--collection <name>",
         "restore only this collection, into the server at --url",
       ).conflicts("dataDir"),
     )
-    .option("--into <name>", "the name of the new collection; default: its old name")
-    .option("--database <name>", "the collection's database in the backup; default: that of --url")
+    .option("--into <name>", "give the restored collection this name (default: its original name)")
+    .option(
+      "--database <name>",
+      "read the collection from this database in the backup (default: the database in --url)",
+    )
     .option(
       "--scratch-dir <folder>",
-      "where the backup is unpacked for --collection; default: this folder",
+      "unpack the backup here for --collection (default: the current directory)",
     );
   keyOptions(restore).action(
     async (

@@ -9,8 +9,8 @@ export function addConsoleCommand(
   offline: (command: Command) => Command,
 ): void {
   offline(program.command("console"))
-    .description("serve the web console for it on this machine, until Ctrl-C")
-    .option("--port <number>", "0 is a free port", port, 0)
+    .description("serve the web console for a data directory on this machine, until Ctrl-C")
+    .option("--port <number>", "listen on this port; 0 picks a free port", port, 0)
     .action(async (flags: ConsoleFlags, command: Command) =>
       (await import("./commands/console.ts")).serveConsole(invocationOf(command), flags),
     );

@@ -27,14 +27,14 @@ type InvocationOf = (command: Command) => Invocation;
 type TwoWords<F> = [string, string | undefined, F, Command];
 type ThreeWords<F> = [string, string, string | undefined, F, Command];
 
-const COLLATION = 'how texts compare: {"locale":"en","strength":2}';
+const COLLATION = 'compare strings with this collation, such as {"locale":"en","strength":2}';
 
 export function addShellCommand(program: Command, invocationOf: InvocationOf): void {
   const gather = (code: string, before: readonly string[] = []): string[] => [...before, code];
   reading(program.command("shell [file...]"))
-    .description("a JavaScript prompt with db; or run scripts, with exit code 1 after an error")
+    .description("open a JavaScript prompt, or run scripts; exit code 1 if a script fails")
     .option("--eval <code>", "run this code and print its value; may be repeated", gather)
-    .option("--write", "with --data-dir: allow writes to the folder")
+    .option("--write", "allow writes to the directory in --data-dir")
     .addOption(extendedJson("print"))
     .action(async (files: string[], flags: ShellFlags, command: Command) => {
       if (flags.write === true && command.getOptionValue("dataDir") === undefined)
@@ -45,34 +45,34 @@ export function addShellCommand(program: Command, invocationOf: InvocationOf): v
 
 export function addQueryCommands(program: Command, invocationOf: InvocationOf): void {
   queryOptions(readingAt(program.command("count <collection> [filter]")))
-    .description('count documents: all, or those that match {"age":{"$gt":30}}')
+    .description("count all documents, or those that match a filter")
     .action(async (...[collection, filter, flags, command]: TwoWords<QueryFlags>) =>
       (await load.queries()).count(invocationOf(command), collection, filter, flags),
     );
   readingAt(program.command("distinct <collection> <field> [filter]"))
-    .description("list the different values of a field")
+    .description("list the distinct values of a field")
     .addOption(extendedJson("print"))
     .action(async (...[collection, field, filter, flags, command]: ThreeWords<QueryFlags>) =>
       (await load.queries()).distinct(invocationOf(command), collection, { field, filter }, flags),
     );
   queryOptions(readingAt(program.command("aggregate <collection> [pipeline]")))
-    .description("run a pipeline, given as JSON, a file, or on standard input")
+    .description("run an aggregation pipeline, given as JSON, as a file, or on standard input")
     .addOption(extendedJson("print"))
     .action(async (...[collection, pipeline, flags, command]: TwoWords<QueryFlags>) =>
       (await load.queries()).aggregate(invocationOf(command), collection, pipeline, flags),
     );
   queryOptions(readingAt(program.command("explain <collection> [query]")))
-    .description("run a filter, a query of find or a pipeline, and show its plan and its work")
+    .description("run a filter, query or pipeline, and show its plan and execution statistics")
     .action(async (...[collection, query, flags, command]: TwoWords<QueryFlags>) =>
       (await load.queries()).explain(invocationOf(command), collection, query ?? "{}", flags),
     );
   reading(program.command("watch [collection] [filter]"))
     .description("print the commits to a collection, or to the whole database, until Ctrl-C")
-    .option("--from <token>", "begin after the commit with this token")
+    .option("--from <token>", "start after the commit with this token")
     .option("--token-file <file>", "resume from the token in this file, and keep it up to date")
-    .addOption(new Option("--snapshot", "begin with all matching documents").conflicts("from"))
-    .option("--no-follow", "end after the commits that exist now")
-    .option("--limit <n>", "end after this many commits", count)
+    .addOption(new Option("--snapshot", "print all matching documents first").conflicts("from"))
+    .option("--no-follow", "exit after printing the existing commits")
+    .option("--limit <n>", "exit after this many commits", count)
     .addOption(extendedJson("print"))
     .action(async (...[collection, filter, flags, command]: TwoWords<WatchFlags>) =>
       (await load.watch()).watch(invocationOf(command), { collection, filter }, flags),
@@ -83,17 +83,35 @@ export function addSearchCommand(program: Command, invocationOf: InvocationOf): 
   const choice = (flags: string, help: string, ...choices: string[]): Option =>
     new Option(flags, help).choices(choices);
   readingAt(program.command("search <collection> [words...]"))
-    .description(`find the best documents for words, 'soup -onion "green tea"', or for a vector`)
-    .option("--vector <vector>", "[0.1,0.7], a file with that, or - for standard input")
-    .option("--filter <filter>", 'only documents that match: {"year":{"$gt":2000}}')
+    .description(`search for documents by words, such as 'soup -onion "green tea"', or by a vector`)
+    .option(
+      "--vector <vector>",
+      "search by this vector: JSON such as [0.1,0.7], a file, or - for standard input",
+    )
+    .option(
+      "--filter <filter>",
+      'search only documents that match this filter, such as {"year":{"$gt":2000}}',
+    )
     .option("--limit <n>", "print at most this many results (default 10)", count)
-    .option("--skip <n>", "leave out this many results before them", count)
-    .option("--fields <paths>", "look for the words only here: title,body")
-    .addOption(choice("--match <words>", "how many of the words a document needs", "all", "any"))
-    .addOption(choice("--syntax <syntax>", "how the words are read", "simple", "lucene"))
-    .option("--fuzzy", "also find words with typing errors")
-    .option("--index <name>", "default: the index named default, or the only one")
-    .option("--vector-index <name>", "the same for the vector, in a search by both")
+    .option("--skip <n>", "skip this many results", count)
+    .option("--fields <paths>", "search only these fields, such as title,body")
+    .addOption(
+      choice(
+        "--match <words>",
+        "require a document to contain all or any of the words",
+        "all",
+        "any",
+      ),
+    )
+    .addOption(
+      choice("--syntax <syntax>", "parse the words with this query syntax", "simple", "lucene"),
+    )
+    .option("--fuzzy", "also match misspelled words")
+    .option(
+      "--index <name>",
+      "use this index (default: the index named default, or the only index)",
+    )
+    .option("--vector-index <name>", "use this vector index in a search by both words and a vector")
     .action(async (collection: string, words: string[], flags: SearchFlags, command: Command) => {
       const text = words.join(" ").trim();
       if (text === "" && (flags.vector ?? "") === "")
@@ -104,16 +122,25 @@ export function addSearchCommand(program: Command, invocationOf: InvocationOf): 
 
 export function addUpdateCommand(program: Command, invocationOf: InvocationOf): void {
   queryOptions(program.command("update <collection> <id> [change]"))
-    .summary('change a document, or with --filter in place of the id many: {"$set":{…},"$inc":{…}}')
+    .summary("update documents by id or by a filter")
     .description(
-      'change documents by operators, {"$set":{…},"$inc":{…}}, or by a pipeline; exit code 1 if none matches, except with --many',
+      'update documents with operators, such as {"$set":{…}}, or with a pipeline; exit code 1 if none matches, except with --many',
     )
     .usage("<collection> (<id> | --filter <filter>) <change> [options]")
-    .option("--filter <filter>", 'change the first document that matches: {"age":{"$lt":3}}')
-    .option("--many", "change all that match, in one commit")
-    .option("--in-parts", "with --many: commit in parts, for more than one commit holds")
+    .option(
+      "--filter <filter>",
+      'update the first document that matches this filter, such as {"age":{"$lt":3}}',
+    )
+    .option("--many", "update all matching documents in one commit")
+    .option(
+      "--in-parts",
+      "split an update that is too large for one commit into several; needs --many",
+    )
     .option("--upsert", "insert a document if none matches")
-    .option("--array-filters <filters>", 'conditions for $[name] in paths: [{"name":{"$gt":5}}]')
+    .option(
+      "--array-filters <filters>",
+      'select the array elements for $[name] in paths, such as [{"name":{"$gt":5}}]',
+    )
     .action(async (...[collection, first, second, flags, command]: ThreeWords<UpdateFlags>) => {
       const problem = problemOfUpdate(second !== undefined, flags);
       if (problem !== undefined) command.error(`error: ${problem}`);
@@ -164,18 +191,23 @@ function addCollectionCommands(program: Command, invocationOf: InvocationOf): vo
       );
   }
   limitOptions(validatorOptions(collection.command("create <name>")))
-    .description("create an empty collection with options; a write creates any other")
+    .description(
+      "create a collection with options; a collection without options is created by its first write",
+    )
     .option("--collation <collation>", COLLATION)
-    .option("--insertion-order", "give documents as they were inserted, unless a query sorts")
+    .option("--insertion-order", "return documents in insertion order, unless a query sorts them")
     .option("--capped", "evict the oldest documents beyond --size and --max")
-    .option("--time-field <field>", "make it a time series, whose points have a date in this field")
-    .option("--meta-field <field>", "the field that names the series of a point")
+    .option(
+      "--time-field <field>",
+      "create a time series whose points have their date in this field",
+    )
+    .option("--meta-field <field>", "identify a point's series by this field")
     .action(async (name: string, flags: CollectionFlags, command: Command) =>
       (await load.catalog()).createCollection(invocationOf(command), name, flags),
     );
   limitOptions(validatorOptions(collection.command("set <name>")))
     .description(
-      "change the limits, the retention, or the validator, which checks later writes only",
+      "change a collection's limits, retention or validator; a new validator checks only later writes",
     )
     .action(async (name: string, flags: CollectionFlags, command: Command) =>
       (await load.catalog()).changeCollection(invocationOf(command), name, flags),
@@ -183,7 +215,7 @@ function addCollectionCommands(program: Command, invocationOf: InvocationOf): vo
   collection
     .command("rename <name> <new-name>")
     .description("rename a collection, in one commit")
-    .option("--drop-target", "drop a collection that has the new name")
+    .option("--drop-target", "delete an existing collection that has the new name")
     .action(async (name: string, to: string, flags: { dropTarget?: boolean }, command: Command) =>
       (await load.catalog()).renameCollection(invocationOf(command), name, to, flags),
     );
@@ -206,19 +238,24 @@ function addCollectionCommands(program: Command, invocationOf: InvocationOf): vo
 }
 
 function addChangeLogCommands(program: Command, invocationOf: InvocationOf): void {
-  const log = program.command("change-log").description("the log that watch reads");
+  const log = program
+    .command("change-log")
+    .description("manage the change log, which `watch` reads");
   reading(log.command("show"))
-    .description("print its settings and its size")
+    .description("print the change log's settings and size")
     .action(async (_flags, command: Command) =>
       (await load.catalog()).showChangeLog(invocationOf(command)),
     );
   log
     .command("set")
-    .description("change these settings for all databases, and keep the others")
+    .description("change the given settings of the change log, for all databases")
     .addOption(
-      new Option("--mode <mode>", "auto: on while it has readers").choices(["auto", "on", "off"]),
+      new Option(
+        "--mode <mode>",
+        "turn the change log on or off; auto turns it on while it has readers",
+      ).choices(["auto", "on", "off"]),
     )
-    .option("--max-age <duration>", "remove older changes: 12h, 7d")
+    .option("--max-age <duration>", "remove changes older than this, such as 12h or 7d")
     .option("--max-bytes <size>", "remove the oldest changes beyond this size, such as 1GB", size)
     .action(async (flags: RetentionFlags, command: Command) =>
       (await load.catalog()).setChangeLog(invocationOf(command), flags),
@@ -227,40 +264,47 @@ function addChangeLogCommands(program: Command, invocationOf: InvocationOf): voi
 
 function queryOptions(command: Command): Command {
   return command
-    .option("--hint <index>", 'the index to use: its name, or {"age":1}')
+    .option("--hint <index>", 'use this index, given by name or by key, such as {"age":1}')
     .option("--collation <collation>", COLLATION)
-    .option("--let <variables>", 'variables for expressions: {"least":30}');
+    .option("--let <variables>", 'define variables for expressions, such as {"minAge":30}');
 }
 
 function limitOptions(command: Command): Command {
   const granularity = new Option(
     "--granularity <unit>",
-    "about the time between points of a series",
+    "set the approximate interval between the points of a series",
   );
   return command
-    .option("--size <size>", "the maximum size of a capped collection, such as 100MB", size)
-    .option("--max <n>", "the most documents of a capped collection", count)
+    .option("--size <size>", "limit a capped collection to this size, such as 100MB", size)
+    .option("--max <n>", "limit a capped collection to this many documents", count)
     .addOption(granularity.choices(["seconds", "minutes", "hours"]))
     .option(
       "--bucket-span <time>",
-      "in place of --granularity: the time that a bucket covers: 1h, or a number of seconds",
+      "set the time span of a bucket, instead of --granularity: 1h, or a number of seconds",
       durationIn("seconds"),
     )
     .option(
       "--expire-after <time>",
-      "delete points of a time series after 3600 (seconds), 30d, or off",
+      "delete time series points after this duration: 30d, a number of seconds, or off",
     );
 }
 
 function validatorOptions(command: Command): Command {
   return command
-    .option("--validator <filter>", "what every document must match; {} accepts all")
-    .addOption(
-      new Option("--level <level>", "moderate exempts documents that are already invalid").choices([
-        "strict",
-        "moderate",
-        "off",
-      ]),
+    .option(
+      "--validator <filter>",
+      "require every document to match this filter; {} accepts all documents",
     )
-    .addOption(new Option("--action <action>", "warn only logs").choices(["error", "warn"]));
+    .addOption(
+      new Option(
+        "--level <level>",
+        "set the validation level; moderate exempts documents that are already invalid",
+      ).choices(["strict", "moderate", "off"]),
+    )
+    .addOption(
+      new Option(
+        "--action <action>",
+        "reject invalid writes (error), or only log them (warn)",
+      ).choices(["error", "warn"]),
+    );
 }

@@ -30,7 +30,7 @@ const OPTIONS_AND_EXAMPLES = `Options:
   --url <url>              server and database (KVS_URL; default: local server)
   --user <name>            log in as this user, with KVS_PASSWORD or a prompt
   --json                   print one JSON value per line
-  --timeout <time>         time limit of a request (default 10s)
+  --timeout <time>         limit the duration of each request (default: 10s)
 
 Examples:
   kvsctl put greeting hello

@@ -20,8 +20,11 @@ export function addLoginCommands(
 ): void {
   program
     .command("setup")
-    .description("create the first administrator; asks for name and password")
-    .option("--code <code>", "the one-time code in the server's log, if it needs a login already")
+    .description("create the first administrator, prompting for a name and password")
+    .option(
+      "--code <code>",
+      "pass the one-time code from the server's log, if the server already requires a login",
+    )
     .action(({ code = "" }: { code?: string }, command: Command) =>
       setUp(invocationOf(command), loginFlagsOf(command), code),
     );
@@ -36,11 +39,11 @@ export function addLoginOptions(command: Command): void {
   const options = [
     new Option(
       "--user <name>",
-      "log in as this user (KVS_USER), with KVS_PASSWORD or a prompt; else with KVS_API_KEY or KVS_JWT",
+      "log in as this user (KVS_USER), with KVS_PASSWORD or a prompt; without a user, KVS_API_KEY or KVS_JWT is used",
     ),
     new Option(
       "--allow-plain-credentials",
-      "send a key, a JWT or a setup to other machines without TLS (KVS_ALLOW_PLAIN_CREDENTIALS=true)",
+      "allow sending an API key, a JWT or setup credentials to another machine without TLS (KVS_ALLOW_PLAIN_CREDENTIALS=true)",
     ),
   ];
   for (const option of options) {

@@ -41,9 +41,11 @@ export function addOperationCommands(
       );
   }
   withHelpArgument(program.command("diagnose [file]"))
-    .description("write an archive about all nodes for a bug report, without data or secrets")
-    .option("--data-dir <folder>", "describe this folder, and ask no server")
-    .option("--log-dir <folder>", "add the end of the server's log in this folder")
+    .description(
+      "write a diagnostic archive of all nodes for a bug report, without data or secrets",
+    )
+    .option("--data-dir <folder>", "inspect this data directory instead of a running server")
+    .option("--log-dir <folder>", "include the end of the server's log from this directory")
     .action(async (file: string | undefined, flags: DiagnoseFlags, command: Command) => {
       const { diagnose } = await import("./commands/diagnose.ts");
       await diagnose(invocationOf(command), file, flags, program.version());

@@ -12,7 +12,7 @@ class SourceOption extends Option {}
 
 /** Options of commands that read by `withSource`: from a server, maybe older data, or from a folder. */
 export function reading(command: Command): Command {
-  const consistency = new Option("--consistency <level>", "how up to date the data must be");
+  const consistency = new Option("--consistency <level>", "read at this consistency level");
   return sourceOptions(command.addOption(consistency.choices(CONSISTENCIES)), "read");
 }
 
@@ -22,17 +22,17 @@ export function writing(command: Command): Command {
 }
 
 function sourceOptions(command: Command, verb: string): Command {
-  const help = `${verb} a folder that is closed, or open as shared; default: ask the running server`;
+  const help = `${verb} this data directory instead of a server; it must be closed, or open as shared`;
   return keyOptions(
     command
       .addOption(new SourceOption("--data-dir <folder>", help))
-      .option("--database <name>", "which database of that folder (default: default)"),
+      .option("--database <name>", "use this database in --data-dir (default: default)"),
   );
 }
 
 /** As `reading`, for commands that read one state of the data, which may be a past one. */
 export function readingAt(command: Command): Command {
-  const help = 'read the past: a time, "10m ago", or a version; it needs --history';
+  const help = 'read the data as of a time, "10m ago", or a version; the server needs --history';
   return reading(command).option("--at <moment>", help, moment);
 }
 
@@ -44,10 +44,16 @@ export function folderFlagsOf(command: Command): Partial<FolderFlags> | undefine
 
 export function keyOptions(command: Command): Command {
   return command
-    .option("--key-file <file>", "file with the master keys, if it is encrypted")
-    .option("--key-variable <name>", "variable with the master keys, if it is encrypted")
-    .option("--key-source <source>", '"command PROGRAM …", "vault address=… …", "aws-kms key=… …"')
-    .option("--other-key-source <source>", "opens the data keys that the first source cannot");
+    .option("--key-file <file>", "read the master keys of encrypted data from this file")
+    .option("--key-variable <name>", "read the master keys from this environment variable")
+    .option(
+      "--key-source <source>",
+      'get the master keys from "command PROGRAM …", "vault address=… …" or "aws-kms key=… …"',
+    )
+    .option(
+      "--other-key-source <source>",
+      "use this source for the data keys that the first source cannot decrypt",
+    );
 }
 
 export function extendedJson(verb: string): Option {

@@ -182,23 +182,29 @@ function subcommandTerm(command: Command): string {
 
 function addKeyCommands(program: Command): void {
   readingAt(program.command("get <key>"))
-    .description("print a value; exit code 1 if there is none")
+    .description("print a key's value; exit code 1 if the key does not exist")
     .addOption(extendedJson("print"))
     .action(async (key: string, flags: JsonFlags, command: Command) =>
       (await load.keyValue()).get(invocationOf(command), key, flags),
     );
   program
     .command("put <key> <value>")
-    .description("put a value: JSON if it parses, else text")
-    .option("--ttl <duration>", "the value expires after this time: 90s, 12h")
-    .option("--if-version <version>", "only if the key has this version; 0: if it is absent", count)
+    .description(
+      "set a key's value, which is stored as JSON if it parses, and otherwise as a string",
+    )
+    .option("--ttl <duration>", "expire the key after this duration, such as 90s or 12h")
+    .option(
+      "--if-version <version>",
+      "write only if the key has this version; 0 means that the key must not exist",
+      count,
+    )
     .action(async (key: string, value: string, flags: WriteFlags, command: Command) =>
       (await load.keyValue()).put(invocationOf(command), key, value, flags),
     );
   program
     .command("del <key>")
-    .description("remove a key; exit code 1 if there is none")
-    .option("--if-version <version>", "only if the key has this version", count)
+    .description("delete a key; exit code 1 if it does not exist")
+    .option("--if-version <version>", "delete only if the key has this version", count)
     .action(async (key: string, flags: WriteFlags, command: Command) =>
       (await load.keyValue()).remove(invocationOf(command), key, flags),
     );
@@ -206,11 +212,11 @@ function addKeyCommands(program: Command): void {
     .description("list keys in order")
     .option(
       "--prefix <prefix>",
-      "only keys that begin with this text, or with these parts: '[1,2]'",
+      "list only keys with this prefix: a string, or key parts such as '[1,2]'",
     )
-    .option("--gte <key>", "only keys from this one on")
-    .option("--lt <key>", "only keys before this one")
-    .option("--reverse", "begin at the last key")
+    .option("--gte <key>", "list only keys greater than or equal to this key")
+    .option("--lt <key>", "list only keys less than this key")
+    .option("--reverse", "list keys in descending order")
     .option("--limit <n>", "print at most this many results", count)
     .addOption(extendedJson("print"))
     .action(async (flags: ScanFlags, command: Command) =>
@@ -231,7 +237,7 @@ function addStoreCommands(program: Command): void {
     );
   program
     .command("checkpoint")
-    .description("write changed pages to disk now, which shortens a crash recovery")
+    .description("write modified pages to disk now, to shorten crash recovery")
     .action(async (_flags, command: Command) =>
       (await load.compact()).checkpoint(invocationOf(command)),
     );
@@ -239,12 +245,12 @@ function addStoreCommands(program: Command): void {
 
 function addDocumentCommands(program: Command): void {
   readingAt(program.command("find <collection> [query]"))
-    .description('find documents: {"filter":{…},"sort":{…}, …}')
+    .description('find the documents that match a query, such as {"filter":{…},"sort":{…}}')
     .option("--limit <n>", "print at most this many results", count)
-    .option("--page", "print the first page, and the token of the next")
-    .option("--after <token>", "print the page that this token leads to")
-    .option("--live", "go on printing how the result changes")
-    .option("--tail", "of a capped collection: go on printing new documents")
+    .option("--page", "print the first page and the token for the next page")
+    .option("--after <token>", "print the page for this token")
+    .option("--live", "keep running, and print changes to the result")
+    .option("--tail", "keep running, and print a capped collection's new documents")
     .addOption(extendedJson("print"))
     .action(
       async (collection: string, query: string | undefined, flags: FindFlags, command: Command) =>
@@ -252,7 +258,7 @@ function addDocumentCommands(program: Command): void {
     );
   program
     .command("insert <collection> <document>")
-    .description("store a document")
+    .description("insert a document")
     .action(async (collection: string, document: string, _flags, command: Command) =>
       (await load.documents()).insert(invocationOf(command), collection, document),
     );
@@ -269,7 +275,7 @@ type ReplaceArguments = [
 function addChangeCommands(program: Command): void {
   program
     .command("replace <collection> <id> <document>")
-    .description("replace a document; exit code 1 if there is none")
+    .description("replace a document; exit code 1 if it does not exist")
     .option("--upsert", "insert the document if it does not exist")
     .action(async (...[collection, id, document, flags, command]: ReplaceArguments) =>
       (await load.changeDocuments()).replace(
@@ -292,12 +298,15 @@ function addChangeCommands(program: Command): void {
 function addFileCommands(program: Command): void {
   program
     .command("import <collection> <file>")
-    .description("store a JSON, GeoJSON or CSV file; - is standard input")
+    .description("import a JSON, GeoJSON or CSV file into a collection; - is standard input")
     .addOption(
-      new Option("--format <format>", "default: from the file's extension").choices(SOURCE_FORMATS),
+      new Option(
+        "--format <format>",
+        "use this file format (default: from the file's extension)",
+      ).choices(SOURCE_FORMATS),
     )
-    .addOption(extendedJson("read nothing but"))
-    .option("--stop-on-error", "stop at the first bad record")
+    .addOption(extendedJson("read the input only as"))
+    .option("--stop-on-error", "stop at the first invalid record")
     .addOption(
       new Option("--replace", "replace stored documents that have the same ids").conflicts([
         "skip",
@@ -306,35 +315,52 @@ function addFileCommands(program: Command): void {
     )
     .addOption(new Option("--skip", "skip records whose ids already exist").conflicts(["resume"]))
     .option("--resume", "continue an interrupted import from a pipe")
-    .option("--by-time", "time series: a known id with another time or series is a new point")
-    .option("--name <name>", "prefix of generated ids; default: the file's name")
-    .option("--encoding <name>", "default: UTF-8, or UTF-16 with a byte order mark")
+    .option(
+      "--by-time",
+      "in a time series, treat an existing id with a different time or series as a new point",
+    )
+    .option("--name <name>", "use this prefix for generated ids (default: the file's name)")
+    .option(
+      "--encoding <name>",
+      "read this character encoding (default: UTF-8, or UTF-16 with a byte order mark)",
+    )
     .option(
       "--type <column=type>",
-      `of a column of CSV, or of texts and times in JSON: ${COLUMN_TYPES.join(", ")}`,
+      `set the type of a CSV column, or of a JSON field with strings or times: ${COLUMN_TYPES.join(", ")}`,
       columnType,
     )
     .option("--rename <name=new>", "rename a column or field", newName)
-    .addOption(new Option("--decimal <mark>", "CSV: the decimal separator").choices([".", ","]))
-    .option("--null <text>", "CSV: the text of a missing value: NA, NULL, n/a")
-    .option("--trim", "CSV: remove spaces around fields")
-    .option("--unescape", `CSV: remove the ' and the ="…" by which an export protects texts`)
-    .option("--header <line>", "CSV: the line with the column names; 0: none", count)
-    .option("--footer <line>", "CSV: the line where totals or notes begin", count)
+    .addOption(
+      new Option("--decimal <mark>", "use this decimal separator in CSV").choices([".", ","]),
+    )
+    .option("--null <text>", "treat this string in CSV as a missing value, such as NA or NULL")
+    .option("--trim", "remove spaces around CSV fields")
+    .option("--unescape", `remove the ' and ="…" escapes that a CSV export adds for spreadsheets`)
+    .option("--header <line>", "read the CSV column names from this line; 0 means no header", count)
+    .option(
+      "--footer <line>",
+      "ignore the CSV file from this line on, for example to skip totals",
+      count,
+    )
     .action(async (collection: string, file: string, flags: ImportFlags, command: Command) =>
       (await load.import()).importFile(invocationOf(command), collection, file, flags),
     );
   readingAt(program.command("export <collection> [file]"))
-    .description("write all documents, as .jsonl, .json, .geojson or .csv")
-    .addOption(
-      new Option("--format <format>", "default: from the file's extension").choices(SOURCE_FORMATS),
+    .description(
+      "export a collection to a .jsonl, .json, .geojson or .csv file, or to standard output",
     )
-    .option("--verbatim", "CSV: write texts that look like formulas as they are")
-    .option("--bom", "CSV: begin with the byte order mark, by which Excel knows UTF-8")
+    .addOption(
+      new Option(
+        "--format <format>",
+        "use this file format (default: from the file's extension)",
+      ).choices(SOURCE_FORMATS),
+    )
+    .option("--verbatim", "do not escape CSV strings that look like formulas")
+    .option("--bom", "start the CSV file with a byte order mark, so that Excel detects UTF-8")
     .addOption(
       new Option(
         "--spreadsheet",
-        'CSV for Excel and the like: with the mark, and 00123 as ="00123"',
+        'write CSV for spreadsheets: add a byte order mark, and write 00123 as ="00123"',
       ).conflicts("verbatim"),
     )
     .addOption(extendedJson("write"))
@@ -350,51 +376,60 @@ function addFileCommands(program: Command): void {
 }
 
 function addIndexCommands(program: Command): void {
-  const index = program.command("index").description("the indexes of a collection");
+  const index = program.command("index").description("manage a collection's indexes");
   index
     .command("create <collection> <fields>")
-    .description('build an index on a path, or on {"country":1,"size":-1}')
-    .option("--name <name>", "default: the paths and orders")
-    .option("--unique", "refuse two documents with the same key")
-    .option("--sparse", "leave out documents that have none of the fields")
-    .option("--filter <filter>", "leave out documents that do not match")
+    .description('create an index on one field, or on several, such as {"country":1,"size":-1}')
+    .option("--name <name>", "name the index (default: derived from its fields and sort orders)")
+    .option("--unique", "reject documents with a duplicate index key")
+    .option("--sparse", "index only documents that have at least one of the fields")
+    .option("--filter <filter>", "index only documents that match this filter")
     .option(
       "--expire-after <time>",
-      "remove a document this long after the date in the field: 30d, or a number of seconds",
+      "delete a document this long after the date in the field: 30d, or a number of seconds",
       durationIn("seconds"),
     )
-    .option("--collation <collation>", 'how texts compare: {"locale":"en","strength":2}')
-    .option("--search", "for kvsctl search by words; the fields are title,body or all: '$**'")
-    .option("--language <language>", "with --search: find the other forms of a word: english, …")
+    .option(
+      "--collation <collation>",
+      'compare strings with this collation, such as {"locale":"en","strength":2}',
+    )
+    .option("--search", "create a full-text index; give the fields as title,body, or '$**' for all")
+    .option("--language <language>", "stem words in this language, such as english; needs --search")
     .addOption(
-      new Option("--vector <dimensions>", "for kvsctl search by a vector of this length")
+      new Option("--vector <dimensions>", "create a vector index with this number of dimensions")
         .argParser(count)
         .conflicts("search"),
     )
     .addOption(
-      new Option("--similarity <measure>", "with --vector; default: cosine").choices([
-        "cosine",
-        "dotProduct",
-        "euclidean",
-      ]),
+      new Option(
+        "--similarity <measure>",
+        "compare vectors by this measure; needs --vector (default: cosine)",
+      ).choices(["cosine", "dotProduct", "euclidean"]),
     )
-    .option("--options <options>", 'further options of createIndex: {"weights":{"title":10}}')
+    .option(
+      "--options <options>",
+      'pass more options to createIndex, such as {"weights":{"title":10}}',
+    )
     .action(async (collection: string, fields: string, flags: IndexFlags, command: Command) =>
       (await load.indexes()).createIndex(invocationOf(command), collection, fields, flags),
     );
   readingAt(index.command("list <collection>"))
-    .description("list the indexes")
+    .description("list a collection's indexes")
     .action(async (collection: string, _flags, command: Command) =>
       (await load.indexes()).listIndexes(invocationOf(command), collection),
     );
   index
     .command("set <collection> <name>")
-    .description("hide an index from queries, show it again, or change its expiry")
-    .addOption(new Option("--hide", "keep it up to date, but do not use it").conflicts("unhide"))
-    .option("--unhide", "use it again")
+    .description("hide or unhide an index, or change its expiry time")
+    .addOption(
+      new Option("--hide", "hide the index from queries, but keep it up to date").conflicts(
+        "unhide",
+      ),
+    )
+    .option("--unhide", "let queries use the index again")
     .option(
       "--expire-after <time>",
-      "the new time after which documents are removed: 30d, or a number of seconds",
+      "change the time after which documents expire: 30d, or a number of seconds",
       durationIn("seconds"),
     )
     .action(async (collection: string, name: string, flags: IndexChangeFlags, command: Command) =>
@@ -402,24 +437,31 @@ function addIndexCommands(program: Command): void {
     );
   index
     .command("delete <collection> <name>")
-    .description("remove an index; exit code 1 if there is none")
+    .description("delete an index; exit code 1 if it does not exist")
     .action(async (collection: string, name: string, _flags, command: Command) =>
       (await load.indexes()).dropIndex(invocationOf(command), collection, name),
     );
 }
 
 function addSchemaCommands(program: Command): void {
-  const schema = program.command("schema").description("the schema of a collection");
+  const schema = program.command("schema").description("manage a collection's JSON Schema");
   schema
     .command("set <collection> <schema>")
-    .description("enforce a JSON Schema, given as JSON or a file, and list what breaks it")
+    .description(
+      "enforce a JSON Schema, given as JSON or a file, and list the documents that violate it",
+    )
     .addOption(
-      new Option("--level <level>", "moderate exempts documents that are already invalid")
+      new Option(
+        "--level <level>",
+        "set the validation level; moderate exempts documents that are already invalid",
+      )
         .choices(["strict", "moderate"])
         .default("strict"),
     )
     .addOption(
-      new Option("--action <action>", "warn only logs").choices(["error", "warn"]).default("error"),
+      new Option("--action <action>", "reject invalid writes (error), or only log them (warn)")
+        .choices(["error", "warn"])
+        .default("error"),
     )
     .action(async (collection: string, given: string, flags: SchemaFlags, command: Command) =>
       (await load.schema()).setSchema(invocationOf(command), collection, given, flags),
@@ -430,28 +472,30 @@ function addSchemaCommands(program: Command): void {
       (await load.schema()).getSchema(invocationOf(command), collection),
     );
   reading(schema.command("check <collection> [schema]"))
-    .description("list the documents that break a schema; exit code 1 if there are any")
+    .description("list the documents that violate a schema; exit code 1 if there are any")
     .action(async (collection: string, given: string | undefined, _flags, command: Command) =>
       (await load.schema()).checkSchema(invocationOf(command), collection, given),
     );
   schema
     .command("delete <collection>")
-    .description("remove the schema; exit code 1 if there is none")
+    .description("delete the schema; exit code 1 if there is none")
     .action(async (collection: string, _flags, command: Command) =>
       (await load.schema()).dropSchema(invocationOf(command), collection),
     );
 }
 
 function addMigrationCommands(program: Command): void {
-  const migrations = program.command("migration").description("the migrations of a database");
+  const migrations = program
+    .command("migration")
+    .description("inspect and manage a database's migrations");
   reading(migrations.command("status", { isDefault: true }))
-    .description("show their state; exit code 1 after a failure")
+    .description("show the state of the migrations; exit code 1 if one has failed")
     .action(async (_flags, command: Command) =>
       (await load.migrations()).showMigrations(invocationOf(command)),
     );
   migrations
     .command("undeclare")
-    .description("let an earlier or a changed definition declare the collections")
+    .description("allow an earlier or modified definition to declare the collections")
     .action(async (_flags, command: Command) =>
       (await load.migrations()).undeclareCollections(invocationOf(command)),
     );
@@ -460,7 +504,7 @@ function addMigrationCommands(program: Command): void {
 function addClusterCommands(program: Command): void {
   const cluster = program
     .command("cluster")
-    .description("status, membership, verification and repair of the cluster");
+    .description("show the cluster's status, change its members, and verify or repair its data");
   cluster
     .command("status")
     .description("list the nodes with their roles, states and lag")
@@ -469,22 +513,25 @@ function addClusterCommands(program: Command): void {
     );
   cluster
     .command("transfer [node]")
-    .description("hand leadership to a node, or to the most up-to-date one")
+    .description("transfer leadership to a node (default: the most up-to-date node)")
     .action(async (node: string | undefined, _flags, command: Command) =>
       (await load.cluster()).transfer(invocationOf(command), node),
     );
   cluster
     .command("list")
-    .description("list the members: number, name, address, role")
+    .description("list the members with their numbers, names, addresses and roles")
     .action(async (_flags, command: Command) =>
       (await load.cluster()).members(invocationOf(command)),
     );
   cluster
     .command("add")
-    .description("make a token with which one new node may join")
-    .option("--name <name>", "the new node's name; default: its own setting")
+    .description("create a token that lets one new node join the cluster")
+    .option("--name <name>", "name the new node (default: the name in its settings)")
     .addOption(
-      new Option("--expires <time>", "how long the token works: 12h, or a number of minutes")
+      new Option(
+        "--expires <time>",
+        "expire the token after this duration: 12h, or a number of minutes",
+      )
         .argParser(durationIn("minutes"))
         .default(60, "1h"),
     )
@@ -498,22 +545,31 @@ function addClusterCommands(program: Command): void {
       (await load.cluster()).removeNode(invocationOf(command), node),
     );
   serverOrFolder(cluster.command("verify"))
-    .description("compare all copies, and check pages and indexes; exit code 0 if all is well")
+    .description(
+      "compare the data of all nodes, and check pages and indexes; exit code 0 if all checks pass",
+    )
     .addOption(
-      new Option("--last", "print the last verdict, and start no run").conflicts("dataDir"),
+      new Option("--last", "print the last result instead of starting a verification").conflicts(
+        "dataDir",
+      ),
     )
     .action(async (flags: ClusterVerifyFlags, command: Command) =>
       (await load.verify()).verify(invocationOf(command), flags),
     );
   cluster
     .command("repair <node>")
-    .description("replace a node's data by those of the majority, and verify again")
+    .description("replace a node's data with the majority's data, and verify again")
     .action(async (node: string, _flags, command: Command) =>
       (await load.verify()).repair(invocationOf(command), node),
     );
   offline(cluster.command("recover"))
-    .description("make a stopped node a cluster of its own, after a majority was lost for good")
-    .option("--accept-loss", "proceed; without this flag, only print what would be lost")
+    .description(
+      "turn a stopped node into a single-node cluster, after the permanent loss of a majority",
+    )
+    .option(
+      "--accept-loss",
+      "perform the recovery; without this flag, only print what would be lost",
+    )
     .action(async (flags: ClusterRecoverFlags, command: Command) =>
       (await load.recoverCluster()).recoverFromLoss(invocationOf(command), flags),
     );
@@ -522,10 +578,10 @@ function addClusterCommands(program: Command): void {
 function addDemoCommand(program: Command): void {
   program
     .command("demo")
-    .description("run a throw-away cluster until Ctrl-C")
-    .option("--nodes <n>", "how many nodes, 1 to 9", demoNodes, 1)
-    .option("--secure", "with TLS, certificates and login")
-    .option("--mongodb", "with ports for MongoDB's drivers and tools")
+    .description("run a temporary cluster until Ctrl-C")
+    .option("--nodes <n>", "start this many nodes, from 1 to 9", demoNodes, 1)
+    .option("--secure", "enable TLS, certificates and login")
+    .option("--mongodb", "open ports for MongoDB drivers and tools")
     .action(async (flags: DemoOptions, command: Command) =>
       (await load.demo()).demo(invocationOf(command), flags),
     );
@@ -533,29 +589,29 @@ function addDemoCommand(program: Command): void {
 
 function addOfflineCommands(program: Command): void {
   offline(program.command("recover"))
-    .description("run crash recovery, as the next start would")
+    .description("run crash recovery on a stopped server's data directory")
     .action(async (flags: OfflineFlags, command: Command) =>
       (await load.recover()).recover(invocationOf(command), flags),
     );
   offline(program.command("check"))
-    .description("verify all of its files")
+    .description("verify all files in a stopped server's data directory")
     .action(async (flags: OfflineFlags, command: Command) =>
       (await load.offline()).check(invocationOf(command), flags),
     );
-  const wal = program.command("wal").description("the log");
+  const wal = program.command("wal").description("inspect the write-ahead log");
   offline(wal.command("dump"))
-    .description("print its records")
+    .description("print the records of the write-ahead log")
     .action(async (flags: OfflineFlags, command: Command) =>
       (await load.offline()).walDump(invocationOf(command), flags),
     );
   offline(wal.command("verify"))
-    .description("read the whole log, and report each segment and how the log ends")
+    .description("verify the write-ahead log, and report each segment and how the log ends")
     .action(async (flags: OfflineFlags, command: Command) =>
       (await load.offline()).walVerify(invocationOf(command), flags),
     );
-  offline(program.command("page").description("the page file").command("dump"))
+  offline(program.command("page").description("inspect the page file").command("dump"))
     .description("print one page of a stopped server's page file")
-    .argument("<number>", "0 is the first", count)
+    .argument("<number>", "the page number, starting at 0", count)
     .action(async (page: number, flags: OfflineFlags, command: Command) =>
       (await load.offline()).pageDump(invocationOf(command), flags, page),
     );
@@ -564,15 +620,17 @@ function addOfflineCommands(program: Command): void {
 }
 
 function addTransactionCommands(program: Command): void {
-  const txn = program.command("txn").description("prepared transactions");
+  const txn = program.command("txn").description("list and resolve prepared transactions");
   reading(txn.command("list"))
-    .description("list the transactions that wait for their coordinator's decision")
+    .description("list the prepared transactions that are waiting for their coordinator's decision")
     .action(async (_flags, command: Command) =>
       (await load.inDoubt()).listInDoubt(invocationOf(command)),
     );
   for (const decision of ["commit", "rollback"] as const) {
     serverOrFolder(txn.command(`${decision} <id>`))
-      .description(`decide one in place of its coordinator: ${decision}`)
+      .description(
+        `${decision === "commit" ? "commit" : "roll back"} a prepared transaction without its coordinator`,
+      )
       .action(async (globalId: string, flags: PreparedFlags, command: Command) => {
         const { decideInDoubt } = await load.inDoubt();
         const isCommit = decision === "commit";
@@ -581,13 +639,13 @@ function addTransactionCommands(program: Command): void {
   }
   program
     .command("history")
-    .description("recorded histories of clients")
+    .description("check recorded client histories")
     .command("check <file>")
     .description(
-      "judge a history in JSON Lines; - is standard input; exit code 1 if it is violated",
+      "check a JSON Lines history for anomalies; - is standard input; exit code 1 on a violation",
     )
     .addOption(
-      new Option("--level <level>", "the isolation level that the history must satisfy")
+      new Option("--level <level>", "check the history against this isolation level")
         .choices(HISTORY_LEVELS)
         .default("strict-serializable"),
     )
@@ -599,7 +657,7 @@ function addTransactionCommands(program: Command): void {
 function addCompletionCommand(program: Command): void {
   program
     .command("completion")
-    .description('print the script for Tab: eval "$(kvsctl completion bash)"')
+    .description('print a shell completion script; load it with eval "$(kvsctl completion bash)"')
     .addArgument(new Argument("<shell>").choices(["bash", "zsh"]))
     .action(async (shell: "bash" | "zsh", _flags, command: Command) =>
       invocationOf(command).output.line((await load.completion()).completionScript(program, shell)),
@@ -608,23 +666,23 @@ function addCompletionCommand(program: Command): void {
 
 function addCopyCommand(program: Command): void {
   offline(withHelpArgument(program.command("copy <file>")))
-    .description("write a backup of it to a file")
+    .description("back up a stopped server's data directory into a file")
     .action(async (file: string, flags: OfflineFlags, command: Command) =>
       (await load.copy()).copy(invocationOf(command), file, flags),
     );
 }
 
 function addKeysCommands(program: Command): void {
-  const keys = program.command("encryption-key").description("keys of encrypted data");
+  const keys = program.command("encryption-key").description("manage the keys of encrypted data");
   keys
     .command("create")
-    .description("print a line with a fresh master key")
-    .option("--name <name>", "the key's name; default: a random one")
+    .description("generate a master key, and print it as a line for a key file")
+    .option("--name <name>", "name the key (default: a random name)")
     .action(async (flags: { name?: string }, command: Command) =>
       (await load.keys()).newKey(invocationOf(command), flags.name),
     );
   offline(keys.command("list"))
-    .description("print the data keys of a data directory")
+    .description("list the data keys of a data directory")
     .action(async (flags: OfflineFlags, command: Command) =>
       (await load.keys()).listDataKeys(invocationOf(command), flags),
     );
@@ -643,24 +701,34 @@ function addKeysCommands(program: Command): void {
 /** Options of commands that ask a server, or open a stopped one's data. */
 function serverOrFolder(command: Command): Command {
   return keyOptions(
-    command.option("--data-dir <folder>", "of a stopped server; default: ask the running one"),
+    command.option(
+      "--data-dir <folder>",
+      "use this data directory of a stopped server instead of a running server",
+    ),
   );
 }
 
 /** Options of commands that work on a data directory. */
 function offline(command: Command): Command {
-  return keyOptions(command.option("--data-dir <folder>", "where the data is", DEFAULT_DATA_DIR));
+  return keyOptions(
+    command.option("--data-dir <folder>", "use this data directory", DEFAULT_DATA_DIR),
+  );
 }
 
 /** They may stand before the command and behind it. */
 function addGlobalOptions(command: Command): void {
   command
-    .addOption(new Option("--url <url>", `the database (default: KVS_URL, or ${DEFAULT_URL})`))
-    .option("--json", "one JSON value per line")
+    .addOption(
+      new Option(
+        "--url <url>",
+        `connect to this server and database (default: KVS_URL, or ${DEFAULT_URL})`,
+      ),
+    )
+    .option("--json", "print one JSON value per line")
     .addOption(
       new Option(
         "--timeout <time>",
-        "time limit of a request: 30s, or a number of milliseconds (default 10s)",
+        "limit the duration of each request: 30s, or a number of milliseconds (default: 10s)",
       ).argParser(durationIn("milliseconds")),
     );
   addTlsOptions(command);

@@ -12,9 +12,13 @@ export function addQueueCommands(
 ): void {
   const queue = program.command("queue").description("list, retry and purge the jobs of queues");
   reading(queue.command("list [queue]"))
-    .description("the queues with their counts, or the jobs of one queue with their errors")
-    .addOption(state("only these jobs", ["ready", "delayed", "running", "failed"]))
-    .option("--limit <n>", "the most jobs of each state, up to 1000 (default 100)", count)
+    .description("list the queues with their job counts, or one queue's jobs with their errors")
+    .addOption(state("list only jobs in this state", ["ready", "delayed", "running", "failed"]))
+    .option(
+      "--limit <n>",
+      "list at most this many jobs per state, up to 1000 (default: 100)",
+      count,
+    )
     .action(async (name: string | undefined, flags: Commands.ListFlags, command: Command) => {
       if (name !== undefined) return (await load()).listJobs(invocationOf(command), name, flags);
       if ((flags.state ?? flags.limit) !== undefined)
@@ -22,16 +26,16 @@ export function addQueueCommands(
       return (await load()).listQueues(invocationOf(command));
     });
   writing(queue.command("retry <queue>"))
-    .description("make the failed jobs due now, with all their attempts")
-    .addOption(state("which jobs", ["failed", "delayed"]))
-    .option("--key <key>", "only this job, whether it has failed or is delayed")
+    .description("retry the failed jobs now, and reset their attempt counts")
+    .addOption(state("select the jobs in this state", ["failed", "delayed"]))
+    .option("--key <key>", "retry only the job with this key, whether it is failed or delayed")
     .action(async (name: string, flags: Commands.RetryFlags, command: Command) =>
       (await load()).retryJobs(invocationOf(command), name, flags),
     );
   writing(queue.command("purge <queue>"))
-    .description("delete the failed jobs, or others that do not run")
-    .addOption(state("which jobs", ["failed", "delayed", "ready", "all"]))
-    .option("--key <key>", "only this job, whether it has failed or waits")
+    .description("delete the failed jobs, or other jobs that are not running")
+    .addOption(state("select the jobs in this state", ["failed", "delayed", "ready", "all"]))
+    .option("--key <key>", "delete only the job with this key, whether it is failed or waiting")
     .option("--yes", "do not ask for confirmation")
     .action(async (name: string, flags: Commands.PurgeFlags, command: Command) =>
       (await load()).purgeJobs(invocationOf(command), name, flags),

@@ -12,25 +12,32 @@ export function addRulesCommands(
 ): void {
   const rules = program
     .command("rules")
-    .description("say which documents each user may read and write");
+    .description("manage the rules for which documents each user may read and write");
   reading(rules.command("show <collection>"))
-    .description("print the rules as JSON, which set takes")
+    .description("print a collection's rules as JSON, in the format that `rules set` accepts")
     .action(async (name: string, _flags: object, command: Command) =>
       (await load()).showRules(invocationOf(command), name),
     );
   writing(rules.command("set <collection> <rules>"))
-    .description("set the rules from JSON, a file or -, and print advice on them")
+    .description(
+      "set a collection's rules from JSON, a file or standard input (-), and print advice",
+    )
     .action(async (name: string, given: string, _flags: object, command: Command) =>
       (await load()).setRules(invocationOf(command), name, given),
     );
   writing(rules.command("delete <collection>"))
-    .description("remove the rules, which closes the collection to ruled callers")
+    .description("delete a collection's rules, which closes it to ruled callers")
     .action(async (name: string, _flags: object, command: Command) =>
       (await load()).dropRules(invocationOf(command), name),
     );
   reading(rules.command("explain <collection> <id>"))
-    .description("tell whether a user may read and write a document, and which clause fails")
-    .requiredOption("--as <claims>", `the user's claims: JSON such as '{"sub":"ada"}', or a file`)
+    .description(
+      "show whether a user may read and write a document, and which clause denies access",
+    )
+    .requiredOption(
+      "--as <claims>",
+      `use these claims for the user: JSON such as '{"sub":"ada"}', or a file`,
+    )
     .action(async (name: string, id: string, flags: { as: string }, command: Command) =>
       (await load()).explainRules(invocationOf(command), name, id, flags.as),
     );

@@ -17,7 +17,7 @@ interface Shared {
 export function addStandbyCommands(program: Command, shared: Shared): void {
   const standby = program
     .command("standby")
-    .description("a standby cluster and its primary; --url names one site");
+    .description("manage a standby cluster and its primary; --url selects the site");
   addSwitchCommands(standby, shared);
   addExportCommand(standby, shared);
 }
@@ -25,27 +25,28 @@ export function addStandbyCommands(program: Command, shared: Shared): void {
 function addSwitchCommands(standby: Command, { invocationOf }: Shared): void {
   standby
     .command("status")
-    .description("print the role of the site, and how far each of its nodes is")
+    .description("print the site's role and the replication progress of each node")
     .action(async (_flags, command: Command) =>
       (await import("./commands/standby.ts")).status(invocationOf(command)),
     );
   standby
     .command("promote")
-    .description(
-      "fence the primary and make this standby the primary; lift the fence of a fenced one",
-    )
+    .description("fence the primary and promote this standby, or unfence a fenced primary")
     .option(
       "--force",
-      "go on if the primary cannot be fenced, or a node is known to differ; writes that only the primary has are lost",
+      "promote even if the primary cannot be fenced or a node's data is known to differ; writes that only the primary has are lost",
     )
-    .option("--primary <url>", "fence this primary first, for a standby of a backup target")
+    .option("--primary <url>", "fence this primary first, if the standby follows a backup target")
     .action(async (flags: PromoteFlags, command: Command) =>
       (await import("./commands/standby.ts")).promote(invocationOf(command), flags),
     );
   standby
     .command("discard")
-    .description("drop the commits that only this site has, and follow the primary")
-    .option("--accept-loss", "do it; without this flag, only tell what would be dropped")
+    .description("discard the commits that only this site has, and follow the primary")
+    .option(
+      "--accept-loss",
+      "discard the commits; without this flag, only print what would be lost",
+    )
     .action(async (flags: { acceptLoss?: boolean }, command: Command) =>
       (await import("./commands/standby.ts")).discard(invocationOf(command), flags),
     );
@@ -57,13 +58,20 @@ function addExportCommand(
 ): void {
   offline(withHelpArgument(standby.command("export <file>")))
     .description(
-      "write the commits that only a stopped old primary has into a new file; - is standard output",
+      "export the commits that only a stopped former primary has to a new file; - is standard output",
     )
     .addOption(
-      new Option("--primary <url>", "the new primary, which knows the fork").conflicts("after"),
+      new Option(
+        "--primary <url>",
+        "ask this new primary for the version at which the sites diverged",
+      ).conflicts("after"),
     )
-    .option("--after <version>", "the fork, which standby promote has printed", count)
-    .addOption(extendedJson("the form of").default("relaxed"))
+    .option(
+      "--after <version>",
+      "export the commits after this version, which `standby promote` printed",
+      count,
+    )
+    .addOption(extendedJson("write").default("relaxed"))
     .action(async (file: string, flags: DivergedFlags, command: Command) =>
       (await import("./commands/standby-export.ts")).exportDiverged(
         invocationOf(command),

@@ -21,7 +21,7 @@ export function addTenantCommands(
 ): void {
   const tenant = program
     .command("tenant")
-    .description("databases with their own logins and quotas");
+    .description("manage tenants, which are databases with their own accounts and quotas");
   const add = (usage: string, help: string, pick: (all: typeof Tenants) => Action): Command => {
     const command = tenant.command(usage).description(help);
     return command.action(async () => {
@@ -34,17 +34,21 @@ export function addTenantCommands(
       add("create <name>", "create a tenant, and print its credentials once", (all) => all.create),
     ),
   ).option("--adopt", "give the tenant a database that already has data");
-  add("list", "print all tenants with their usage", (all) => all.list);
+  add("list", "list all tenants with their usage", (all) => all.list);
   add(
     "show [name]",
-    "print a tenant's quotas and usage; without a name, your own",
+    "print a tenant's quotas and usage (default: your own tenant)",
     (all) => all.show,
   );
   withQuotas(
-    add("set <name>", "change the quotas that are given; 0 removes one", (all) => all.set),
+    add("set <name>", "change the given quotas of a tenant; 0 removes a quota", (all) => all.set),
   );
-  add("suspend <name>", "end a tenant's work, and refuse its accounts", (all) => all.suspend);
-  add("resume <name>", "make a tenant active again", (all) => all.resume);
+  add(
+    "suspend <name>",
+    "stop a tenant's operations, and reject its accounts",
+    (all) => all.suspend,
+  );
+  add("resume <name>", "reactivate a suspended tenant", (all) => all.resume);
   withPassword(
     add(
       "set-password <name>",
@@ -52,9 +56,9 @@ export function addTenantCommands(
       (all) => all.password,
     ),
   );
-  add("delete <name>", "remove a tenant with its accounts and data", (all) => all.drop).option(
+  add("delete <name>", "delete a tenant with its accounts and data", (all) => all.drop).option(
     "--yes",
-    "do not ask",
+    "do not ask for confirmation",
   );
   addRestore(tenant, invocationOf);
   addMove(tenant, invocationOf);
@@ -63,33 +67,48 @@ export function addTenantCommands(
 function addRestore(tenant: Command, invocationOf: (command: Command) => Invocation): void {
   const restore = tenant
     .command("restore <name>")
-    .description("replace a tenant's data by those of a moment in the continuous backup")
+    .description(
+      "restore a tenant's data to a point in time from a continuous backup, replacing its current data",
+    )
     .requiredOption("--from <url>", FROM)
     .option(
       "--at <moment>",
-      '2026-03-01T12:00Z, "10m ago", or the version of a commit; default: the newest',
+      'restore the data as of 2026-03-01T12:00Z, "10m ago", or a commit version (default: the latest)',
       moment,
     )
-    .option("--timeline <number>", "default: the timeline that was current at that moment", count)
-    .option("--source <name>", "the tenant in the backup whose data it gets; default: itself")
-    .option("--scratch-dir <folder>", "where the backup is unpacked; default: this folder")
-    .option("--yes", "do not ask");
+    .option(
+      "--timeline <number>",
+      "restore from this timeline (default: the timeline that was current at --at)",
+      count,
+    )
+    .option(
+      "--source <name>",
+      "restore the data of this tenant in the backup (default: the same tenant)",
+    )
+    .option("--scratch-dir <folder>", "unpack the backup here (default: the current directory)")
+    .option("--yes", "do not ask for confirmation");
   keyOptions(restore).action(async (name: string, flags: TenantRestoreFlags, command: Command) =>
     (await import("./commands/tenant-restore.ts")).restore(invocationOf(command), name, flags),
   );
 }
 
 function addMove(tenant: Command, invocationOf: (command: Command) => Invocation): void {
-  const takeBack = "use the old copy again, because the new cluster is lost";
+  const takeBack = "reactivate the old copy after the new cluster has been lost";
   tenant
     .command("move <name>")
-    .description("move a tenant to another cluster while it works")
-    .option("--to <url>", "the new cluster; log in with KVS_TO_PASSWORD or KVS_TO_API_KEY")
-    .option("--address <url>", "what the tenant's clients are told; default: the hosts of --to")
+    .description("move a tenant to another cluster while it stays online")
+    .option(
+      "--to <url>",
+      "move to this cluster, and log in there with KVS_TO_PASSWORD or KVS_TO_API_KEY",
+    )
+    .option(
+      "--address <url>",
+      "redirect the tenant's clients to this address (default: the hosts in --to)",
+    )
     .addOption(
       new Option(
         "--max-pause <time>",
-        "how long writes may wait for the last changes: 3s, or a number of milliseconds",
+        "limit how long writes pause while the last changes are copied: 3s, or a number of milliseconds",
       )
         .argParser(durationIn("milliseconds"))
         .default(PAUSE_MS, `${PAUSE_MS / 1000}s`),
@@ -108,9 +127,17 @@ function withPassword(command: Command): Command {
 
 function withQuotas(command: Command): Command {
   return command
-    .option("--storage <size>", "keys, documents and indexes, such as 1GB", quotaSize)
-    .option("--requests <number>", "requests a second on each node", count)
-    .option("--bandwidth <size>", "bytes of requests and answers a second on each node", quotaSize)
-    .option("--connections <number>", "connections to each node", count)
-    .option("--memory <size>", "memory of its queries on each node, at least 1MB", quotaSize);
+    .option(
+      "--storage <size>",
+      "limit the size of keys, documents and indexes, such as 1GB",
+      quotaSize,
+    )
+    .option("--requests <number>", "limit the requests per second on each node", count)
+    .option(
+      "--bandwidth <size>",
+      "limit the request and response bytes per second on each node",
+      quotaSize,
+    )
+    .option("--connections <number>", "limit the connections to each node", count)
+    .option("--memory <size>", "limit the query memory on each node; at least 1MB", quotaSize);
 }

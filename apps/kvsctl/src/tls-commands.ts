@@ -26,39 +26,39 @@ export function addCertificateCommands(
 ): void {
   const group = program
     .command("certificate")
-    .description("a small authority for TLS; needs no server");
+    .description("manage a certificate authority for TLS, without a server");
   const add = (name: string, description: string): Command =>
     group
       .command(name)
       .description(description)
-      .option("--dir <folder>", "the authority's folder", "certificates");
+      .option("--dir <folder>", "use this directory for the certificate authority", "certificates");
   const addHolder = (name: string, description: string): Command =>
     add(name, description)
       .addOption(daysOption(HOLDER_DAYS))
-      .option("--replace", "renew a certificate that exists");
-  add("create-authority", "make the authority")
+      .option("--replace", "renew an existing certificate");
+  add("create-authority", "create the certificate authority")
     .addOption(daysOption(AUTHORITY_DAYS))
     .action(async (flags: CertificateFlags, command: Command) =>
       (await load()).authority(invocationOf(command), flags),
     );
-  addHolder("create-node <name>", "make the certificate of the node with this name")
+  addHolder("create-node <name>", "create a certificate for a node")
     .option(
       "--host <host>",
-      "name or address at which clients reach it; may be repeated (default: its name)",
+      "add a host name or address that clients use for the node; may be repeated (default: the node's name)",
       host,
     )
     .action(async (name: string, flags: CertificateFlags, command: Command) =>
       (await load()).node(invocationOf(command), name, flags),
     );
-  addHolder("create-client <user>", "make a certificate that logs in as this user").action(
+  addHolder("create-client <user>", "create a client certificate that logs in as a user").action(
     async (name: string, flags: CertificateFlags, command: Command) =>
       (await load()).client(invocationOf(command), name, flags),
   );
-  add("revoke <file>", "add a certificate to the list of revoked ones").action(
+  add("revoke <file>", "add a certificate to the revocation list").action(
     async (file: string, flags: CertificateFlags, command: Command) =>
       (await load()).revoke(invocationOf(command), file, flags),
   );
-  add("show [files...]", "describe certificates; default: all in the folder").action(
+  add("show [files...]", "describe certificates (default: all in --dir)").action(
     async (files: string[], flags: CertificateFlags, command: Command) =>
       (await load()).show(invocationOf(command), files, flags),
   );
@@ -130,7 +130,7 @@ function readFile(file: string | undefined): string | undefined {
 }
 
 function daysOption(defaultDays: number): Option {
-  return new Option("--days <n>", "how long it is valid")
+  return new Option("--days <n>", "make the certificate valid for this many days")
     .argParser(days)
     .default(defaultDays, `${defaultDays}d`);
 }
