@@ -17,9 +17,9 @@ interface Shared {
   readonly defaultDataDir: string;
 }
 
-/** Words after `backup` that were probably meant as a command, and must not name a file. */
+/** Words after `backup` that ask for something other than a new backup, and must not name a file. */
 const MISTAKEN_VERBS: ReadonlySet<string> = new Set(
-  "show info ls check delete drop remove rm prune new save start stop run now".split(" "),
+  "show info ls check delete drop remove rm prune stop".split(" "),
 );
 
 /** Adds `backup` and its subcommands, and the released `backup FILE`, `backups` and `restore`. */

@@ -24,7 +24,7 @@ export async function main(): Promise<void> {
       if (error.code === "EPIPE") process.exit(process.exitCode); // the reader has seen enough: `kvsctl scan | head`
       if (stream === process.stdout) {
         const what = `the output cannot be written (${error.code}) and is incomplete`;
-        const advice = process.argv.some((word) => CHANGING.has(word))
+        const advice = isChanging(process.argv)
           ? "what was to change is changed: look before you try again"
           : "free space or write it elsewhere, then try again";
         process.stderr.write(`kvsctl: ${what}; ${advice}\n`);
@@ -59,4 +59,10 @@ function isPerhapsKey({ code, message }: CommanderError): boolean {
 function readVersion(): string {
   const text = readFileSync(new URL("../package.json", import.meta.url), "utf8");
   return (JSON.parse(text) as { version: string }).version;
+}
+
+/** `backup create` and `encryption-key create` only produce output, so they are safe to retry. */
+function isChanging(words: readonly string[]): boolean {
+  const onlyPrints = /(?:^| )(?:backup|encryption-key) create(?: |$)/.test(words.join(" "));
+  return !onlyPrints && words.some((word) => CHANGING.has(word));
 }
