@@ -4,6 +4,7 @@ import type { TargetFlags, VerifyFlags } from "./commands/backups.ts";
 import type { RestoreFlags } from "./commands/restore.ts";
 import { withHelpArgument } from "./help.ts";
 import type { Invocation } from "./invocation.ts";
+import { count } from "./options.ts";
 import { moment } from "./time-argument.ts";
 
 export const FROM =
@@ -13,7 +14,6 @@ export const FROM =
 interface Shared {
   readonly invocationOf: (command: Command) => Invocation;
   readonly keyOptions: (command: Command) => Command;
-  readonly count: (text: string) => number;
   readonly defaultDataDir: string;
 }
 
@@ -90,7 +90,7 @@ function addTargetCommands(parent: Command, { invocationOf, keyOptions }: Shared
 
 function addRestoreCommand(
   parent: Command,
-  { invocationOf, keyOptions, count, defaultDataDir }: Shared,
+  { invocationOf, keyOptions, defaultDataDir }: Shared,
   options: CommandOptions = {},
 ): void {
   const restore = parent
@@ -99,17 +99,8 @@ function addRestoreCommand(
       "restore a data directory from a file (- is standard input), or a data directory or one collection from a continuous backup",
     )
     .option("--data-dir <folder>", "restore into this data directory", defaultDataDir)
-    .option("--from <url>", FROM)
-    .option(
-      "--at <moment>",
-      'restore the data as of 2026-03-01T12:00Z, "10m ago", or a commit version (default: the latest)',
-      moment,
-    )
-    .option(
-      "--timeline <number>",
-      "restore from this timeline (default: the timeline that was current at --at)",
-      count,
-    )
+    .option("--from <url>", FROM);
+  restorePointOptions(restore)
     .addOption(
       new Option(
         "--collection <name>",
@@ -172,4 +163,19 @@ function mistakeOf(file: string | undefined, flags: Partial<RestoreFlags>): stri
 function mistakeWithUrl({ from, collection }: Partial<RestoreFlags>): string | undefined {
   if (from === undefined || collection !== undefined) return undefined;
   return "--url needs --collection; all data are restored into an empty --data-dir, in which you then start a server";
+}
+
+/** Adds the options that select the moment of a continuous backup to restore. */
+export function restorePointOptions(command: Command): Command {
+  return command
+    .option(
+      "--at <moment>",
+      'restore the data as of 2026-03-01T12:00Z, "10m ago", or a commit version (default: the latest)',
+      moment,
+    )
+    .option(
+      "--timeline <number>",
+      "restore from this timeline (default: the timeline that was current at --at)",
+      count,
+    );
 }

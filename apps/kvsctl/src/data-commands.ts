@@ -9,7 +9,15 @@ import type { UpdateFlags } from "./commands/update.ts";
 import type { WatchFlags } from "./commands/watch.ts";
 import type { Invocation } from "./invocation.ts";
 import type { ShellFlags } from "./shell/shell.ts";
-import { count, extendedJson, reading, readingAt } from "./options.ts";
+import {
+  collationOption,
+  validationActionOption,
+  validationLevelOption,
+  count,
+  extendedJson,
+  reading,
+  readingAt,
+} from "./options.ts";
 import { durationIn, size } from "./quantity-arguments.ts";
 
 const load = {
@@ -26,8 +34,6 @@ type InvocationOf = (command: Command) => Invocation;
 /** What commander hands to a command with a collection, one more word and maybe a third. */
 type TwoWords<F> = [string, string | undefined, F, Command];
 type ThreeWords<F> = [string, string, string | undefined, F, Command];
-
-const COLLATION = 'compare strings with this collation, such as {"locale":"en","strength":2}';
 
 export function addShellCommand(program: Command, invocationOf: InvocationOf): void {
   const gather = (code: string, before: readonly string[] = []): string[] => [...before, code];
@@ -194,7 +200,7 @@ function addCollectionCommands(program: Command, invocationOf: InvocationOf): vo
     .description(
       "create a collection with options; a collection without options is created by its first write",
     )
-    .option("--collation <collation>", COLLATION)
+    .addOption(collationOption())
     .option("--insertion-order", "return documents in insertion order, unless a query sorts them")
     .option("--capped", "evict the oldest documents beyond --size and --max")
     .option(
@@ -265,7 +271,7 @@ function addChangeLogCommands(program: Command, invocationOf: InvocationOf): voi
 function queryOptions(command: Command): Command {
   return command
     .option("--hint <index>", 'use this index, given by name or by key, such as {"age":1}')
-    .option("--collation <collation>", COLLATION)
+    .addOption(collationOption())
     .option("--let <variables>", 'define variables for expressions, such as {"minAge":30}');
 }
 
@@ -295,16 +301,6 @@ function validatorOptions(command: Command): Command {
       "--validator <filter>",
       "require every document to match this filter; {} accepts all documents",
     )
-    .addOption(
-      new Option(
-        "--level <level>",
-        "set the validation level; moderate exempts documents that are already invalid",
-      ).choices(["strict", "moderate", "off"]),
-    )
-    .addOption(
-      new Option(
-        "--action <action>",
-        "reject invalid writes (error), or only log them (warn)",
-      ).choices(["error", "warn"]),
-    );
+    .addOption(validationLevelOption().choices(["strict", "moderate", "off"]))
+    .addOption(validationActionOption());
 }

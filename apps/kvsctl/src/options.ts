@@ -68,3 +68,19 @@ export function count(text: string): number {
   if (/^\d+$/.test(text) && Number.isSafeInteger(value)) return value;
   throw new InvalidArgumentError("It has to be a whole number.");
 }
+
+export function collationOption(): Option {
+  const help = 'compare strings with this collation, such as {"locale":"en","strength":2}';
+  return new Option("--collation <collation>", help);
+}
+
+/** The caller adds the choices, because only a validator can be turned off. */
+export function validationLevelOption(): Option {
+  const help = "set the validation level; moderate exempts documents that are already invalid";
+  return new Option("--level <level>", help);
+}
+
+export function validationActionOption(): Option {
+  const help = "reject invalid writes (error), or only log them (warn)";
+  return new Option("--action <action>", help).choices(["error", "warn"]);
+}

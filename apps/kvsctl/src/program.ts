@@ -33,7 +33,17 @@ import { type GlobalOptions, type Invocation, newInvocation } from "./invocation
 import { addLoginCommands, addLoginOptions, credentialsOf } from "./login-commands.ts";
 import { addOperationCommands } from "./operation-commands.ts";
 import { durationIn } from "./quantity-arguments.ts";
-import { count, extendedJson, folderFlagsOf, keyOptions, reading, readingAt } from "./options.ts";
+import {
+  collationOption,
+  validationActionOption,
+  validationLevelOption,
+  count,
+  extendedJson,
+  folderFlagsOf,
+  keyOptions,
+  reading,
+  readingAt,
+} from "./options.ts";
 import { addQueueCommands } from "./queue-commands.ts";
 import { addRulesCommands } from "./rules-commands.ts";
 import { addStandbyCommands } from "./standby-commands.ts";
@@ -108,7 +118,7 @@ export function createProgram(version: string): Command {
   addTenantCommands(program, invocationOf);
   addAuditCommands(program, invocationOf, count);
   program.commandsGroup("Backups:");
-  addBackupCommands(program, { invocationOf, keyOptions, count, defaultDataDir: DEFAULT_DATA_DIR });
+  addBackupCommands(program, { invocationOf, keyOptions, defaultDataDir: DEFAULT_DATA_DIR });
   program.commandsGroup("Data directory of a stopped server:");
   addConsoleCommand(program, invocationOf, offline);
   addOfflineCommands(program);
@@ -299,12 +309,7 @@ function addFileCommands(program: Command): void {
   program
     .command("import <collection> <file>")
     .description("import a JSON, GeoJSON or CSV file into a collection; - is standard input")
-    .addOption(
-      new Option(
-        "--format <format>",
-        "use this file format (default: from the file's extension)",
-      ).choices(SOURCE_FORMATS),
-    )
+    .addOption(formatOption())
     .addOption(extendedJson("read the input only as"))
     .option("--stop-on-error", "stop at the first invalid record")
     .addOption(
@@ -349,12 +354,7 @@ function addFileCommands(program: Command): void {
     .description(
       "export a collection to a .jsonl, .json, .geojson or .csv file, or to standard output",
     )
-    .addOption(
-      new Option(
-        "--format <format>",
-        "use this file format (default: from the file's extension)",
-      ).choices(SOURCE_FORMATS),
-    )
+    .addOption(formatOption())
     .option("--verbatim", "do not escape CSV strings that look like formulas")
     .option("--bom", "start the CSV file with a byte order mark, so that Excel detects UTF-8")
     .addOption(
@@ -375,6 +375,11 @@ function addFileCommands(program: Command): void {
     );
 }
 
+function formatOption(): Option {
+  const help = "use this file format (default: from the file's extension)";
+  return new Option("--format <format>", help).choices(SOURCE_FORMATS);
+}
+
 function addIndexCommands(program: Command): void {
   const index = program.command("index").description("manage a collection's indexes");
   index
@@ -389,10 +394,7 @@ function addIndexCommands(program: Command): void {
       "delete a document this long after the date in the field: 30d, or a number of seconds",
       durationIn("seconds"),
     )
-    .option(
-      "--collation <collation>",
-      'compare strings with this collation, such as {"locale":"en","strength":2}',
-    )
+    .addOption(collationOption())
     .option("--search", "create a full-text index; give the fields as title,body, or '$**' for all")
     .option("--language <language>", "stem words in this language, such as english; needs --search")
     .addOption(
@@ -450,19 +452,8 @@ function addSchemaCommands(program: Command): void {
     .description(
       "enforce a JSON Schema, given as JSON or a file, and list the documents that violate it",
     )
-    .addOption(
-      new Option(
-        "--level <level>",
-        "set the validation level; moderate exempts documents that are already invalid",
-      )
-        .choices(["strict", "moderate"])
-        .default("strict"),
-    )
-    .addOption(
-      new Option("--action <action>", "reject invalid writes (error), or only log them (warn)")
-        .choices(["error", "warn"])
-        .default("error"),
-    )
+    .addOption(validationLevelOption().choices(["strict", "moderate"]).default("strict"))
+    .addOption(validationActionOption().default("error"))
     .action(async (collection: string, given: string, flags: SchemaFlags, command: Command) =>
       (await load.schema()).setSchema(invocationOf(command), collection, given, flags),
     );

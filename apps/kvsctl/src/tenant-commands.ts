@@ -1,6 +1,6 @@
 /** The command `tenant`. */
 import { type Command, Option } from "commander";
-import { FROM } from "./backup-commands.ts";
+import { FROM, restorePointOptions } from "./backup-commands.ts";
 import type { MoveFlags } from "./commands/tenant-move.ts";
 import type { TenantRestoreFlags } from "./commands/tenant-restore.ts";
 import type * as Tenants from "./commands/tenants.ts";
@@ -8,7 +8,6 @@ import type { Invocation } from "./invocation.ts";
 import { loginFlagsOf } from "./login-commands.ts";
 import { count, keyOptions } from "./options.ts";
 import { durationIn, quotaSize } from "./quantity-arguments.ts";
-import { moment } from "./time-argument.ts";
 
 /** With the steps that follow the last round, a move then stops writes for less than two seconds. */
 const PAUSE_MS = 1500;
@@ -70,17 +69,8 @@ function addRestore(tenant: Command, invocationOf: (command: Command) => Invocat
     .description(
       "restore a tenant's data to a point in time from a continuous backup, replacing its current data",
     )
-    .requiredOption("--from <url>", FROM)
-    .option(
-      "--at <moment>",
-      'restore the data as of 2026-03-01T12:00Z, "10m ago", or a commit version (default: the latest)',
-      moment,
-    )
-    .option(
-      "--timeline <number>",
-      "restore from this timeline (default: the timeline that was current at --at)",
-      count,
-    )
+    .requiredOption("--from <url>", FROM);
+  restorePointOptions(restore)
     .option(
       "--source <name>",
       "restore the data of this tenant in the backup (default: the same tenant)",
