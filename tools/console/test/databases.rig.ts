@@ -37,6 +37,20 @@ test("databases and collections are created, counted and dropped", async () => {
   await page.getByText("There are no databases yet").waitFor();
 });
 
+test("system collections are listed last, without a button that drops them", async () => {
+  const server = await startServer();
+  await using db = await server.connect("shop");
+  await db.queue("mail").add({ to: "ada@example.com" });
+  await db.collection("orders").insertMany(orders(1));
+
+  const page = await openConsole(`${server.origin}/#/data/shop`);
+
+  const table = page.getByRole("table", { name: "Collections" });
+  await button(table, "Drop orders").waitFor();
+  expect(await table.getByRole("link").allInnerTexts()).toEqual(["orders", "_kvs.queue.mail"]);
+  expect(await table.getByRole("button").count()).toBe(1);
+});
+
 test("keys are browsed by prefix, created, edited at their version and deleted", async () => {
   const server = await startServer();
   const { kv } = await server.connect("shop");
@@ -72,7 +86,7 @@ test("keys are browsed by prefix, created, edited at their version and deleted",
   await field(dialog, "Key").fill('["cart", 7]');
   await write(field(dialog, "Value"), "null");
   await button(dialog, "Create").click();
-  await dialog.getByRole("alert").getByText("This key exists").waitFor();
+  await dialog.getByRole("alert").getByText("This key already exists").waitFor();
   await field(dialog, "Key").fill('["cart", 8]');
   await button(dialog, "Create").click();
   await button(page, '["cart", 8]').click();

@@ -1,6 +1,7 @@
 /** The places to which the dialog "Go to" leads, and their order for a typed text. */
 import { isApiError } from "../api/api-error.ts";
 import { type Api, path } from "../api/api.ts";
+import { compareSystemLast } from "../api/system-collections.ts";
 import type { IconName } from "../ui/icon.tsx";
 
 /** Each database costs a request, and a server with tenants may have thousands. */
@@ -27,10 +28,7 @@ export async function listNames(
       { signal },
     );
     const names = collections.map(({ name }) => name);
-    // The collections in which KVS keeps leases, queues and migrations come after the user's own.
-    return names.toSorted(
-      (one, other) => Number(one.startsWith("_kvs.")) - Number(other.startsWith("_kvs.")),
-    );
+    return names.toSorted(compareSystemLast);
   } catch (error) {
     if (isApiError(error, "FORBIDDEN")) return [];
     throw error;

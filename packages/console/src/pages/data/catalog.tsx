@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { type Api, path } from "../../api/api.ts";
 import { type CollectionOptions } from "../../api/collection-options.ts";
 import { collectionPath, exactBody } from "../../api/documents.ts";
+import { compareSystemLast } from "../../api/system-collections.ts";
 import { hrefOf, navigate } from "../../app/route.ts";
 import { Button } from "../../ui/button.tsx";
 import { FormDialog } from "../../ui/dialog.tsx";
@@ -29,6 +30,7 @@ export interface Described {
   readonly isEstimate: boolean;
 }
 
+/** Lists the collections of a database with their sizes. System collections come last. */
 export async function listCollections(
   api: Api,
   database: string,
@@ -41,7 +43,9 @@ export async function listCollections(
   });
   const isEstimate = (each: Described): boolean =>
     sizes === "estimated" && (each.sizes?.documentCount ?? 0) >= SAMPLE_DOCUMENTS;
-  return list.map((each) => ({ ...each, isEstimate: isEstimate(each) }));
+  return list
+    .map((each) => ({ ...each, isEstimate: isEstimate(each) }))
+    .toSorted((one, other) => compareSystemLast(one.name, other.name));
 }
 
 /** Each figure is the sum over the collections of a row. It is left out if that of one collection is hidden from the role. */
@@ -113,14 +117,14 @@ export function NewCollection(props: {
           body: exactBody(options),
         });
         if (status !== 201)
-          throw new Error(`${name.database} has a collection of this name already`);
+          throw new Error(`a collection with this name already exists in ${name.database}`);
         navigate(hrefOf(["data", name.database, name.collection]));
       }}
     >
       {isNew && <TextField label="Database" value={database} onValue={setDatabase} />}
       <TextField
         label="Collection"
-        hint={isNew ? "A database begins with its first collection." : undefined}
+        hint={isNew ? "A new database needs a first collection." : undefined}
         value={collection}
         onValue={setCollection}
       />

@@ -1,6 +1,7 @@
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { collectionPath } from "../../api/documents.ts";
+import { isSystemCollection } from "../../api/system-collections.ts";
 import { useLoad } from "../../api/use-load.ts";
 import { hrefOf, navigate, useRoute } from "../../app/route.ts";
 import { Button } from "../../ui/button.tsx";
@@ -121,7 +122,7 @@ function Collections(
         label="Collections"
         rows={shown.items}
         keyOf={({ name }) => name}
-        empty={<EmptyState icon="search" title="No collection has such a name" />}
+        empty={<EmptyState icon="search" title="No collection matches your search" />}
         columns={[
           { title: "Name", kind: "wide", cell: link },
           ...sizeColumns((row: Described) =>
@@ -130,15 +131,16 @@ function Collections(
           {
             title: "Actions",
             kind: "actions",
-            cell: ({ name }) => (
-              <Button
-                isSmall
-                kind="quiet"
-                icon="trash"
-                label={`Drop ${name}`}
-                onClick={() => setDropped(name)}
-              />
-            ),
+            cell: ({ name }) =>
+              !isSystemCollection(name) && (
+                <Button
+                  isSmall
+                  kind="quiet"
+                  icon="trash"
+                  label={`Drop ${name}`}
+                  onClick={() => setDropped(name)}
+                />
+              ),
           },
         ]}
       />
