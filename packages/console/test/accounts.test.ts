@@ -29,6 +29,6 @@ test("a change names only the roles that differ, and all limits if one differs",
 
 test.each(["1.5", "1,5", "10 MB", "-1"])("the limit %s is refused by its name", (text) => {
   expect(() => accountOf({ roles: [], limits: { connections: text } })).toThrow(
-    '"Connections" is a whole number',
+    '"Connections" must be a whole number',
   );
 });

@@ -17,7 +17,7 @@ async function apiOf(answer: RequestListener, options: Partial<ApiOptions> = {})
 
 test("names in a path cannot lead to another route", () => {
   expect(path`/users/${"a/../b?c#d"}`).toBe("/users/a%2F..%2Fb%3Fc%23d");
-  expect(() => path`/users/${".."}`).toThrow("cannot send the name");
+  expect(() => path`/users/${".."}`).toThrow("cannot be used in a URL");
 });
 
 test("only a final 401 logs out", async () => {
@@ -42,7 +42,7 @@ test("a proxy's page and a lost answer are errors with plain words", async () =>
 
   await expect(api.get("/proxy")).rejects.toMatchObject({
     code: "NOT_API",
-    message: "the server answered with status 502",
+    message: "the server responded with status 502",
   });
   await expect(api.put("/lost")).rejects.toMatchObject({ code: "UNREACHABLE", outcome: "unknown" });
 });

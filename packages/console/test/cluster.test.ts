@@ -45,7 +45,7 @@ test("the leader's word counts, also of a serving node that has lost it", () => 
 
   const view = viewOf(watchedOf({ n1: { status: statusOf("n1") }, n2: { status: ofLeader } }))!;
 
-  expect(view.headline).toBe("The cluster takes writes, but n1 does not answer.");
+  expect(view.headline).toBe("The cluster accepts writes, but n1 is unreachable.");
   expect(view.survival).toBe("It does not survive the loss of a voter.");
   expect(view.rows.map(({ lagEntries }) => lagEntries)).toEqual([6, 0, 0]);
 });
@@ -63,9 +63,9 @@ test("a leader that does not answer is not believed, and an election differs fro
   const headline = (leader: string | undefined, n3: Partial<WatchedNode>): string =>
     viewOf(watchedOf({ n1: { status: statusOf("n1", leader) }, n2, n3 }))!.headline;
 
-  expect(headline("n2", {})).toBe("The leader n2 does not answer.");
-  expect(headline(undefined, {})).toContain("Writes wait for an election");
-  expect(headline(undefined, DOWN)).toContain("no quorum, so writes fail: n1 reaches 1 of 3");
+  expect(headline("n2", {})).toBe("The leader n2 is unreachable.");
+  expect(headline(undefined, {})).toContain("Writes will wait until one is elected");
+  expect(headline(undefined, DOWN)).toContain("no quorum, so writes fail: n1 can reach 1 of 3");
 });
 
 test("the cluster is called healthy only if its checks are known and pass", () => {
@@ -81,6 +81,18 @@ test("the cluster is called healthy only if its checks are known and pass", () =
     level: "danger",
     warnings: ["n1 is running out of disk space."],
   });
+});
+
+test("a follower and a candidate are shown as voters, and only the follower is reported as lagging", () => {
+  const health: Health = { ...HEALTHY, replication_status: "lagging" };
+  const n1 = { status: statusOf("n1", "n1"), health };
+  const n2 = { status: statusOf("n2", "n1"), health };
+  const n3 = { status: { ...statusOf("n3"), role: "candidate" as const }, health };
+
+  const view = viewOf(watchedOf({ n1, n2, n3 }))!;
+
+  expect(view.rows.map(({ role }) => role)).toEqual(["leader", "voter", "voter"]);
+  expect(view.warnings).toEqual(["n2 is far behind the leader."]);
 });
 
 test("a standby lacks no leader, and a read replica has a row with its lag", () => {
@@ -112,7 +124,7 @@ test("the newest verdict is one warning, beside those of quarantined and damaged
 
   expect(view.warnings).toEqual([
     "n1 has found damage in its store.",
-    "n3 is quarantined, and serves no data: kvsctl cluster repair n3",
+    "n3 is quarantined and serves no data. To repair it, run: kvsctl cluster repair n3",
     "The last verification failed.",
   ]);
 });
@@ -135,10 +147,10 @@ test("an event that several nodes have seen is shown once, and one that is repea
   });
 
   expect(timelineOf(nodes).map(textOf)).toEqual([
-    "n3 stopped answering the leader",
-    "n3 stopped answering the leader",
+    "n3 stopped responding to the leader",
+    "n3 stopped responding to the leader",
     "n1 became the leader in term 2",
-    "n1 and n2 lost the leader n3",
+    "n1 and n2 lost contact with the leader n3",
   ]);
 });
 
@@ -170,12 +182,14 @@ test("a restore is offered for times in the window, with its target as one word"
     restoreCommand({ target: "file:///a b's" }, within, typed);
 
   expect(offer(" 2026-03-01t11:30+01:00 ")).toEqual({
-    command: String.raw`kvsctl restore --from 'file:///a b'\''s' --at 2026-03-01T10:30:00Z --data-dir restored`,
+    command: String.raw`kvsctl backup restore --from 'file:///a b'\''s' --at 2026-03-01T10:30:00Z --data-dir restored`,
   });
   expect(offer("")).toEqual({ command: expect.not.stringContaining("--at") });
   expect(offer("", ranges.slice(0, 1))).toEqual({ problem: expect.stringContaining("newest") });
   expect(offer("2026-03-01 11:30Z")).toEqual({ problem: expect.stringContaining("cannot be") });
   for (const typed of ["yesterday", "2026-02-30 12:00", "2026-03-01 25:00", "1"]) {
-    expect(offer(typed)).toEqual({ problem: expect.stringContaining("Write the time as") });
+    expect(offer(typed)).toEqual({
+      problem: expect.stringContaining("Enter a time in this format"),
+    });
   }
 });

@@ -38,7 +38,7 @@ test("a scan that filters and sorts is blamed for both", () => {
   expect(outlineOf(treeOf(slow)!)).toBe("Result of the query (Sort! (Filter (Collection scan!)))");
   expect(findingsOf(slow)).toEqual([
     "No index is used, so the query reads 5,000 documents to return 3.",
-    expect.stringContaining("No index gives the order"),
+    expect.stringContaining("No index provides the sort order"),
   ]);
 });
 
@@ -69,5 +69,7 @@ test("the stages of a pipeline stand above its query, and a join that scans is b
   expect(outlineOf(treeOf(pipeline)!)).toBe(
     "$group ($lookup! (Result of the query (Collection scan)))",
   );
-  expect(findingsOf(pipeline)).toEqual([expect.stringContaining("An index on the joined field")]);
+  expect(findingsOf(pipeline)).toEqual([
+    expect.stringContaining("An index on that collection's join field"),
+  ]);
 });

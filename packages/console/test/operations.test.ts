@@ -71,15 +71,15 @@ test("a shape is summed over the nodes, and keeps the node and the advice of its
 test.each([
   [
     new ApiError(404, { code: "HTTP_NOT_FOUND", message: "no member" }),
-    "Node n2 does not answer. It may be stopped",
+    "Node n2 is unreachable. It may be stopped",
   ],
   [
     new DOMException("signal timed out", "TimeoutError"),
-    "Node n2 has not answered within 10 seconds.",
+    "Node n2 did not respond within 10 seconds.",
   ],
   [
     new ApiError(429, { code: "RATE_LIMITED", message: "too many requests" }),
-    "n2 has failed. Too many requests.",
+    "n2 failed. Too many requests.",
   ],
 ])("the failure %s of a node is explained", (error, words) => {
   expect(explainFailure({ node: "n2", error })).toContain(words);

@@ -12,7 +12,7 @@ test("quotas are read as people type them", () => {
     queryMemoryBytes: 64 * 2 ** 20,
   });
   expect(() => changedQuotas({}, { ...EMPTY, storageBytes: "1,5 GB" })).toThrow(
-    'the quota "Storage" is a size such as 1 GB, not "1,5 GB"',
+    'the quota "Storage" must be a size such as 1 GB, but got "1,5 GB"',
   );
   expect(() => changedQuotas({}, { ...EMPTY, connections: "5k" })).toThrow(/a whole number/);
 });

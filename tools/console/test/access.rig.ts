@@ -56,7 +56,7 @@ test("an administrator manages roles, users and keys, and the audit log shows it
   await page.getByLabel("Name").fill(ANN.user);
   await page.getByLabel("Password", { exact: true }).fill(ANN.password);
   await press(page, "Create");
-  await page.getByRole("alert").getByText("The two passwords differ").waitFor();
+  await page.getByRole("alert").getByText("The passwords do not match").waitFor();
   await page.getByLabel("Password again").fill(ANN.password);
   await page.getByLabel("Role", { exact: true }).selectOption("clerk");
   await submit(page, "Create");

@@ -39,7 +39,7 @@ function event(page: Page, text: string | RegExp): Promise<void> {
 test("a follower's page shows a failover, the loss of the quorum, and the recovery", async () => {
   const [leader, serving, other] = await startNodes(true);
   const page = await openConsole(`${serving.origin}/#/nodes`, { as: ADMIN });
-  await health(page, `The cluster is healthy, and ${leader.name} leads it.`);
+  await health(page, `The cluster is healthy, and ${leader.name} is the leader.`);
   await health(page, "It survives the loss of any one node, or of any one zone (a, b, c).");
   await rowOf(page, other.name)
     .getByText(/^\d+\.\d+\.\d+$/)
@@ -47,50 +47,50 @@ test("a follower's page shows a failover, the loss of the quorum, and the recove
 
   await leader.process.stop("SIGKILL");
 
-  await health(page, `The cluster takes writes, but ${leader.name} does not answer.`);
+  await health(page, `The cluster accepts writes, but ${leader.name} is unreachable.`);
   await health(page, "It does not survive the loss of a voter.");
   await event(page, new RegExp(`(${serving.name}|${other.name}) became the leader in term`));
-  await event(page, `${leader.name} stopped answering the leader`);
-  await rowOf(page, leader.name).getByText("no answer").waitFor();
+  await event(page, `${leader.name} stopped responding to the leader`);
+  await rowOf(page, leader.name).getByText("unreachable").waitFor();
   await checkLook(page, "cluster-nodes");
   await page.getByRole("link", { name: "Slow queries" }).click();
-  await page.getByText(`Node ${leader.name} does not answer. It may be stopped`).waitFor();
+  await page.getByText(`Node ${leader.name} is unreachable. It may be stopped`).waitFor();
   await checkLook(page, "cluster-dead-node");
   await page.getByRole("link", { name: "Check the cluster" }).click();
 
   await other.process.stop("SIGKILL");
 
-  await health(page, `no quorum, so writes fail: ${serving.name} reaches 1 of 3 voters`);
+  await health(page, `no quorum, so writes fail: ${serving.name} can reach 1 of 3 voters`);
   expect(await page.getByRole("button", { name: "Hand over leadership" }).isDisabled()).toBe(true);
   await checkLook(page, "cluster-no-quorum");
 
   await Promise.all([leader.restart(), other.restart()]);
 
-  await health(page, /The cluster is healthy, and n\d leads it\./);
+  await health(page, /The cluster is healthy, and n\d is the leader\./);
 });
 
 test("the leader's page keeps what it knows when its node dies, and continues when that is back", async () => {
   const [leader, follower] = await startNodes();
   const page = await openConsole(`${leader.origin}/#/nodes`);
-  await health(page, `The cluster is healthy, and ${leader.name} leads it.`);
+  await health(page, `The cluster is healthy, and ${leader.name} is the leader.`);
 
   await leader.process.stop("SIGKILL");
 
   const notice = page.getByRole("alert");
-  await notice.getByText(`${leader.name}, which serves this page, does not answer.`).waitFor();
+  await notice.getByText(`${leader.name}, which serves this page, is unreachable.`).waitFor();
   await health(page, "Last known:");
   await rowOf(page, follower.name).getByText("unknown").waitFor();
   const link = await notice.getByRole("link", { name: follower.name }).getAttribute("href");
   expect(link).toBe(`${follower.origin}/#/nodes`);
   await checkLook(page, "cluster-stale");
-  await event(await openConsole(link!), `${leader.name} stopped answering the leader`);
+  await event(await openConsole(link!), `${leader.name} stopped responding to the leader`);
   // The verification has a poll of its own, whose next answer may come later than that of the nodes.
   await page.route("**/cluster/verify", () => undefined);
 
   await leader.restart();
 
-  await health(page, /^The cluster is healthy, and n\d leads it\./);
-  await event(page, `${leader.name} answers again`);
+  await health(page, /^The cluster is healthy, and n\d is the leader\./);
+  await event(page, `${leader.name} is responding again`);
   expect(await notice.count()).toBe(0);
 });
 
@@ -98,13 +98,14 @@ test("a button hands leadership over, and the charts show each node's work", asy
   const [leader, serving, other] = await startNodes();
   const page = await openConsole(`${serving.origin}/#/nodes`);
   await health(page, "The cluster is healthy");
-  await rowOf(page, other.name).getByText("healthy").waitFor();
+  await rowOf(page, other.name).getByText("up", { exact: true }).waitFor();
+  await rowOf(page, other.name).getByText("voter", { exact: true }).waitFor();
 
   await page.getByRole("button", { name: "Hand over leadership" }).click();
   await page.getByLabel("New leader").selectOption(other.name);
   await page.getByRole("button", { name: "Hand over", exact: true }).click();
 
-  await health(page, `${other.name} leads it.`);
+  await health(page, `${other.name} is the leader.`);
   await event(page, `${other.name} became the leader`);
 
   await page.getByRole("link", { name: "Charts" }).click();
@@ -126,7 +127,7 @@ test("a button hands leadership over, and the charts show each node's work", asy
 test("a button on a follower's page verifies the cluster", async () => {
   const [, serving] = await startNodes(true);
   const page = await openConsole(`${serving.origin}/#/nodes`, { as: ADMIN });
-  await page.getByText("No verification has ended yet.").waitFor();
+  await page.getByText("No verification has finished yet.").waitFor();
 
   await page.getByRole("button", { name: "Verify now" }).click();
 
@@ -160,7 +161,7 @@ test("a failed verdict shows its findings as text, beside the progress of the ne
   // No real run has all of these findings and stands still. kvsctl's tests make a real node differ.
   await page.route("**/v1/cluster/verify*", (route) => route.fulfill({ json: { last, running } }));
 
-  await page.getByText(/run ended 3 days ago.*proved the backup 5 days ago/).waitFor();
+  await page.getByText(/run ended 3 days ago.*verified by a test restore 5 days ago/).waitFor();
   const findings = page.getByRole("list", { name: "Findings" }).getByRole("listitem");
   expect(await findings.allInnerTexts()).toEqual([
     `n2: first difference: ${description} is altered`,
@@ -209,7 +210,9 @@ test("the page of backups shows the window, and the command for a time in it", a
   await page.getByText("This time cannot be restored").waitFor();
   await page.getByLabel("Restore to").fill("2101-02-03 13:05");
 
-  await page.getByText(/^kvsctl restore --from \S*backups --at 2101-02-03T04:05:00Z/).waitFor();
+  await page
+    .getByText(/^kvsctl backup restore --from \S*backups --at 2101-02-03T04:05:00Z/)
+    .waitFor();
   await page.getByRole("slider").press("Home");
   await page.getByText(/--at 20\d\d-/).waitFor();
   await checkLook(page, "cluster-backups");

@@ -167,7 +167,7 @@ test.each([
     });
     await button(dialog, "Save").click();
     await dialog
-      .getByRole("group", { name: "Changes of the other writer" })
+      .getByRole("group", { name: "Changes by the other client" })
       .getByText('city: "Ockham"')
       .waitFor();
     await checkLook(page, "data-conflict");
@@ -202,7 +202,7 @@ test("objects that look like Extended JSON are shown, and an edit does not chang
   await button(dialog, "Review changes").click();
   await button(dialog, "Save").click();
 
-  await dialog.getByRole("alert").getByText("saving would change it").waitFor();
+  await dialog.getByRole("alert").getByText("saving would alter it").waitFor();
   expect(await things.get("a")).toEqual(ada);
 });
 

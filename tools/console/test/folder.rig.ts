@@ -42,10 +42,10 @@ test("the link of kvsctl console opens every page for a program's folder, in one
     alerts.push(...(await page.getByRole("alert").allInnerTexts()));
   }
   // Users, roles, API keys and tenants.
-  expect(alerts).toEqual(Array(4).fill(expect.stringContaining("keeps no accounts")));
+  expect(alerts).toEqual(Array(4).fill(expect.stringContaining("does not support accounts")));
   await page.getByRole("link", { name: "Nodes" }).click();
   await page.getByRole("button", { name: "Verify now" }).click();
-  await page.getByText("The only copy is sound.").waitFor();
+  await page.getByText("No problems were found in the only copy.").waitFor();
   const other = await openConsole(link);
   await other.getByRole("heading", { name: "Open the link from your terminal" }).waitFor();
   await checkLook(other, "shell-link");

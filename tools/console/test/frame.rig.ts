@@ -31,7 +31,7 @@ test("a password is sent once, and its login lasts until the logout or a change 
   page.on("request", (request) => void sent.push(request.headers()["authorization"] ?? ""));
 
   await logIn(page, { ...ada, password: "wrong" });
-  await page.getByRole("alert").getByText("The name or the password is wrong").waitFor();
+  await page.getByRole("alert").getByText("The user name or password is wrong").waitFor();
   await checkLook(page, "shell-login");
   await logIn(page, ada);
   await page.getByRole("table", { name: "Roles" }).waitFor();
@@ -54,7 +54,7 @@ test("a password is sent once, and its login lasts until the logout or a change 
   await page.getByRole("table", { name: "Roles" }).waitFor();
   await server.call(`PATCH /users/${ada.user}`, { isDisabled: true });
   await page.getByRole("link", { name: "Users" }).click();
-  await page.getByText("Your login has expired, or its account has changed").waitFor();
+  await page.getByText("Your login has expired, or your account has changed").waitFor();
 });
 
 test("an API key and a JWT log in", async () => {
@@ -141,7 +141,7 @@ test("the theme that the user chooses outlasts a reload, and a narrow screen has
   const page = await openConsole(`${server.origin}/#/nothing`, {
     context: { viewport: { width: 375, height: 740 } },
   });
-  await page.getByText("The console has no such page").waitFor();
+  await page.getByText("This page does not exist").waitFor();
 
   await page.getByRole("button", { name: "Menu" }).click();
   await page.getByRole("button", { name: "Use the dark theme" }).click();

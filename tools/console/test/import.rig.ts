@@ -32,7 +32,7 @@ test("a new user imports a CSV file into an empty server, and finds its document
   await page.getByLabel("Type of born").selectOption("dmy");
   await page.getByText('ISODate("1815-12-10').waitFor();
   await button(page, "Import").click();
-  await page.getByText("Imported 3 documents, 1 bad.").waitFor();
+  await page.getByText("Imported 3 documents, 1 rejected.").waitFor();
   await page
     .getByRole("list", { name: "Records that were not imported" })
     .getByText("line 4: it has 6 fields")
@@ -81,12 +81,12 @@ test("a dropped file goes in batches, a lost answer stores nothing twice, and a 
     })
     .toBe(1);
   await button(page, "Import").click();
-  await page.getByText("Imported 2,744 documents, 256 there already.").waitFor();
+  await page.getByText("Imported 2,744 documents, 256 already present.").waitFor();
 
   await choose(page, "events.json", '[{"_id": 7, "note": "corrected"}, {"_id": 3000}]');
   await page.getByText("2 records").waitFor();
   await button(page, "Import").click();
-  await page.getByRole("alert").getByText("there is another document with its id, 7").waitFor();
+  await page.getByRole("alert").getByText("a different document already has the id 7").waitFor();
   await page.getByLabel("If an _id is taken").selectOption("replace");
   await button(page, "Import").click();
   await page.getByText("Imported 1 document, 1 replaced.").waitFor();
@@ -163,12 +163,12 @@ test("a repeated import leaves a capped collection as it is, and a corrected one
 
   await choose(page, "log.csv", "n\n1\n2\n3\n");
   await load("Imported 3 documents.");
-  await load("Imported 0 documents, 3 there already.");
+  await load("Imported 0 documents, 3 already present.");
   await choose(page, "heat.csv", "at\n01/03/2026\n");
   await page.getByLabel("Type of at").selectOption("mdy");
   await load("Imported 1 document.");
   await page.getByLabel("Type of at").selectOption("dmy");
-  await load("there is another document with its id");
+  await load("a different document already has the id");
   await page.getByLabel("If an _id is taken").selectOption("replace");
   await load("1 replaced");
 

@@ -15,10 +15,10 @@ test("a capped collection and a time series are created, and a point is imported
   await button(page, "New collection").click();
   await field(dialog, "Collection").fill("log");
   await dialog.getByLabel("Kind").selectOption("Capped");
-  await dialog.getByLabel("Most bytes").fill("102400");
-  await dialog.getByLabel("Most documents").fill("500");
+  await dialog.getByLabel("Maximum size in bytes").fill("102400");
+  await dialog.getByLabel("Maximum documents").fill("500");
   await button(dialog, "Create").click();
-  await page.getByText("beyond 100 KiB or 500 documents").waitFor();
+  await page.getByText("when it exceeds 100 KiB or 500 documents").waitFor();
   await page.getByRole("link", { name: "plant" }).click();
   await page.getByRole("row", { name: /log capped/ }).waitFor();
   await button(page, "New collection").click();
@@ -28,7 +28,9 @@ test("a capped collection and a time series are created, and a point is imported
   await field(dialog, "Series field").fill("room");
   await checkLook(page, "kinds-new");
   await button(dialog, "Create").click();
-  await page.getByText("A point has its time in “at”, and its series in “room”").waitFor();
+  await page
+    .getByText("Each point stores its time in “at”, and “room” identifies its series")
+    .waitFor();
 
   const heat = db.collection("heat");
   await heat.insertMany(
@@ -53,7 +55,7 @@ test("a capped collection and a time series are created, and a point is imported
 
   await page.getByRole("tab", { name: "Import" }).click();
   const buffer = Buffer.from('{"at":{"$date":"2026-03-02T00:00:00Z"},"room":"hall"}\n');
-  for (const outcome of [/mported 1 document/, /there already/]) {
+  for (const outcome of [/mported 1 document/, /already present/]) {
     await page.reload();
     await page
       .locator("input[type=file]")
@@ -159,5 +161,5 @@ test("a year of points is summed up by the server, and the keyboard reads and zo
   await button(page, "Later").press("Enter");
   await page.getByText(/From 2026-08-30 .* to 2027-02-28/).waitFor();
   await page.getByRole("tab", { name: "Schema" }).click();
-  await page.getByText("In the newest 1,000 documents.").waitFor();
+  await page.getByText("Based on the newest 1,000 documents.").waitFor();
 });

@@ -94,7 +94,7 @@ test("points in a plane get no countries, and a long result is cut", async () =>
     })),
   );
   const page = await openConsole(`${server.origin}/#/data/game/pieces?tab=map`);
-  await page.getByText("No field with places was found").waitFor();
+  await page.getByText("No location fields found").waitFor();
 
   await pieces.createIndex({ at: "2d" }, { min: 0, max: 1000 });
   await page.reload();

@@ -81,7 +81,7 @@ test("a new user finds why a query is slow, and builds the index", async () => {
   await page.getByText("The query uses an index").waitFor();
   await checkLook(page, "queries-explain-indexed");
   await go(page, "Slow queries");
-  await slow.getByText("No further index would help.").waitFor();
+  await slow.getByText("No additional index would help.").waitFor();
   const update = page.getByRole("article", { name: "customer: ?" });
   await button(update, "Build index").click();
   await update.getByText("The index is ready.").waitFor();
@@ -161,7 +161,7 @@ test("the holder of a lock is named and stopped, and the write that waited goes 
   await button(page.getByRole("dialog"), "Stop").click();
 
   expect(await written).toMatchObject({ modifiedCount: 1 });
-  await page.getByText("Nobody waits for a lock").waitFor();
+  await page.getByText("No operation is waiting for a lock").waitFor();
   await page.getByRole("tab", { name: "Connections" }).click();
   await page.getByRole("cell", { name: "kvs", exact: true }).waitFor();
   await checkLook(page, "queries-connections");

@@ -25,16 +25,16 @@ test("an administrator writes rules, follows their advice, and removes them", as
   await checkLook(page, "rules-error");
   await save(JSON.stringify(RULES));
   await page.getByText("These rules are in force").waitFor();
-  await page.getByText("a caller can write an array").waitFor();
+  await page.getByText("to an array that contains other values").waitFor();
   expect(await tasks.rules()).toEqual(RULES);
   await checkLook(page, "rules-advice");
   await button(page, "Build index").last().click();
-  await page.getByText("an index of members").waitFor({ state: "detached" });
+  await page.getByText("an index on members").waitFor({ state: "detached" });
   expect(await db.collection("members").indexes()).toHaveLength(2);
 
   await tasks.setRules({});
   await save("{read: {}}");
-  await page.getByRole("alert").getByText("have changed meanwhile").waitFor();
+  await page.getByRole("alert").getByText("have changed since you loaded them").waitFor();
   expect(await tasks.rules()).toEqual({});
   await button(page, "Remove rules").click();
   await button(page, "Remove").click();
@@ -59,7 +59,7 @@ test("a collection shows as a user sees it, with the reason for what is hidden",
   };
 
   await viewAs('sub: "eve"');
-  await page.getByRole("alert").getByText("closed to this caller").waitFor();
+  await page.getByRole("alert").getByText("so this caller cannot use it").waitFor();
   await db.collection("tasks").setRules(RULES);
   await button(page, "View").click();
   await seeCount(page, "0 documents");
@@ -83,5 +83,5 @@ test("a collection shows as a user sees it, with the reason for what is hidden",
   await db.collection("tasks").setRules({ read: {}, write: {}, delete: false });
   await button(page, "Explain").click();
   await dialog.getByText("may update it").waitFor();
-  await dialog.getByText('may not delete it: the rule "delete" is false').waitFor();
+  await dialog.getByText('may not delete it: the "delete" rule is false').waitFor();
 });

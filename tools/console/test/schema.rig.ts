@@ -15,7 +15,7 @@ test("a user finds a stray type, and drafts, checks, saves and removes a schema"
   ]);
   const page = await openConsole(`${server.origin}/#/data/shop/orders?tab=schema`);
 
-  await page.getByText("In the collection's 400 documents.").waitFor();
+  await page.getByText("Based on the collection's 400 documents.").waitFor();
   await page.getByRole("row", { name: MARKUP }).getByText("missing >99%").waitFor();
   await page
     .getByRole("row", { name: "total" })
@@ -57,7 +57,7 @@ test("a user finds a stray type, and drafts, checks, saves and removes a schema"
   };
   await collection.setSchema(schema);
   await button(page, "Save schema").click();
-  await page.getByRole("alert").getByText("has changed meanwhile").waitFor();
+  await page.getByRole("alert").getByText("has changed since you loaded it").waitFor();
   await page.reload();
   await page.getByLabel("An invalid write").selectOption("warn");
   await button(page, "Save schema").click();
@@ -90,8 +90,8 @@ test("a reader sees a declared schema and its validator, beside a bounded sample
 
   const page = await openConsole(`${server.origin}/#/data/shop/orders?tab=schema`, { as: reader });
 
-  await page.getByText("In a random sample of 1,000 documents.").waitFor();
-  await page.getByText("Revision 1 of your program's definition").waitFor();
+  await page.getByText("Based on a random sample of 1,000 documents.").waitFor();
+  await page.getByText("Revision 1 of your application's definition").waitFor();
   expect(await page.getByLabel("Declared schema").innerText()).toContain('required: ["customer"]');
   expect(await page.getByLabel("Validator").innerText()).toContain("$gte: 0");
   expect(await page.getByRole("button", { name: /Save|Remove/ }).count()).toBe(0);

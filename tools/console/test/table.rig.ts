@@ -141,7 +141,7 @@ test("a cell shows a wrong type, a broken schema and another writer's change, an
   const { page, dialog, things } = await openThings(issues(30), { kind: { validator } });
 
   await edit(page, "1003", "-2.5");
-  await seeAlert(dialog, "The type int takes a whole number");
+  await seeAlert(dialog, "A value of type int must be a whole number");
   await dialog.getByLabel("Type").selectOption("double");
   await button(dialog, "Save").click();
   await seeAlert(dialog, "SCHEMA_VIOLATION");
@@ -177,7 +177,7 @@ test("an edit loses nothing that a projection or a shortened row hides", async (
 
   await go({ projection: "_id: '$other', name: 1" });
   await cell(page, "2").click();
-  await dialog.getByText("leave its _id in the projection").waitFor();
+  await dialog.getByText("include its _id in the projection").waitFor();
   expect(await page.locator("[type=checkbox], [aria-readonly=false]").count()).toBe(0);
 });
 
@@ -310,7 +310,7 @@ test("the past says when history is off, and when it is too short", async () => 
   const { page, server } = await openThings(orders(3));
 
   await button(page, "Past").click();
-  await page.getByText("This server keeps no history").waitFor();
+  await page.getByText("History is turned off").waitFor();
   await checkLook(page, "past-off");
   await server.process.stop();
   await server.restart(["--history", "7d"]);
@@ -318,7 +318,7 @@ test("the past says when history is off, and when it is too short", async () => 
   await button(page, "Past").click();
   await button(page, "1 day ago").click();
 
-  await seeAlert(page, "does not reach back that far");
+  await seeAlert(page, "does not go back that far");
   await checkLook(page, "past-short");
 });
 
@@ -338,7 +338,7 @@ test("a document of a dropped collection is put back, unless that would change a
   await openRow(page, "Odd");
   await button(dialog, "Put back").click();
 
-  await seeAlert(dialog, "the console would change it");
+  await seeAlert(dialog, "the console would alter");
   expect(await things.find().toArray()).toEqual([documents[0]]);
 });
 

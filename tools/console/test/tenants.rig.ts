@@ -19,9 +19,9 @@ test("an administrator takes a tenant from its creation to its end", async () =>
   await page.getByLabel("Name").fill("acme");
   await page.getByLabel("Storage").fill("lots");
   await button("Create").click();
-  await page.getByRole("alert").getByText("is a size such as 1 GB").waitFor();
+  await page.getByRole("alert").getByText("must be a size such as 1 GB").waitFor();
   await page.getByLabel("Storage").fill("1 GB");
-  await page.getByLabel("Requests a second").fill("1,000");
+  await page.getByLabel("Requests per second").fill("1,000");
   await checkLook(page, "tenants-new");
   await submit("Create");
   const [password, url] = [await shown("Password"), await shown("Connection string")];
@@ -36,7 +36,7 @@ test("an administrator takes a tenant from its creation to its end", async () =>
   await button("Edit acme").click();
   expect(await page.getByLabel("Storage").inputValue()).toBe("1 GiB");
   await page.getByLabel("Storage").fill("2 KB");
-  await page.getByLabel("Requests a second").fill("");
+  await page.getByLabel("Requests per second").fill("");
   await submit("Save");
   expect(await server.call("GET /tenants/acme")).toHaveProperty("quotas", { storageBytes: 2048 });
   await server.call("PUT /tenants/other", {});
@@ -61,6 +61,6 @@ test("an administrator takes a tenant from its creation to its end", async () =>
   expect(await button("Drop").isDisabled()).toBe(true);
   await page.getByLabel("Type acme to confirm").fill("acme");
   await submit("Drop");
-  await page.getByText("No tenant has this in its name").waitFor();
+  await page.getByText("No tenant matches your search").waitFor();
   expect(await server.call("GET /tenants")).toEqual([expect.objectContaining({ name: "other" })]);
 });

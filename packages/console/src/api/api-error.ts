@@ -43,7 +43,7 @@ export function errorOfAnswer(status: number, text: string): ApiError {
     // A proxy, or a part of the server outside the API, has answered.
   }
   const words = text.startsWith("<") ? "" : text.trim().slice(0, 300);
-  const message = words === "" ? `the server answered with status ${status}` : words;
+  const message = words === "" ? `the server responded with status ${status}` : words;
   return new ApiError(status, { code: "NOT_API", message, retryable: status >= 429 });
 }
 

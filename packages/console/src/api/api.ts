@@ -152,7 +152,8 @@ export class Api {
  */
 export function path(texts: TemplateStringsArray, ...names: readonly (string | number)[]): string {
   const dots = names.find((name) => name === "." || name === "..");
-  if (dots !== undefined) throw new Error(`a browser cannot send the name "${dots}"; use kvsctl`);
+  if (dots !== undefined)
+    throw new Error(`the name "${dots}" cannot be used in a URL; use kvsctl instead`);
   return String.raw({ raw: texts }, ...names.map((name) => encodeURIComponent(name)));
 }
 
@@ -184,7 +185,7 @@ function failConnection(method: Method, signal: AbortSignal | undefined): never 
   signal?.throwIfAborted();
   throw new ApiError(0, {
     code: "UNREACHABLE",
-    message: "the server does not answer; check that it is running",
+    message: "the server is unreachable; check that it is running",
     outcome: method === "GET" || method === "OPTIONS" ? "none" : "unknown",
     retryable: true,
   });

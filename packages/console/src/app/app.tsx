@@ -25,9 +25,9 @@ export function App(): VNode {
       return (
         <Entrance title="Allow this address">
           <p>
-            The server trusts a page only at an IP address, at <code>localhost</code>, or at an
-            address in the setting <code>network.allowed_origins</code>. Restart it with this flag,
-            or add the address to that list:
+            The server accepts requests only from pages opened at an IP address, at{" "}
+            <code>localhost</code>, or at an address listed in <code>network.allowed_origins</code>.
+            Add this address to that setting, or restart the server with this flag:
           </p>
           <pre class="card">--allowed-origins {location.origin}</pre>
           {retry}
@@ -37,8 +37,8 @@ export function App(): VNode {
       return (
         <Entrance title="Open the link from your terminal">
           <p>
-            <code>kvsctl console</code> prints a link that works once, and a new one after each use.
-            Open the last link that it has printed.
+            <code>kvsctl console</code> prints a single-use link, and a new one after each use. Open
+            the most recent link.
           </p>
         </Entrance>
       );

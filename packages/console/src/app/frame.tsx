@@ -139,7 +139,7 @@ function Account(): VNode {
       {caller.type === "anonymous" ? (
         <div class="account-name">
           <Badge kind="warning">Open server</Badge>
-          <small>It needs no login.</small>
+          <small>No login is required.</small>
         </div>
       ) : (
         <div class="account-name">
@@ -165,7 +165,7 @@ function LazyPage({ page }: { page: PageEntry }): VNode {
   return (
     <Page title={page.title}>
       <Notice kind="danger">
-        This page cannot be loaded. The server has stopped, or has been upgraded: reload the
+        This page could not be loaded. The server may have stopped or been upgraded. Reload the
         console.
       </Notice>
     </Page>
@@ -187,7 +187,7 @@ function Guarded({ View, title }: { View: ComponentType; title: string }): VNode
 function NoPage(): VNode {
   return (
     <Page title="Not found">
-      <EmptyState title="The console has no such page">Choose a page in the sidebar.</EmptyState>
+      <EmptyState title="This page does not exist">Choose a page in the sidebar.</EmptyState>
     </Page>
   );
 }

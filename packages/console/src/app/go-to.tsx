@@ -159,10 +159,10 @@ function useDestinations(typed: string): {
     typed,
   );
   const hints = [
-    found.length === 0 ? "Nothing has this name." : "The arrow keys choose, and Enter opens.",
+    found.length === 0 ? "No matches." : "Use the arrow keys to select, and Enter to open.",
     found.length > OPTIONS_MAX && "Type more to narrow the list.",
     names.length > DATABASES_MAX &&
-      "If a collection is missing, begin with its database, as in shop/orders.",
+      "If a collection is missing, type its database first, as in shop/orders.",
   ];
   return {
     options: found.slice(0, OPTIONS_MAX),

@@ -35,7 +35,7 @@ export function LoginPage({ hasEnded, logIn }: LoginPageProps): VNode {
   return (
     <Entrance title="Log in">
       {hasEnded && attempt === undefined && (
-        <Notice>Your login has expired, or its account has changed.</Notice>
+        <Notice>Your login has expired, or your account has changed.</Notice>
       )}
       {!isSecureContext && (
         <Notice kind="warning">
@@ -44,7 +44,7 @@ export function LoginPage({ hasEnded, logIn }: LoginPageProps): VNode {
         </Notice>
       )}
       <form class="stack" onSubmit={submit}>
-        <Tabs label="Way to log in" tabs={METHODS} selected={method} onSelect={setMethod}>
+        <Tabs label="Login method" tabs={METHODS} selected={method} onSelect={setMethod}>
           {method === "password" ? (
             <>
               <TextField
@@ -68,7 +68,7 @@ export function LoginPage({ hasEnded, logIn }: LoginPageProps): VNode {
               label="Key or token"
               type="password"
               required
-              hint="This tab keeps it until you log out or close the tab."
+              hint="Stored in this browser tab until you log out or close the tab."
               value={bearer}
               onValue={setBearer}
             />

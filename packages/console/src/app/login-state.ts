@@ -71,7 +71,9 @@ export class Login {
   async logIn(credentials: Credentials): Promise<void> {
     if ("bearer" in credentials) {
       if (/^[!-~]+$/.test(credentials.bearer)) return this.#enter(credentials.bearer);
-      throw new Error("this is no API key or JWT: it has spaces, or characters that neither has");
+      throw new Error(
+        "invalid API key or JWT: it must contain only printable ASCII characters, without spaces",
+      );
     }
     const bytes = new TextEncoder().encode(`${credentials.user}:${credentials.password}`);
     return this.#enter(await this.#tokenFor(`Basic ${btoa(String.fromCodePoint(...bytes))}`));

@@ -20,7 +20,7 @@ export function CodeDialog({ title, code, onClose }: CodeDialogProps): VNode {
       say("Copied.");
     } catch {
       getSelection()?.selectAllChildren(element.current!);
-      say("The code is selected: press Ctrl-C or Cmd-C.");
+      say("Press Ctrl-C or Cmd-C to copy the selected code.");
     }
   };
   return (

@@ -52,5 +52,5 @@ export function readDraft({ type, text }: Draft): DocumentValue {
 }
 
 function unfit(type: DraftType, wanted: string): BadValue {
-  return new BadValue(`The type ${type} takes ${wanted}. Change the value or the type.`);
+  return new BadValue(`A value of type ${type} must be ${wanted}. Change the value or the type.`);
 }

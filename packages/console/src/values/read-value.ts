@@ -115,7 +115,7 @@ class Reader {
   whole(): DocumentValue {
     const json = this.#value(0);
     this.#takes(";");
-    if (this.#next() !== "") throw this.#expected("the end");
+    if (this.#next() !== "") throw this.#expected("the end of the input");
     return this.#meaning(json, undefined);
   }
 
@@ -123,7 +123,7 @@ class Reader {
     const value =
       this.#next() === "{" ? this.whole() : this.#meaning(this.#members("", 0), undefined);
     if (isDocument(value)) return value;
-    throw new BadValue('Write an object, such as {name: "Ada"}.');
+    throw new BadValue('The value must be an object, such as {name: "Ada"}.');
   }
 
   #value(depth: number): string {
@@ -140,9 +140,8 @@ class Reader {
       const isQuoted = QUOTES.has(this.#next());
       const from = this.#at;
       const name = isQuoted ? this.#string() : this.#match(NAME)?.[0];
-      if (name === undefined) throw this.#expected("the name of a field");
-      if (names.has(name))
-        throw this.#bad(`The field ${JSON.stringify(name)} is there twice`, from);
+      if (name === undefined) throw this.#expected("a field name");
+      if (names.has(name)) throw this.#bad(`The field ${JSON.stringify(name)} appears twice`, from);
       names.add(name);
       if (!this.#takes(":")) {
         const isComparison = /[<>!=]/.test(this.#next());
@@ -173,14 +172,14 @@ class Reader {
     const ends = QUOTES.get(text[from]!)!;
     let at = from + 1;
     while (at < text.length && !ends.includes(text[at]!)) at += text[at] === "\\" ? 2 : 1;
-    if (at >= text.length) throw this.#bad("A text has no closing quote", from);
+    if (at >= text.length) throw this.#bad("A string has no closing quote", from);
     this.#at = at + 1;
     return text.slice(from + 1, at).replaceAll(ESCAPE, (all, ...groups: (string | undefined)[]) => {
       const [wide, unit, byte, other = ""] = groups;
       const code = Number.parseInt(wide ?? unit ?? byte ?? "", 16);
       if (code <= 0x10_ffff) return String.fromCodePoint(code);
       if (ESCAPED.has(other) || /[^\p{L}\d]/u.test(other)) return ESCAPED.get(other) ?? other;
-      throw this.#bad(`A text has the unknown escape ${all}`, from, "Write \\\\ for a backslash.");
+      throw this.#bad(`Unknown escape sequence ${all}`, from, "Write \\\\ for a backslash.");
     });
   }
 
@@ -191,9 +190,9 @@ class Reader {
     const digits = typed.replace("\u2212", "-").replaceAll(/^\+|_/g, "");
     if (/^-?0\d/.test(digits) || /[\w:-]/.test(this.#text.charAt(this.#at)))
       throw this.#bad(
-        "This is no number",
+        "Invalid number",
         from,
-        'Put a text in quotes, and write a date as ISODate("2026-01-31").',
+        'Put strings in quotes, and write dates as ISODate("2026-01-31").',
       );
     if (digits.endsWith("Infinity")) return `{"$numberDouble":"${digits}"}`;
     const json = digits.endsWith("n")
@@ -236,8 +235,8 @@ class Reader {
   #unknown(word: string, isCall: boolean, from: number): BadValue {
     const closest = closestName(word, [...(isCall ? CONSTRUCTORS : CONSTANTS).keys()]);
     const advice =
-      closest === undefined ? `Put a text in quotes: "${word}".` : `Did you mean ${closest}?`;
-    return this.#bad(`${word} is not known`, from, advice);
+      closest === undefined ? `Put strings in quotes: "${word}".` : `Did you mean ${closest}?`;
+    return this.#bad(`Unknown name ${word}`, from, advice);
   }
 
   #wrapped(wrapper: object, from: number, advice: string): string {
@@ -292,7 +291,7 @@ class Reader {
   #expected(what: string, advice = ""): BadValue {
     const found = this.#next();
     return this.#bad(
-      `Expected ${what} but found ${found === "" ? "the end" : JSON.stringify(found)}`,
+      `Expected ${what} but found ${found === "" ? "the end of the input" : JSON.stringify(found)}`,
       this.#at,
       advice,
     );

@@ -97,7 +97,7 @@ test.each([
 });
 
 test.each([
-  ["{name: Ada}", 'Ada is not known (column 8). Put a text in quotes: "Ada".'],
+  ["{name: Ada}", 'Unknown name Ada (column 8). Put strings in quotes: "Ada".'],
   ["{a: True}", "Did you mean true?"],
   ['{_id: ObjectID("a")}', "Did you mean ObjectId?"],
   ['{_id: ObjectId("a")}', 'ObjectId("a") is not valid (column 7)'],
@@ -107,9 +107,9 @@ test.each([
   ['{a: "x}', "no closing quote (column 5)"],
   ["{a: 1, a: 2}", "twice (column 8)"],
   ["{day: 2026-01-31}", 'ISODate("2026-01-31")'],
-  ["{zip: 01234}", "Put a text in quotes"],
-  ['{day: ISODate("2026-02-30")}', "is no date"],
-  [String.raw`{path: "C:\data"}`, String.raw`unknown escape \d`],
+  ["{zip: 01234}", "Put strings in quotes"],
+  ['{day: ISODate("2026-02-30")}', "is not a valid date"],
+  [String.raw`{path: "C:\data"}`, String.raw`Unknown escape sequence \d`],
   ["{a: 0.12345678901234567890123}", "would be stored as"],
   ['ISODate("2026-01-31")', "Expected"],
   [`a: ${"[".repeat(10_000)}`, "nested deeper"],
@@ -235,7 +235,7 @@ test.each([
   ["objectId", ""],
   ["bool", "no"],
 ] as const)("a cell of the type %s refuses '%s'", (type, text) => {
-  expect(() => readDraft({ type, text })).toThrow(`The type ${type} takes`);
+  expect(() => readDraft({ type, text })).toThrow(`A value of type ${type} must be`);
 });
 
 test("a vector takes one line in a preview, a tree, the editor and a difference", () => {

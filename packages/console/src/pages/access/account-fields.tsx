@@ -50,7 +50,7 @@ export function AccountFields({
             <TextField
               key={name}
               label={LIMIT_TITLES[name]}
-              placeholder="as the server sets"
+              placeholder="server default"
               value={draft.limits[name] ?? ""}
               onValue={(text) => onDraft({ ...draft, limits: { ...draft.limits, [name]: text } })}
             />

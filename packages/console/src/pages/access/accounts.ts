@@ -15,10 +15,10 @@ export type ApiKey = ApiKeyDescription;
 export type Role = RoleDescription;
 
 export const LIMIT_TITLES = {
-  requestsPerSecond: "Requests a second",
-  bytesPerSecond: "Bytes a second",
+  requestsPerSecond: "Requests per second",
+  bytesPerSecond: "Bytes per second",
   connections: "Connections",
-  queryMemoryBytes: "Bytes of memory for a query",
+  queryMemoryBytes: "Bytes of memory per query",
 } as const satisfies Record<keyof CallerLimits, string>;
 
 export type LimitName = keyof typeof LIMIT_TITLES;
@@ -49,7 +49,9 @@ export function accountOf(draft: AccountDraft): Pick<Account, "roles" | "limits"
   for (const [name, text] of Object.entries(draft.limits) as [LimitName, string][]) {
     if (text.trim() === "") continue;
     if (!/^\s*(?:\d+|\d{1,3}(?:[, _]\d{3})+)\s*$/.test(text)) {
-      throw new Error(`the limit "${LIMIT_TITLES[name]}" is a whole number, not "${text}"`);
+      throw new Error(
+        `the limit "${LIMIT_TITLES[name]}" must be a whole number, but got "${text}"`,
+      );
     }
     limits[name] = Number(text.replaceAll(/\D/g, ""));
   }

@@ -86,7 +86,7 @@ export function AuditPage(): VNode {
   return (
     <Page
       title="Audit log"
-      description="Each node records the requests that it receives. The newest are first."
+      description="Each node records the requests that it receives. The newest records are shown first."
     >
       {load.value?.isOn !== false && <FilterForm filter={filter} onSearch={search} />}
       <Loaded load={load}>
@@ -95,8 +95,8 @@ export function AuditPage(): VNode {
             <Records page={page} isNewest={!query.has("before")} />
           ) : (
             <EmptyState icon="list" title={`${page.node} has no audit log`}>
-              Start the server with <code>--audit-dir FOLDER</code> to record logins, refusals and
-              the work of administrators.
+              Start the server with <code>--audit-dir FOLDER</code> to record logins, denied
+              requests and administrative actions.
             </EmptyState>
           )
         }
@@ -171,8 +171,8 @@ function Records({ page: { records, next }, isNewest }: { page: Found; isNewest:
         empty={
           <EmptyState icon="search" title="No record matches">
             {next === undefined
-              ? "Names must match exactly. Reads and writes are recorded only if --audit-rules asks for them."
-              : "One search reads a part of the log. Go on with the older records."}
+              ? "Names must match exactly. Reads and writes are recorded only if --audit-rules includes them."
+              : "Each search covers only part of the log. Click Older to continue."}
           </EmptyState>
         }
       />

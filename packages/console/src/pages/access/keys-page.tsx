@@ -67,7 +67,7 @@ export function KeysPage(): VNode {
     </Button>
   );
   return (
-    <Page title="API keys" description="Programs log in with a key." actions={actions}>
+    <Page title="API keys" description="Applications use API keys to log in." actions={actions}>
       <Loaded load={keys}>
         {(rows) => (
           <Table
@@ -77,7 +77,7 @@ export function KeysPage(): VNode {
             columns={[...COLUMNS, { title: "Actions", kind: "actions", cell: actionsOf }]}
             empty={
               <EmptyState icon="key" title="There are no API keys">
-                Give each program a key of its own, with only the roles that it needs.
+                Give each application its own key, with only the roles that it needs.
               </EmptyState>
             }
           />
@@ -94,8 +94,8 @@ export function KeysPage(): VNode {
           onClose={close}
           onSubmit={(api) => api.delete(path`/apiKeys/${task.key.name}`)}
         >
-          Programs that use the key <Name name={task.key.name} /> lose their connections, and cannot
-          log in again.
+          Applications that use the key <Name name={task.key.name} /> will be disconnected and will
+          not be able to log in again.
         </Confirmation>
       )}
       {task === undefined && secret !== undefined && (
@@ -152,7 +152,7 @@ function SecretDialog({ secret, onClose }: { secret: string; onClose: () => void
   return (
     <Dialog title="Your new key" onClose={onClose}>
       <Notice kind="warning">
-        Copy the key now. The server keeps only its hash, and cannot show it again.
+        Copy the key now. The server stores only its hash, and cannot show it again.
       </Notice>
       <pre class="card">{secret}</pre>
       <ErrorNotice error={copy.error} />

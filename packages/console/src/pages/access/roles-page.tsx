@@ -50,7 +50,7 @@ export function RolesPage(): VNode {
   return (
     <Page
       title="Roles"
-      description="A role is a list of grants. A user or a key holds it everywhere, or in one database."
+      description="A role is a list of grants. Assign it to a user or an API key, for all databases or for one."
       actions={actions}
     >
       <Loaded load={roles}>
@@ -81,7 +81,7 @@ export function RolesPage(): VNode {
           onClose={close}
           onSubmit={(api) => api.delete(path`/roles/${task.role.name}`)}
         >
-          The role <Name name={task.role.name} /> and its grants are deleted.
+          The role <Name name={task.role.name} /> and its grants will be deleted.
         </Confirmation>
       )}
     </Page>
@@ -129,7 +129,7 @@ function RoleDialog({
   const save = async (api: Api): Promise<void> => {
     // The request would replace that role's grants without a word.
     if (taken?.some((each) => each.name === name))
-      throw new Error(`the role ${name} exists; choose another name, or edit that role`);
+      throw new Error(`the role ${name} already exists; choose another name, or edit that role`);
     await api.put(path`/roles/${name}`, { body: { grants: lines.map(grantOf) } });
   };
   return (
@@ -159,13 +159,13 @@ function RoleDialog({
             />
             <TextField
               label="Collection"
-              placeholder="all, and the keys"
+              placeholder="all, including keys"
               value={line.collection}
               onValue={(collection) => change({ collection })}
             />
             <TextField
               label="Operations"
-              placeholder="all, or: find, count"
+              placeholder="all, or e.g. find, count"
               value={line.operations}
               onValue={(operations) => change({ operations })}
             />

@@ -114,7 +114,7 @@ function TenantTable(props: { all: readonly Tenant[]; onTask: (task: Task) => vo
   if (all.length === 0) {
     return (
       <EmptyState icon="table" title="There are no tenants">
-        Give each customer a tenant, and the connection string that comes with it.
+        Create a tenant for each customer. Each tenant gets its own connection string.
       </EmptyState>
     );
   }
@@ -150,12 +150,12 @@ function TenantTable(props: { all: readonly Tenant[]; onTask: (task: Task) => vo
         rows={found.slice(0, ROWS_MAX)}
         keyOf={({ name }) => name}
         columns={[...COLUMNS, { title: "Actions", kind: "actions", cell: actionsOf }]}
-        empty={<Notice>No tenant has this in its name.</Notice>}
+        empty={<Notice>No tenant matches your search.</Notice>}
       />
       {found.length > ROWS_MAX && (
         <Notice>
-          These are the first {ROWS_MAX} of {formatCount(found.length)}. Type a part of a name to
-          find another.
+          Showing the first {ROWS_MAX} of {formatCount(found.length)} tenants. Search by name to
+          find others.
         </Notice>
       )}
     </>
@@ -185,7 +185,7 @@ function TaskDialog(props: Extract<Task, { tenant: Tenant }> & { onClose: () => 
         onClose={onClose}
       >
         <div>
-          The accounts of <Name name={name} /> can read and write again.
+          The accounts of <Name name={name} /> will be able to read and write again.
         </div>
       </FormDialog>
     );
@@ -198,8 +198,8 @@ function TaskDialog(props: Extract<Task, { tenant: Tenant }> & { onClose: () => 
         onSubmit={setState("suspended")}
         onClose={onClose}
       >
-        The accounts of <Name name={name} /> lose their connections, and are refused until you
-        resume it. Its data stay.
+        The accounts of <Name name={name} /> will be disconnected and denied access until you resume
+        the tenant. Its data is kept.
       </Confirmation>
     );
   }
@@ -211,7 +211,7 @@ function TaskDialog(props: Extract<Task, { tenant: Tenant }> & { onClose: () => 
       onSubmit={(api) => api.delete(path`/tenants/${name}`)}
       onClose={onClose}
     >
-      This deletes all data of <Name name={name} />, its accounts, and the figures of its usage.
+      This deletes the tenant <Name name={name} /> with all its data, accounts and usage statistics.
     </Confirmation>
   );
 }
@@ -242,7 +242,9 @@ function QuotaDialog(props: {
       onClose={props.onClose}
     >
       {tenant === undefined && <TextField label="Name" value={name} onValue={setName} />}
-      <p class="muted">An empty quota is no limit. Rates and connections count on each node.</p>
+      <p class="muted">
+        Leave a quota empty for no limit. Rate and connection limits apply per node.
+      </p>
       {QUOTA_NAMES.map((quota) => (
         <TextField
           key={quota}
@@ -259,9 +261,9 @@ function QuotaDialog(props: {
 function CredentialsDialog(props: { credentials: Credentials; onClose: () => void }): VNode {
   const { user, password, url, mongodbUrl } = props.credentials;
   return (
-    <Dialog title={`How ${user} connects`} isWide onClose={props.onClose}>
+    <Dialog title={`Credentials for ${user}`} isWide onClose={props.onClose}>
       <Notice kind="warning">
-        Copy these now. The server does not keep the password, and cannot show it again.
+        Copy these now. The server does not store the password, and cannot show it again.
       </Notice>
       <Secret title="Password" text={password} />
       <Secret title="Connection string" text={url} />

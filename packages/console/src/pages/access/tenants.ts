@@ -7,8 +7,8 @@ export type Credentials = TenantCredentials;
 
 export const QUOTA_FIELDS = {
   storageBytes: { title: "Storage", example: "1 GB" },
-  requestsPerSecond: { title: "Requests a second", example: "1000" },
-  bytesPerSecond: { title: "Bytes a second", example: "10 MB" },
+  requestsPerSecond: { title: "Requests per second", example: "1000" },
+  bytesPerSecond: { title: "Bytes per second", example: "10 MB" },
   connections: { title: "Connections", example: "100" },
   queryMemoryBytes: { title: "Memory for queries", example: "64 MB" },
 } as const satisfies Record<keyof TenantQuotas, object>;
@@ -54,7 +54,7 @@ function quotaOf(name: QuotaName, typed: string): number {
   if (Number.isSafeInteger(max)) return max;
   const { title, example } = QUOTA_FIELDS[name];
   const kind = isSize(name) ? "size" : "whole number";
-  throw new Error(`the quota "${title}" is a ${kind} such as ${example}, not "${typed}"`);
+  throw new Error(`the quota "${title}" must be a ${kind} such as ${example}, but got "${typed}"`);
 }
 
 function isSize(name: QuotaName): boolean {

@@ -95,7 +95,7 @@ export function UsersPage(): VNode {
           onClose={close}
           onSubmit={(api) => api.delete(path`/users/${task.user.name}`)}
         >
-          The user <Name name={task.user.name} /> is deleted, and its connections end.
+          The user <Name name={task.user.name} /> will be deleted and disconnected.
         </Confirmation>
       )}
     </Page>
@@ -130,7 +130,7 @@ function UserDialog({
     >
       {isFirst && (
         <Notice kind="warning">
-          Once this user exists, clients without credentials are refused.
+          Once you create this user, clients without credentials will be rejected.
         </Notice>
       )}
       {user === undefined && <TextField label="Name" value={name} onValue={setName} />}
@@ -228,10 +228,10 @@ async function saveUser(
 
 function passwordHint(user: User | undefined, isFirst: boolean): string | undefined {
   if (user !== undefined)
-    return "Leave it empty to keep the old one. A new one ends the user's logins.";
-  return isFirst ? undefined : "Without one, the user logs in only with a certificate.";
+    return "Leave empty to keep the current password. Changing it logs the user out.";
+  return isFirst ? undefined : "Without a password, the user can log in only with a certificate.";
 }
 
 function requireSame(password: string, repeated: string): void {
-  if (password !== repeated) throw new Error("the two passwords differ");
+  if (password !== repeated) throw new Error("the passwords do not match");
 }

@@ -48,11 +48,11 @@ function NoTarget(): VNode {
   return (
     <EmptyState
       icon="archive"
-      title="There is no continuous backup"
+      title="Continuous backup is not configured"
       action={<pre class="cluster-command">kvs-server --backup-to s3://bucket/prefix</pre>}
     >
       Start every node with the same target: a folder, S3 or Azure Blob Storage. You can then
-      restore any moment of the last seven days. The setting is <code>backup.to</code>, or{" "}
+      restore to any point in the last seven days. The setting is <code>backup.to</code>, or{" "}
       <code>KVS_BACKUP_TO</code>.
     </EmptyState>
   );
@@ -81,7 +81,7 @@ function Backup({ backup }: { backup: BackupOverview }): VNode {
           <Restore backup={backup} window={window} />
           <Section
             title="Full backups"
-            description={`The target was listed at ${formatTime(window.listedMs)}.`}
+            description={`Read from the backup target at ${formatTime(window.listedMs)}.`}
           >
             <Table
               label="Full backups"
@@ -102,16 +102,16 @@ function NoWindow({ backup: { window, state } }: { backup: BackupOverview }): VN
   if (window !== undefined) {
     return (
       <EmptyState icon="clock" title="Nothing can be restored yet">
-        The window begins when the first full backup is complete.
+        The restore window begins when the first full backup is complete.
       </EmptyState>
     );
   }
   return (
     <EmptyState icon="clock" title="The restore window is not known">
       {state === "following"
-        ? "Only the leader knows it."
-        : "The leader has not listed the target yet."}{" "}
-      <code>kvsctl backups list</code> shows it without a server.
+        ? "Only the leader can report it."
+        : "The leader has not read the backup target yet."}{" "}
+      <code>kvsctl backup list</code> shows it without a server.
     </EmptyState>
   );
 }
@@ -153,17 +153,17 @@ function Restore({ backup, window }: { backup: BackupOverview; window: RestoreWi
   const result = restoreCommand(backup, window.ranges, typed);
   const key =
     backup.isEncrypted === true
-      ? " Put the file of the master key in the place of KEY_FILE, or use --key-source."
+      ? " Replace KEY_FILE with the path of the master key file, or use --key-source."
       : "";
   // The server names its target without parameters.
   const parameters =
     backup.target?.startsWith("file:") === true
       ? ""
-      : " Add the parameters that --backup-to has, such as an endpoint.";
+      : " Add any URL parameters that you use in --backup-to, such as an endpoint.";
   return (
     <Section
       title="Restore window"
-      description="Every moment in the coloured part can be restored. The marks are full backups."
+      description="You can restore to any time in the coloured range. The markers show full backups."
     >
       <div class="card stack">
         <WindowBar window={window} atMs={parseTime(typed)} />
@@ -182,7 +182,7 @@ function Restore({ backup, window }: { backup: BackupOverview; window: RestoreWi
           <div>
             <pre class="cluster-command">{result.command}</pre>
             <small>
-              It makes a new data directory, and changes nothing here.{parameters}
+              This command creates a new data directory and does not affect this server.{parameters}
               {key}
             </small>
           </div>

@@ -36,7 +36,7 @@ export const FIGURES: readonly Figure[] = [
     steps: "whole",
   },
   { name: "lagMs", title: "Age of replicas' data", format: formatDuration, topMin: 100 },
-  { name: "processorPercent", title: "Processor, of one core", format: percent, topMin: 10 },
+  { name: "processorPercent", title: "CPU, % of one core", format: percent, topMin: 10 },
   { name: "memoryBytes", title: "Memory", format: formatBytes, topMin: 1 << 20, steps: "binary" },
   {
     name: "diskBytes",

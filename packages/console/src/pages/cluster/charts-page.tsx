@@ -43,7 +43,7 @@ export function ChartsPage(): VNode {
   return (
     <Page
       title="Charts"
-      description={`Each node takes a sample every five seconds, and keeps an hour.${marks}`}
+      description={`Each node takes a sample every five seconds, and keeps one hour of samples.${marks}`}
       actions={span}
     >
       <StaleNotice watched={watched} />
@@ -86,8 +86,8 @@ function Charts({
   };
   if (series.every((samples) => samples.length === 0)) {
     return (
-      <EmptyState icon="chart" title="There is no sample yet">
-        The first one comes within five seconds of a node's start.
+      <EmptyState icon="chart" title="No samples yet">
+        A node takes its first sample within five seconds of starting.
       </EmptyState>
     );
   }

@@ -28,6 +28,8 @@ export interface NodeRow extends NodeLocation {
   readonly address: string;
   readonly role: string;
   readonly isVoter: boolean;
+  /** Whether it is a voter that responds and is neither the leader nor a candidate in an election. */
+  readonly isFollower: boolean;
   /** Whether it takes part in the cluster; `undefined` while nobody can tell. */
   readonly isUp: boolean | undefined;
   readonly heardMs: number | undefined;
@@ -43,14 +45,14 @@ type Headline = Pick<ClusterView, "level" | "headline">;
 /** What a check of health means when it warns or fails. The checks `survival`, `standby` and `verify` have words of their own. */
 const CHECKS: Readonly<Record<string, string>> = {
   storage: "cannot write its files; see its log",
-  memory: "uses far more memory than it was given",
+  memory: "is using far more memory than it is configured to use",
   disk_space: "is running out of disk space",
   disk_speed: "has a slow disk",
   network: "is at its limit of connections or requests, or is shutting down",
   certificate: "has a certificate that expires soon, or has expired",
   audit: "cannot write its audit log, or has lost records",
-  backup: "has a backup that fails, lags or has a gap; see Backups",
-  follower: "lags, or gets no commits",
+  backup: "has a backup that is failing, is lagging or has a gap; see the Backups page",
+  follower: "is lagging or is not receiving commits",
 };
 
 /** `undefined` until the serving node has answered once. */
@@ -87,27 +89,25 @@ function placeOf(row: NodeRow): string {
 function memberRow(member: ClusterMember, status: ClusterStatus, node?: WatchedNode): NodeRow {
   const { role, matchIndex, isActive, isPresumed } = member;
   const facts = factsOf(node);
+  const own = facts.isUp === true ? node?.status : undefined;
   return {
     ...member,
     ...facts,
-    role: roleOf(member, status, facts.isUp === true ? node?.status : undefined),
+    role: roleOf(member, status),
     isVoter: role === "voter" || role === "witness",
+    isFollower:
+      role === "voter" && !member.isLeader && own !== undefined && own.role !== "candidate",
     isUp: isPresumed === true ? facts.isUp : (isActive ?? facts.isUp),
     // A leader knows nothing of a member that has never answered it.
     lagEntries: matchIndex ? Math.max(0, status.commitIndex - matchIndex) : undefined,
   };
 }
 
-function roleOf(
-  { role, isLeader }: ClusterMember,
-  status: ClusterStatus,
-  own?: ClusterStatus,
-): string {
+/** Returns the role under the name that kvsctl shows. */
+function roleOf({ role, isLeader }: ClusterMember, status: ClusterStatus): string {
   if (isLeader) return "leader";
   if (role === "learner" && status.isStandby === true) return "standby";
-  if (role !== "voter") return role;
-  if (own === undefined) return "voter";
-  return own.role === "candidate" ? "candidate" : "follower";
+  return role;
 }
 
 function replicaRow(replica: ReadReplicaStatus, node?: WatchedNode): NodeRow {
@@ -118,6 +118,7 @@ function replicaRow(replica: ReadReplicaStatus, node?: WatchedNode): NodeRow {
     lagMs: replica.lagMs ?? facts.lagMs,
     role: "read replica",
     isVoter: false,
+    isFollower: false,
   };
 }
 
@@ -136,12 +137,15 @@ function factsOf(
   };
 }
 
-function warningsOf({ name, health, isUp, role }: NodeRow): string[] {
+function warningsOf({ name, health, isUp, role, isFollower }: NodeRow): string[] {
   // The advice of the leader names the members that are down.
   const isMissed = isUp === false && (role === "read replica" || role === "standby");
-  if (health === undefined) return isMissed ? [`${name} does not answer`] : [];
-  const isBehind = health.replication_status === "lagging" && role === "follower";
-  return [...(isBehind ? [`${name} is far behind`] : []), ...warningsOfHealth(name, health)];
+  if (health === undefined) return isMissed ? [`${name} is unreachable`] : [];
+  const isBehind = health.replication_status === "lagging" && isFollower;
+  return [
+    ...(isBehind ? [`${name} is far behind the leader`] : []),
+    ...warningsOfHealth(name, health),
+  ];
 }
 
 function warningsOfHealth(name: string, health: Health): string[] {
@@ -150,7 +154,9 @@ function warningsOfHealth(name: string, health: Health): string[] {
   const cause = standby?.cause ?? follower?.cause;
   return [
     ...failing.map((check) => `${name} ${CHECKS[check]}`),
-    ...(checks["standby"] === "warn" ? [`${name} is in the state ${standby?.state}`] : []),
+    ...(checks["standby"] === "warn"
+      ? [`${name} reports the standby state ${standby?.state}`]
+      : []),
     ...(cause === undefined ? [] : [`${name}: ${cause}`]),
     ...insecure.map((part) => `${name} is open to other machines: ${part}`),
   ];
@@ -164,7 +170,7 @@ function verifyWarnings(rows: readonly NodeRow[]): string[] {
   const [newest] = known.toSorted((one, other) => (other.ended_ms ?? 0) - (one.ended_ms ?? 0));
   const warnings = known.flatMap(({ name, quarantined, damaged }) => {
     if (quarantined)
-      return `${name} is quarantined, and serves no data: kvsctl cluster repair ${name}`;
+      return `${name} is quarantined and serves no data. To repair it, run: kvsctl cluster repair ${name}`;
     return damaged ? `${name} has found damage in its store` : [];
   });
   if (newest?.verdict === "failed") warnings.push("The last verification failed");
@@ -201,11 +207,14 @@ function headlineOf(
   if (isStandby === true) return ofStandby(rows, level);
   if (leaderName === undefined) return withoutLeader(status.nodeName, rows);
   if (down.includes(leaderName)) {
-    return { level: "warning", headline: `The leader ${leaderName} does not answer.` };
+    return { level: "warning", headline: `The leader ${leaderName} is unreachable.` };
   }
   if (down.length > 0) {
-    const verb = down.length === 1 ? "does" : "do";
-    return { level, headline: `The cluster takes writes, but ${listOf(down)} ${verb} not answer.` };
+    const verb = down.length === 1 ? "is" : "are";
+    return {
+      level,
+      headline: `The cluster accepts writes, but ${listOf(down)} ${verb} unreachable.`,
+    };
   }
   return { level, headline: whileAllAnswer(leaderName, rows, isWell) };
 }
@@ -215,14 +224,17 @@ function whileAllAnswer(leaderName: string, rows: readonly NodeRow[], isWell: bo
   if (!isWell) return `${subject} needs attention.`;
   // Without the right `health`, nothing is known of disks and memory.
   const state = rows.some(({ health }) => health !== undefined) ? "is healthy" : "is running";
-  const led = rows.length === 1 ? "" : `, and ${leaderName} leads it`;
+  const led = rows.length === 1 ? "" : `, and ${leaderName} is the leader`;
   return `${subject} ${state}${led}.`;
 }
 
 function ofStandby(rows: readonly NodeRow[], level: ClusterView["level"]): Headline {
   return rows.some(({ role }) => role === "standby")
-    ? { level, headline: "This site is a standby, and takes no writes." }
-    : { level: "warning", headline: "This site is fenced for a promotion, and takes no writes." };
+    ? { level, headline: "This site is a standby and does not accept writes." }
+    : {
+        level: "warning",
+        headline: "This site is fenced for a promotion and does not accept writes.",
+      };
 }
 
 function withoutLeader(asked: string, rows: readonly NodeRow[]): Headline {
@@ -230,10 +242,10 @@ function withoutLeader(asked: string, rows: readonly NodeRow[]): Headline {
   if (up.length >= needed) {
     return {
       level: "warning",
-      headline: "The cluster has no leader. Writes wait for an election.",
+      headline: "The cluster has no leader. Writes will wait until one is elected.",
     };
   }
-  const reached = `${asked} reaches ${up.length} of ${voters.length} voters, and ${needed} are needed`;
+  const reached = `${asked} can reach ${up.length} of ${voters.length} voters, but ${needed} are needed`;
   return {
     level: "danger",
     headline: `There is no quorum, so writes fail: ${reached}.`,
@@ -249,7 +261,7 @@ function quorumOf(rows: readonly NodeRow[]): { voters: NodeRow[]; up: NodeRow[];
 /** The leader says it only of a cluster with regions or zones. For any other, the voters are counted. */
 function survivalOf(status: ClusterStatus, rows: readonly NodeRow[]): string | undefined {
   if (status.role !== "leader" || status.isStandby === true) return undefined;
-  if (rows.length === 1) return "It is the only node, so nothing takes over if it fails.";
+  if (rows.length === 1) return "This is the only node, so there is no failover.";
   const { up, needed } = quorumOf(rows);
   const withData = up.filter(({ role }) => role !== "witness");
   const nodes = Math.max(0, Math.min(up.length - needed, withData.length - 1));

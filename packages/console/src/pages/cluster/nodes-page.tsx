@@ -113,15 +113,21 @@ function lagOf({ role, lagMs, lagEntries }: NodeRow): string {
   return `${formatCount(lagEntries)} ${lagEntries === 1 ? "entry" : "entries"}`;
 }
 
-const HEALTH_KINDS = { healthy: "success", degraded: "warning", unhealthy: "danger" } as const;
+type StateBadge = readonly [kind: NonNullable<BadgeProps["kind"]>, text: string];
 
-function stateOf({ isUp, health }: NodeRow): [kind: NonNullable<BadgeProps["kind"]>, text: string] {
+const HEALTH_BADGES = {
+  healthy: ["success", "up"],
+  degraded: ["warning", "degraded"],
+  unhealthy: ["danger", "unhealthy"],
+} as const;
+
+function stateOf({ isUp, health }: NodeRow): StateBadge {
   if (isUp === undefined) return ["plain", "unknown"];
-  if (health === undefined) return isUp ? ["success", "answers"] : ["danger", "no answer"];
+  if (health === undefined) return isUp ? ["success", "up"] : ["danger", "unreachable"];
   if (!isUp) return ["danger", "cut off from the leader"];
   if (health.verify?.quarantined === true) return ["danger", "quarantined"];
   const isLeaderless = health.status === "healthy" && health.replication_status === "broken";
-  return isLeaderless ? ["warning", "no leader"] : [HEALTH_KINDS[health.status], health.status];
+  return isLeaderless ? ["warning", "no leader"] : HEALTH_BADGES[health.status];
 }
 
 function State({ row, isStale }: { row: NodeRow; isStale: boolean }): VNode {
@@ -131,7 +137,7 @@ function State({ row, isStale }: { row: NodeRow; isStale: boolean }): VNode {
   return (
     <>
       <Badge kind={kind}>{text}</Badge>{" "}
-      {isOld && <small class="cluster-heard">last heard {formatTime(heardMs).slice(-8)}</small>}
+      {isOld && <small class="cluster-heard">last seen {formatTime(heardMs).slice(-8)}</small>}
     </>
   );
 }
@@ -159,7 +165,7 @@ function Events({ watched, isSingle }: { watched: Watched; isSingle: boolean }):
   return (
     <Section
       title={isSingle ? "Events" : "Elections and events"}
-      description="What the nodes have seen since they started, the newest first."
+      description="Events recorded by the nodes since they started, newest first."
       actions={more}
     >
       <ErrorNotice error={watched.refusals.get("/history")} />
@@ -184,9 +190,7 @@ function successorsOf({ status, rows }: ClusterView): string[] {
   if (status.leaderName === undefined) return [];
   const able = rows.filter(
     ({ role, isUp, health }) =>
-      (role === "follower" || role === "voter") &&
-      isUp === true &&
-      health?.verify?.quarantined !== true,
+      role === "voter" && isUp === true && health?.verify?.quarantined !== true,
   );
   return able.map(({ name }) => name);
 }
@@ -204,8 +208,8 @@ function TransferDialog({ view, onClose }: { view: ClusterView; onClose: () => v
       onSubmit={(api) => api.post("/cluster/transferLeadership", { body: { to } })}
     >
       <p>
-        Writes wait for a moment, and open transactions are rolled back. Clients find the new leader
-        by themselves.
+        Writes will pause briefly, and open transactions will be rolled back. Clients find the new
+        leader automatically.
       </p>
       <SelectField label="New leader" options={names} value={to} onValue={setTo} />
       {notice !== undefined && <Notice kind="warning">{notice}</Notice>}

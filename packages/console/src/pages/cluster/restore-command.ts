@@ -25,15 +25,17 @@ export function restoreCommand(
   const isNewest = typed.trim() === "";
   const atMs = isNewest ? Infinity : parseTime(typed);
   if (Number.isNaN(atMs))
-    return { problem: `Write the time as in ${formatTime(ranges.at(-1)!.toMs)}.` };
+    return { problem: `Enter a time in this format: ${formatTime(ranges.at(-1)!.toMs)}.` };
   // Nothing was committed between the newest commit and a later time, as far as the target knows.
   if (!ranges.some((range) => atMs >= range.fromMs && (atMs <= range.toMs || range.isNewest))) {
     const what = isNewest ? "The newest commit" : "This time";
-    return { problem: `${what} cannot be restored. Choose a time within the window.` };
+    return { problem: `${what} cannot be restored. Choose a time within the restore window.` };
   }
   const at = isNewest ? "" : ` --at ${new Date(atMs).toISOString().replace(".000", "")}`;
   const key = isEncrypted === true ? " --key-file KEY_FILE" : "";
-  return { command: `kvsctl restore --from ${quoted(target)}${at} --data-dir restored${key}` };
+  return {
+    command: `kvsctl backup restore --from ${quoted(target)}${at} --data-dir restored${key}`,
+  };
 }
 
 /** As one word of a POSIX shell. */

@@ -16,15 +16,15 @@ export function StaleNotice({ watched }: { readonly watched: Watched }): VNode |
   const reason = isApiError(failure) && failure.status > 0 ? ` ${messageOf(failure)}` : "";
   if (status === undefined) {
     return (
-      <Notice kind="danger">The server does not answer.{reason} This page keeps trying.</Notice>
+      <Notice kind="danger">The server is unreachable.{reason} Retrying automatically.</Notice>
     );
   }
   return (
     <Notice kind="danger">
       <p>
-        <strong>{servingName}, which serves this page, does not answer.</strong>
-        {reason} What you see is from {formatTime(heardMs!)}, and may be out of date. The page
-        continues by itself when {servingName} is back.
+        <strong>{servingName}, which serves this page, is unreachable.</strong>
+        {reason} The data shown is from {formatTime(heardMs!)}, and may be out of date. The page
+        will update automatically when {servingName} is back.
       </p>
       <OtherConsoles status={status} />
     </Notice>
@@ -41,7 +41,7 @@ export function OtherConsoles({ status }: { readonly status: ClusterStatus }): V
   if (others.length === 0) return null;
   return (
     <p class="cluster-links">
-      Other nodes may know more. Open the console of{" "}
+      Other nodes may have newer information. Open the console of{" "}
       {others.map(({ name, address }) => (
         <a key={name} href={`${location.protocol}//${address}/${page}`}>
           {name}

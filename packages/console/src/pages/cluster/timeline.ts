@@ -41,14 +41,14 @@ export function textOf({ type, member, term, role, seenBy }: TimelineEntry): str
     leaderLost:
       others.length === 0
         ? `${member} stepped down`
-        : `${listOf(others)} lost the leader ${member}`,
-    electionStarted: `${member} stood for election`,
+        : `${listOf(others)} lost contact with the leader ${member}`,
+    electionStarted: `${member} started an election`,
     leaderElected: `${member} became the leader in term ${term}`,
-    memberAdded: role === "joining" ? `${member} was admitted` : `${member} came as ${as}`,
-    memberRemoved: `${member} left`,
-    memberChanged: role === "joining" ? `${member} joins again` : `${member} became ${as}`,
-    memberSilent: `${member} stopped answering the leader`,
-    memberAnswers: `${member} answers again`,
+    memberAdded: role === "joining" ? `${member} started joining` : `${member} was added as ${as}`,
+    memberRemoved: `${member} left the cluster`,
+    memberChanged: role === "joining" ? `${member} started rejoining` : `${member} became ${as}`,
+    memberSilent: `${member} stopped responding to the leader`,
+    memberAnswers: `${member} is responding again`,
   };
   // A newer node may know more types.
   return texts[type] ?? `${member}: ${type}`;

@@ -75,7 +75,7 @@ export function Verification({ watched }: { readonly watched: Watched }): VNode 
       {!isStale && <ErrorNotice error={start.error ?? pollError} />}
       {isRunning && <Running progress={running.progress} />}
       {status.value !== undefined && last === undefined && (
-        <p class="card muted">No verification has ended yet.</p>
+        <p class="card muted">No verification has finished yet.</p>
       )}
       {last !== undefined && (
         <>
@@ -112,8 +112,8 @@ function Verdict({ report, nowMs }: { report: VerifyReport; nowMs: number }): VN
         The {report.isScheduled && "scheduled "}run ended {ago(endedMs)}, at {formatTime(endedMs)}.
         {backup !== undefined &&
           (backup.lastProofMs === undefined
-            ? " No proof of the backup by a restore is known."
-            : ` A restore last proved the backup ${ago(backup.lastProofMs)}.`)}
+            ? " No test restore of the backup is on record."
+            : ` The backup was last verified by a test restore ${ago(backup.lastProofMs)}.`)}
       </p>
       {Object.entries(lists)
         .filter(([, lines]) => lines.length > 0)
@@ -131,8 +131,10 @@ function Verdict({ report, nowMs }: { report: VerifyReport; nowMs: number }): VN
 function headlineOf({ verdict, copies }: VerifyReport): string {
   if (verdict === "failed") return "The last run failed.";
   if (verdict !== "ok")
-    return "Incomplete: nothing wrong was found, but not everything was checked.";
-  return copies.length === 1 ? "The only copy is sound." : `All ${copies.length} copies agree.`;
+    return "Incomplete: no problems were found, but not everything was checked.";
+  return copies.length === 1
+    ? "No problems were found in the only copy."
+    : `All ${copies.length} copies agree.`;
 }
 
 function indexText({ database = "?", collection = "?", index, problem }: IndexFinding): string {

@@ -143,7 +143,7 @@ function Scope({ filter, selectedCount, count }: BulkProps & { count: number }):
     <p role="status">
       This applies to <strong>{formatDocuments(count)}</strong>
       {selectedCount > 0 ? (
-        ` that you have selected.${count < selectedCount ? " The others are gone, or no longer match the filter." : ""}`
+        ` that you have selected.${count < selectedCount ? " The others were deleted or no longer match." : ""}`
       ) : filter === undefined ? (
         ": the whole collection."
       ) : (
@@ -172,7 +172,8 @@ function useMatches({ name, writer, filter = {} }: BulkProps) {
       if (now > count) {
         setGrownCount(now);
         throw new Error(
-          `nothing was changed, because the count has grown from ${formatCount(count)} to ${formatCount(now)}; confirm again to go ahead`,
+          `nothing was changed, because the number of matching documents has grown ` +
+            `from ${formatCount(count)} to ${formatCount(now)}; confirm again to continue`,
         );
       }
     }

@@ -98,7 +98,7 @@ function CellForm({ cell, stored, first, onChange, onClose }: CellFormProps): VN
       </small>
       {conflict !== undefined && (
         <Notice kind="danger">
-          Nothing was saved, because another writer has{" "}
+          Nothing was saved, because another client has{" "}
           {before === undefined
             ? "removed this field."
             : `changed this field to ${preview(before, 200)}.`}

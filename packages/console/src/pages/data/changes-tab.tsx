@@ -65,7 +65,7 @@ export function ChangesTab({
       <ErrorNotice error={feed.error} />
       {feed.hasGap && (
         <Notice kind="warning">
-          Some changes are missing: the server had dropped them when the console came back for them.
+          Some changes are missing: the server discarded them before the console reconnected.
         </Notice>
       )}
       <Table

@@ -26,19 +26,19 @@ export function describeKind(options: CollectionOptions): string | undefined {
   const { timeseries, expireAfterSeconds, size = 0, max } = options;
   if (timeseries !== undefined) {
     const { timeField, metaField } = timeseries;
-    const series = metaField === undefined ? "" : `, and its series in “${metaField}”`;
+    const series = metaField === undefined ? "" : `, and “${metaField}” identifies its series`;
     const expiry =
       expireAfterSeconds === undefined
         ? ""
         : ` Points expire after ${formatDuration(1000 * expireAfterSeconds)}.`;
-    return `A time series. A point has its time in “${timeField}”${series}.${expiry}`;
+    return `A time series. Each point stores its time in “${timeField}”${series}.${expiry}`;
   }
   if (options.capped === true) {
     const count = max === undefined ? "" : ` or ${formatCount(max)} documents`;
-    return `A capped collection. It evicts its oldest documents beyond ${formatBytes(size)}${count}.`;
+    return `A capped collection. The oldest documents are deleted when it exceeds ${formatBytes(size)}${count}.`;
   }
   return options.insertionOrder === true
-    ? "This collection keeps the order of insertion."
+    ? "This collection keeps its documents in insertion order."
     : undefined;
 }
 
@@ -91,7 +91,7 @@ export function KindFields(props: {
     <>
       <SelectField
         label="Kind"
-        hint="It cannot be changed later."
+        hint="The kind cannot be changed later."
         options={KINDS}
         {...bound("kind")}
       />
@@ -99,23 +99,23 @@ export function KindFields(props: {
         <>
           <TextField
             type="number"
-            label="Most bytes"
-            hint="An insert evicts the oldest documents beyond this size."
+            label="Maximum size in bytes"
+            hint="The oldest documents are deleted when the collection exceeds this size."
             {...bound("size")}
           />
-          <TextField type="number" label="Most documents" hint="Optional." {...bound("max")} />
+          <TextField type="number" label="Maximum documents" hint="Optional." {...bound("max")} />
         </>
       )}
       {draft.kind === "series" && (
         <>
           <TextField
             label="Time field"
-            hint="Every point has a date in it."
+            hint="Every point must have a date in this field."
             {...bound("timeField")}
           />
           <TextField
             label="Series field"
-            hint="Optional. It names the series of a point, such as its sensor."
+            hint="Optional. Identifies the series that a point belongs to, such as a sensor."
             {...bound("metaField")}
           />
           <SelectField
@@ -126,7 +126,7 @@ export function KindFields(props: {
           <TextField
             type="number"
             label="Expire after, in seconds"
-            hint="Optional. By default, points stay for ever."
+            hint="Optional. By default, points never expire."
             {...bound("expiry")}
           />
         </>

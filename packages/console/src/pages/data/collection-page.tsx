@@ -96,8 +96,8 @@ export function CollectionPage(name: CollectionName): VNode {
     return (
       <Page title={name.collection} parents={parents}>
         <EmptyState icon="table" title="This is a view">
-          Only MongoDB's drivers can read a view, and nobody can write to it. Its documents come
-          from <a href={hrefOf(["data", name.database, options.viewOn])}>{options.viewOn}</a>.
+          Views are read-only, and can be read only through MongoDB drivers. This view's documents
+          come from <a href={hrefOf(["data", name.database, options.viewOn])}>{options.viewOn}</a>.
         </EmptyState>
       </Page>
     );
@@ -110,7 +110,7 @@ export function CollectionPage(name: CollectionName): VNode {
         onSelect={(id) => changeQuery({ tab: id })}
       >
         {query.has("at") && tab.id !== "documents" && (
-          <Notice>This tab shows the present. Only Documents reads the past.</Notice>
+          <Notice>This tab shows current data. Only the Documents tab can show past data.</Notice>
         )}
         <ShownOptions.Provider value={options}>
           {tab.load === undefined ? (

@@ -43,8 +43,8 @@ export function DatabasesPage(): VNode {
             <Databases names={all} onChange={names.reload} />
           ) : (
             <EmptyState icon="database" title="There are no databases yet" action={importLink}>
-              Import a CSV or JSON file, or create a database. The first write of a program also
-              creates one.
+              Import a CSV or JSON file, or create a database. A database is also created when an
+              application first writes to it.
             </EmptyState>
           )
         }

@@ -19,7 +19,7 @@ export function Difference({
   return (
     <div class="difference" role="group" aria-label={label}>
       <h3>{label}</h3>
-      {changes.length === 0 && <p class="muted">No field differs.</p>}
+      {changes.length === 0 && <p class="muted">No differences.</p>}
       {changes.slice(0, CHANGES_SHOWN).map((change, at) => {
         const name = [...change.path, ...(change.isOrder ? ["(order of the fields)"] : [])]
           .join(".")

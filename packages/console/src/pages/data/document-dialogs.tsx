@@ -87,7 +87,7 @@ function RowDialog(props: DocumentDialogProps & { writer: Writer; value: AnyDocu
         <ValueTree label="Value" value={value} openLevels={1} />
       </div>
       <Notice>
-        To change a document, leave its {identityOf(options).join(" and ")} in the projection.
+        To edit a document, include its {identityOf(options).join(" and ")} in the projection.
       </Notice>
     </Dialog>
   );
@@ -104,7 +104,7 @@ function InsertDialog({
   const insert = useAction(async (_api, typed: string) => {
     const value = readValue(typed);
     if (![value].flat().every(isDocument))
-      throw new Error('a document is an object, such as {name: "Ada"}');
+      throw new Error('a document must be an object, such as {name: "Ada"}');
     await writer.send("POST", `${collectionPath(name)}/documents`, { body: exactBody(value) });
     onChange();
     onClose();
@@ -121,7 +121,7 @@ function InsertDialog({
         onSubmit={insert.run}
       />
       <small>
-        A document without an _id gets one. A list inserts several documents, all or none.
+        A missing _id is generated. Enter an array to insert several documents atomically.
       </small>
       <ErrorNotice error={insert.error} />
       <div class="dialog-buttons">

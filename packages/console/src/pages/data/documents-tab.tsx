@@ -197,7 +197,7 @@ function Rows(props: RowsProps): VNode {
   return (
     <>
       <ReadError error={documents.error} />
-      {documents.isCanceled && <Notice>The query was canceled. Find runs it again.</Notice>}
+      {documents.isCanceled && <Notice>The query was canceled. Click Find to run it again.</Notice>}
       {documents.total === 0 && <Nothing {...props} />}
       {documents.rowCount === 0 ? (
         documents.isLoading && documents.total === undefined && <Loading />
@@ -214,7 +214,8 @@ function Rows(props: RowsProps): VNode {
       )}
       {!isTree && columns.size >= COLUMNS_MAX && (
         <small>
-          The table has the first {COLUMNS_MAX} fields. The tree or a projection shows the others.
+          The table shows only the first {COLUMNS_MAX} fields. Use the tree view or a projection to
+          see the others.
         </small>
       )}
     </>
@@ -225,7 +226,7 @@ function Nothing({ isFiltered, isPast }: RowsProps): VNode {
   if (isFiltered)
     return (
       <EmptyState icon="search" title="No document matches the filter">
-        Names and texts are case-sensitive, and the number 5 is not the text "5".
+        Field names and strings are case-sensitive, and the number 5 does not match the string "5".
       </EmptyState>
     );
   if (isPast)

@@ -30,7 +30,7 @@ const FORMATS = [
   {
     value: "jsonl",
     title: "JSON Lines",
-    hint: "It keeps every type, and the console and kvsctl import it.",
+    hint: "Preserves all types. The console and kvsctl can import it.",
   },
   {
     value: "canonical",
@@ -40,12 +40,12 @@ const FORMATS = [
   {
     value: "csv",
     title: "CSV",
-    hint: "For programs. A text that looks like a formula gets an apostrophe in front.",
+    hint: "For programs. Strings that look like formulas are prefixed with an apostrophe.",
   },
   {
     value: "spreadsheet",
     title: "CSV for spreadsheets",
-    hint: 'Excel and the like keep its accents, and texts such as 00123, which it has as ="00123".',
+    hint: 'Preserves accents in Excel and similar programs. Strings such as 00123 are written as ="00123".',
   },
   { value: "geojson", title: "GeoJSON", hint: "For maps. Each document is a feature." },
 ] as const;
@@ -112,7 +112,7 @@ export function ExportDialog({ name, query, at, selectedCount, onClose }: Export
       {format === "csv" && (
         <CheckField
           label="Byte order mark"
-          hint="by which Excel knows UTF-8"
+          hint="lets Excel detect UTF-8"
           value={hasMark}
           onValue={setHasMark}
           disabled={run.isBusy}
@@ -137,9 +137,9 @@ export function ExportDialog({ name, query, at, selectedCount, onClose }: Export
 }
 
 function describeContent(selectedCount: number, at: string | undefined): string {
-  const which = selectedCount > 0 ? "the selected documents" : "all documents that the query finds";
+  const which = selectedCount > 0 ? "the selected documents" : "all documents that match the query";
   const when = at === undefined ? "" : ` as of ${describeMoment(at)}`;
-  return `The file gets ${which}${when}, with the query's sort and projection.`;
+  return `The file will contain ${which}${when}, with the query's sort and projection.`;
 }
 
 async function* documentsOf(

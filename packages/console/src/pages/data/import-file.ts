@@ -202,8 +202,7 @@ function targetOf(api: Api, name: CollectionName, options: CollectionOptions): I
   const post = async (route: string, value: unknown): Promise<void> => {
     const body = exactBody(value);
     if (utf8Length(body) > BODY_BYTES_MAX) {
-      const message =
-        "it is longer than the 4 MiB that the console can send; kvsctl import stores it";
+      const message = "the record exceeds the console's limit of 4 MiB; use kvsctl import instead";
       throw new KvsError("HTTP_TOO_LARGE", message, { outcome: "none" });
     }
     await patiently(() => api.post(`${collectionPath(name)}/${route}`, { body }));
@@ -272,21 +271,23 @@ async function patiently<T>(call: () => Promise<T>, isRead = false): Promise<T> 
 
 /** The messages of `@kvs/transfer` name kvsctl's flags. These are the fields of the form that stand for them. */
 const FIELDS_OF_FLAGS: readonly (readonly [RegExp, string])[] = [
-  [/\bsay (?=--)/g, "under “Options”, choose "],
+  [/(?<=, or )pass (?=--type)/g, ""],
+  [/\b(?:pass|specify the decimal separator with) (?=--)/g, "under “Options”, choose "],
   [
     /--type (.+?)=(text|number|boolean|date|dmy|mdy|excel|unix(?:-[mun]s)?|json)\b(?: or \1=(\w+))?/g,
     "the type “$2” for $1",
   ],
-  [/--rename \S+=NEW|--rename(?! )|--rename(?= gives)/g, "a new field name"],
+  [/change the name with --rename/g, "give it a new field name"],
+  [/--rename \S+=NEW|--rename(?! )/g, "a new field name"],
   [/--rename /g, "the field name "],
   [/--(header|footer) (\d+)/g, "the $1 line $2"],
   [/--decimal ([.,])/g, "the decimal mark “$1”"],
   [/--(encoding|format) (?=windows|json|geojson|csv)/g, "the $1 "],
   [/--encoding/g, "“Encoding”"],
   [/--by-time/g, "“Points share ids”"],
-  [/--unescape/g, "“Unescape texts”"],
-  [/--trim/g, "“Trim blanks”"],
-  [/--null TEXT/g, "“Text for no value”"],
+  [/--unescape/g, "“Unescape strings”"],
+  [/--trim/g, "“Trim whitespace”"],
+  [/--null TEXT/g, "“Text for missing values”"],
   [/; unpack it: .*$/, "; unpack it"],
   [/\n\s*/g, "; "],
 ];

@@ -143,7 +143,7 @@ function FileForm(
           />
           <CheckField
             label="Points share ids"
-            hint="in a time series: another time makes a new point"
+            hint="in a time series, the same id with a different time is a new point"
             value={matchesByTime}
             onValue={setMatchesByTime}
           />
@@ -178,7 +178,7 @@ function Target(props: {
       )}
       <TextField
         label="Collection"
-        hint="It is created if it does not exist."
+        hint="Will be created if it does not exist."
         value={typed.collection}
         onValue={(collection) => onTyped({ ...typed, collection })}
       />
@@ -234,11 +234,11 @@ function Failure({ error }: { error: unknown }): VNode | null {
   if (isKvsError(error)) return <ErrorNotice error={error.cause ?? error} />;
   const others =
     error instanceof TakenId && error.isMade
-      ? ", or let the new ids begin with another text if these are other records"
+      ? ", or change “New ids begin with” if these are different records"
       : "";
   const advice =
     error instanceof TakenId
-      ? ` Under “Options”, choose to replace or to keep such documents${others}.`
+      ? ` Under “Options”, choose whether to replace or keep existing documents${others}.`
       : "";
   return <Notice kind="danger">{inWordsOfForm(messageOf(error)) + advice}</Notice>;
 }
@@ -248,9 +248,9 @@ function Outcome({ state }: { state: ImportState }): VNode {
   const element = useRef<HTMLDivElement>(null);
   useEffect(() => element.current?.scrollIntoView({ block: "nearest" }), [phase]);
   const counts = Object.entries({
-    "there already": tally.existing,
+    "already present": tally.existing,
     replaced: tally.replaced,
-    bad: tally.bad,
+    rejected: tally.bad,
   });
   const summary = [
     `${formatCount(tally.inserted)} ${tally.inserted === 1 ? "document" : "documents"}`,
@@ -265,7 +265,7 @@ function Outcome({ state }: { state: ImportState }): VNode {
         <Notice kind={phase === "done" && tally.bad === 0 ? "success" : "warning"}>
           Imported {summary}.{" "}
           {phase !== "done" &&
-            "The import has not reached the end. Importing the file again goes on, and stores nothing twice. "}
+            "The import did not finish. Import the file again to resume; nothing will be stored twice. "}
           <a href={hrefOf(["data", into.database, into.collection])}>Show the documents</a>
         </Notice>
       )}

@@ -24,7 +24,7 @@ const TYPES: readonly { value: ColumnType; title: string }[] = [
   { value: "unix-ms", title: "unix-ms" },
   { value: "unix-us", title: "unix-us" },
   { value: "unix-ns", title: "unix-ns" },
-  { value: "json", title: "json (a list)" },
+  { value: "json", title: "json (an array)" },
 ];
 const AUTOMATIC = { value: "", title: "Automatic" } as const;
 const ENCODINGS =
@@ -75,7 +75,7 @@ export function ImportPreview({
         <small>
           {formatCount(recordCount)} {recordCount === 1 ? "record" : "records"}
           {!isWhole &&
-            " at the beginning of the file. A later field can still turn a column into text"}
+            " from the start of the file. Later values may still change a column's type to text"}
         </small>
       </h2>
       <div class="import-columns">
@@ -83,7 +83,7 @@ export function ImportPreview({
           label="Columns"
           rows={names.slice(0, COLUMNS_SHOWN)}
           keyOf={(name) => name}
-          empty={<p class="muted">No record was found{!isWhole && " there"}.</p>}
+          empty={<p class="muted">No records found{!isWhole && " so far"}.</p>}
           columns={[
             { title: "Column", cell: (name) => <strong>{name.slice(0, 60)}</strong> },
             { title: "Type", cell: typeField },
@@ -212,7 +212,7 @@ export function ReadingOptions(
           onValue={(decimal) => wish({ decimal: decimal || undefined })}
         />
         <TextField
-          label="Text for no value"
+          label="Text for missing values"
           placeholder="such as N/A"
           value={wishes.nullText ?? ""}
           onValue={(text) => wish({ nullText: text || undefined })}
@@ -220,7 +220,7 @@ export function ReadingOptions(
         <TextField
           type="number"
           label="Header line"
-          hint="0 if no line names the columns."
+          hint="Enter 0 if the file has no header."
           placeholder="Automatic"
           value={String(wishes.headerLine ?? "")}
           onValue={(text) => reread({ headerLine: lineOf(text) })}
@@ -247,14 +247,14 @@ function TextOptions({
   return (
     <>
       <CheckField
-        label="Trim blanks"
+        label="Trim whitespace"
         hint="around each field"
         value={wishes.trims ?? false}
         onValue={(trims) => wish({ trims })}
       />
       <CheckField
-        label="Unescape texts"
-        hint="that an export has protected from spreadsheets"
+        label="Unescape strings"
+        hint="that were escaped for spreadsheets during export"
         value={wishes.unescapes ?? false}
         onValue={(unescapes) => reread({ unescapes })}
       />

@@ -23,7 +23,7 @@ import { Writer, storedKey } from "./stored.ts";
 
 const PAGE_KEYS = 50;
 const KEY_HINT =
-  'A text, or a list such as ["user", 7]. Put a text that begins with [ or " in quotes.';
+  'A string, or an array such as ["user", 7]. Quote a string that starts with [ or ".';
 
 interface Entry {
   readonly key: DocumentValue;
@@ -104,9 +104,9 @@ function Keys({ entries, hasMore, prefix, after, onOpen }: KeysProps): VNode {
         empty={
           <EmptyState
             icon="key"
-            title={prefix + after === "" ? "This database has no keys" : "There are no such keys"}
+            title={prefix + after === "" ? "This database has no keys" : "No matching keys"}
           >
-            Programs write keys with db.kv.put.
+            Applications write keys with db.kv.put.
           </EmptyState>
         }
         columns={[
@@ -191,7 +191,7 @@ function KeyDialog({ database, entry, onChange, onClose }: KeyDialogProps): VNod
   const [text, setText] = useState("");
   const [seconds, setSeconds] = useState("");
   const ttlMs = seconds === "" ? undefined : Math.round(Number(seconds) * 1000);
-  const hint = `Without a time it never expires${entry === "new" ? "" : ", even if the old value would have"}.`;
+  const hint = `If empty, the key never expires${entry === "new" ? "" : ", even if it had an expiry before"}.`;
   const expiry = (
     <TextField
       type="number"
@@ -202,12 +202,12 @@ function KeyDialog({ database, entry, onChange, onClose }: KeyDialogProps): VNod
     />
   );
   const put = useAction(async (_api, typed: string) => {
-    if (key === "") throw new Error("type the key");
+    if (key === "") throw new Error("enter a key");
     await storedKey(writer, database, readKey(key), ttlMs)
       .write(readValue(typed), undefined)
       .catch((error: unknown) => {
         throw isApiError(error, "VERSION_MISMATCH")
-          ? new Error("this key exists; open it in the list to change its value")
+          ? new Error("this key already exists; open it in the list to change its value")
           : error;
       });
     onChange();
@@ -234,7 +234,7 @@ function KeyDialog({ database, entry, onChange, onClose }: KeyDialogProps): VNod
         <strong aria-hidden="true">Value</strong>
         <ValueEditor
           label="Value"
-          placeholder='such as "a text", 42 or {dark: true}'
+          placeholder='such as "hello", 42 or {dark: true}'
           value={text}
           onValue={setText}
           onSubmit={put.run}

@@ -91,8 +91,8 @@ export function ReadError({ error }: { readonly error: unknown }): VNode {
   const oldest = formatOldest(Number(error.details["oldestMs"]));
   return (
     <Notice kind="danger">
-      The history does not reach back that far. Choose a time from {oldest} on, or restore a backup
-      to get older data.
+      The history does not go back that far. Choose {oldest} or later, or restore a backup to get
+      older data.
     </Notice>
   );
 }
@@ -105,8 +105,8 @@ function formatOldest(oldestMs: number): string {
 function HistoryOff(): VNode {
   return (
     <Notice kind="warning">
-      This server keeps no history, so it cannot show the past. Start it with an option such as{" "}
-      <code class="unbroken">--history 1h</code> to keep the changes from then on.
+      History is turned off, so past data is not available. Start the server with an option such as{" "}
+      <code class="unbroken">--history 1h</code> to record history from then on.
     </Notice>
   );
 }

@@ -74,23 +74,24 @@ function One({ past, present }: Comparison): VNode {
         <ValueTree label="Value" value={past} openLevels={1} />
       </div>
       {present === undefined ? (
-        <Notice kind="warning">This document has been deleted since.</Notice>
+        <Notice kind="warning">This document has since been deleted.</Notice>
       ) : (
-        <Difference label="What putting it back changes" changes={changesOf(present.value, past)} />
+        <Difference label="Changes if you put it back" changes={changesOf(present.value, past)} />
       )}
     </>
   );
 }
 
 function Many({ differing }: { differing: readonly Comparison[] }): VNode {
-  if (differing.length === 0) return <Notice>None of them has changed since.</Notice>;
+  if (differing.length === 0)
+    return <Notice>None of these documents has changed since then.</Notice>;
   const deletedCount = differing.filter(({ present }) => present === undefined).length;
   return (
     <>
       <p>
         Putting them back inserts {formatDocuments(deletedCount)} and replaces{" "}
         {formatCount(differing.length - deletedCount)}.
-        {differing.length > DIFFERENCES_SHOWN && ` These are the first ${DIFFERENCES_SHOWN}.`}
+        {differing.length > DIFFERENCES_SHOWN && ` Showing the first ${DIFFERENCES_SHOWN}.`}
       </p>
       {differing.slice(0, DIFFERENCES_SHOWN).map(({ past, present }, at) => (
         <Difference key={at} label={titleOf(past)} changes={changesOf(present?.value, past)} />

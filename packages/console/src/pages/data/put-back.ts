@@ -37,7 +37,7 @@ export async function compareWithPresent(
     const [past, twin] = (await findPage(writer.api, name, query, signal)).documents;
     if (past === undefined || twin !== undefined)
       throw new Error(
-        "the _id of a row does not name exactly one document; use kvsctl export --at",
+        "the _id of a selected row does not identify exactly one document; use kvsctl export --at instead",
       );
     const stored = storedRow(writer, name, past, options);
     const present = await stored.read(signal);
@@ -64,7 +64,7 @@ export async function putBack(
       if (!isRace && doneCount === 0) throw error;
       const done = `Stopped after ${formatCount(doneCount)} of ${formatDocuments(all.length)}.`;
       const cause = isRace
-        ? "Another writer has changed a document meanwhile. Review the differences, and try again."
+        ? "Another client has changed a document in the meantime. Review the differences, and try again."
         : messageOf(error);
       throw new Error(`${doneCount === 0 ? "Nothing was put back." : done} ${cause}`, {
         cause: error,
@@ -83,6 +83,7 @@ async function checkReadExactly(
   const filter = filterOfWhole(past, filterOfDocuments([past], identityOf(options)));
   if ((await countMatches(writer.api, name, { filter, at }, signal)) === 0)
     throw new Error(
-      "a document has an object that looks like a type of Extended JSON, and the console would change it; copy it with db.at() in a program",
+      "a document contains an object that looks like an Extended JSON type, which the console would alter; " +
+        "copy the document with db.at() in your code instead",
     );
 }

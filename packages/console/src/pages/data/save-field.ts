@@ -43,7 +43,8 @@ export async function saveField(stored: Stored, change: FieldChange): Promise<Fi
     }
   }
   throw new Error(
-    "nothing was saved, because other writers keep changing the document; try again, or select the row and update it with $set",
+    "nothing was saved, because other clients keep changing the document; " +
+      "try again, or select the row and update it with $set",
   );
 }
 
@@ -51,6 +52,6 @@ export async function saveField(stored: Stored, change: FieldChange): Promise<Fi
 export async function readExisting(stored: Stored): Promise<Versioned & { value: AnyDocument }> {
   const found = await stored.read();
   if (found === undefined)
-    throw new Error("another writer has deleted the document, so it cannot be changed");
+    throw new Error("another client has deleted the document, so it cannot be changed");
   return { ...found, value: found.value as AnyDocument };
 }

@@ -50,7 +50,7 @@ export function StoredDialog(props: StoredDialogProps): VNode {
       if (!isApiError(error, "VERSION_MISMATCH", "HTTP_NOT_FOUND")) throw error;
       load.reload();
       throw new Error(
-        `nothing was deleted, because another writer has changed the ${noun}; look at it again`,
+        `nothing was deleted, because another client has changed the ${noun}; review it and try again`,
       );
     });
     done();
@@ -115,9 +115,7 @@ function Missing(props: {
   if (props.isLoading) return <Loading />;
   return (
     <>
-      {!props.hasFailed && (
-        <Notice kind="warning">This {props.noun} does not exist any more.</Notice>
-      )}
+      {!props.hasFailed && <Notice kind="warning">This {props.noun} no longer exists.</Notice>}
       {props.listed !== undefined && (
         <div class="value-box">
           <ValueTree label="Value" value={props.listed} openLevels={1} />
@@ -282,8 +280,7 @@ function Conflicting(props: {
   if (theirs === undefined)
     return (
       <Notice kind="danger">
-        Nothing was saved, because another writer has deleted the {noun}. Saving again creates it
-        anew.
+        Nothing was saved, because another client has deleted the {noun}. Save again to recreate it.
       </Notice>
     );
   const where = collisions
@@ -293,11 +290,11 @@ function Conflicting(props: {
   return (
     <>
       <Notice kind="danger">
-        Nothing was saved, because another writer has changed the {noun}. Your changes were merged
+        Nothing was saved, because another client has changed the {noun}. Your changes were merged
         into the new version: review them, and save again.
-        {where !== "" && ` You have both changed ${where}, where yours will win.`}
+        {where !== "" && ` You both changed ${where}; your changes will overwrite theirs.`}
       </Notice>
-      <Difference label="Changes of the other writer" changes={changes} />
+      <Difference label="Changes by the other client" changes={changes} />
     </>
   );
 }

@@ -126,7 +126,7 @@ function storedPoint(
         ofSeries.length > 1 ? ofSeries.find((point) => areSame(point, listed)) : ofSeries[0];
       if (value === undefined && ofSeries.length > 1)
         throw new Error(
-          "several points have this _id and this time; change one with kvsctl update --filter",
+          "several points have the same _id and time; use kvsctl update --filter to change one of them",
         );
       return value && { value, version: undefined };
     },
@@ -148,13 +148,14 @@ function checkingWrites(
   return {
     ...stored,
     async write(value, base) {
-      if (!isDocument(value)) throw new Error('a document is an object, such as {name: "Ada"}');
+      if (!isDocument(value))
+        throw new Error('a document must be an object, such as {name: "Ada"}');
       if (!areSame(memberOf(value, "_id"), filter._id.$eq))
         throw new Error("the _id of a document cannot be changed; insert a copy with the new _id");
       if (base !== undefined && (await isMisread(writer.api, name, { stored, filter }, base))) {
         const cause =
-          'this document has an object that looks like a type of Extended JSON, such as {"$oid": "…"}';
-        throw new Error(`${cause}, and saving would change it; use kvsctl update`);
+          'this document contains an object that looks like an Extended JSON type, such as {"$oid": "…"}';
+        throw new Error(`${cause}, and saving would alter it; use kvsctl update instead`);
       }
       return stored.write(value, base);
     },

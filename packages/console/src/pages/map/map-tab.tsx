@@ -30,7 +30,7 @@ export function MapTab(name: CollectionName): VNode {
   const locations = [...indexed.value.keys(), ...geoJsonFields(fields.value)];
   if (locations.length === 0)
     return (
-      <EmptyState icon="place" title="No field with places was found">
+      <EmptyState icon="place" title="No location fields found">
         The map draws fields that have a geospatial index, or that hold GeoJSON such as{" "}
         <code>{'{type: "Point", coordinates: [11.58, 48.14]}'}</code>.
       </EmptyState>

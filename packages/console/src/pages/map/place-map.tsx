@@ -61,7 +61,7 @@ export function PlaceMap(props: PlaceMapProps): VNode {
         ref={element}
         class={hasLand ? "map-window sea" : "map-window"}
         role="application"
-        aria-label="Map. The arrow keys move it, and plus and minus zoom."
+        aria-label="Map. Use the arrow keys to pan, and plus and minus to zoom."
         tabIndex={0}
         onKeyDown={onKeyDown}
       >
@@ -85,7 +85,7 @@ export function PlaceMap(props: PlaceMapProps): VNode {
 
 function captionOf(isPlane: boolean, scale: number, error: unknown): string {
   if (isPlane) return "Points in a plane";
-  if (error !== undefined) return "The outlines cannot be loaded";
+  if (error !== undefined) return "Country outlines could not be loaded";
   return scale > OUTLINES_SCALE_MAX ? "Zoom out to see countries" : "Made with Natural Earth";
 }
 

@@ -46,14 +46,14 @@ export function ExplainTab(name: CollectionName): VNode {
             isSmall
             kind="quiet"
             icon="close"
-            label="Leave these options out"
+            label="Remove these options"
             onClick={() => changeQuery({ options: undefined })}
           />
         </div>
       )}
       <ErrorNotice error={error} />
       {query !== undefined && isStopped && (
-        <EmptyState icon="stop" title="The query is stopped">
+        <EmptyState icon="stop" title="The query was stopped">
           Press Explain to run it again.
         </EmptyState>
       )}

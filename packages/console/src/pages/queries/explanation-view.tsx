@@ -47,13 +47,12 @@ export function ExplanationView({ name, explanation, onBuilt }: ExplanationViewP
           <h2>An index would help</h2>
           <SuggestedIndex name={name} advice={query} onBuilt={onBuilt} />
           <p class="muted">
-            The collection stays usable during the build. Each index makes its writes a little
-            slower.
+            The collection stays usable during the build. Each index makes writes a little slower.
           </p>
         </div>
       )}
       {tree && (
-        <Section title="Plan" description="Each step takes what the steps below it give.">
+        <Section title="Plan" description="Each step reads the output of the steps below it.">
           <ul class="plan-tree" aria-label="Steps of the plan">
             <StepItem step={tree} />
           </ul>

@@ -32,10 +32,10 @@ const FEW = 100;
 const KEYS_PER_DOCUMENT = 10;
 
 const METHODS = {
-  index: "Looks each value up in an index.",
+  index: "Looks up each value in an index.",
   hash: "Reads the other collection once, into a hash table.",
   scan: "Reads the other collection for each document.",
-  count: "The query has counted the documents without reading them.",
+  count: "The query counted the documents without reading them.",
 } as const;
 
 /** The query, unless it only repeats the figures of a search, for which its advice does not hold. */
@@ -72,7 +72,7 @@ function stepsOfQuery(query: Explanation): Step {
   if (plan.filtersDocuments)
     step = { title: "Filter", detail: "Tests each document against the filter.", inputs: [step] };
   if (plan.sortsDocuments) {
-    const detail = "Sorts the matches, because no index gives their order.";
+    const detail = "Sorts the matches, because no index provides the sort order.";
     step = { title: "Sort", detail, isCostly: sortsMany(query), inputs: [step] };
   }
   const figure = `${formatCount(documentsReturned)} returned`;
@@ -84,7 +84,7 @@ function readingOf(query: Explanation): Step {
   const figure = `${counted(documentsExamined, "document")} examined`;
   const isCostly = isWasteful(query);
   if (plan.type === "scan") {
-    const detail = "Reads the documents one after the other, without an index.";
+    const detail = "Reads the documents sequentially, without an index.";
     return { title: "Collection scan", detail, figure, isCostly, inputs: [] };
   }
   if (plan.type === "id")
@@ -102,7 +102,7 @@ function readingOf(query: Explanation): Step {
   }));
   const joined = {
     title: plan.type === "union" ? "Union" : "Intersection",
-    detail: `Keeps the documents that ${plan.type === "union" ? "any" : "each"} of these has.`,
+    detail: `Keeps the documents found by ${plan.type === "union" ? "any" : "all"} of these scans.`,
     inputs: scans,
   };
   const keys = {
@@ -111,7 +111,12 @@ function readingOf(query: Explanation): Step {
     isCostly,
   };
   if (plan.isCovered && documentsExamined === 0) return keys;
-  return { title: "Fetch", detail: "Reads the document of each key.", figure, inputs: [keys] };
+  return {
+    title: "Fetch",
+    detail: "Reads the document for each index key.",
+    figure,
+    inputs: [keys],
+  };
 }
 
 function boundsOf(read: IndexRead | undefined): string {
@@ -125,7 +130,7 @@ export function findingsOf(explanation: PipelineExplanation): string[] {
   const findings = [
     query && isWasteful(query) ? wasteOf(query) : undefined,
     query && sortsMany(query)
-      ? "No index gives the order, so all matches are sorted before the first one is returned."
+      ? "No index provides the sort order, so all matches are sorted before the first one is returned."
       : undefined,
     ...stages.map(findingOfStage),
   ];
@@ -138,7 +143,10 @@ function wasteOf(query: Explanation): string {
   if (plan.type === "scan")
     return `No index is used, so the query reads ${counted(examinedBy(query), "document")} ${returned}.`;
   const names = [...new Set(plan.reads.map(({ index }) => index))].join(" and ");
-  return `The index ${names} narrows the query too little: it examines ${formatCount(examinedBy(query))} entries ${returned}.`;
+  return (
+    `The index ${names} is not selective enough: ` +
+    `the query examines ${formatCount(examinedBy(query))} entries ${returned}.`
+  );
 }
 
 function findingOfStage({
@@ -148,19 +156,22 @@ function findingOfStage({
   hasSpilled,
 }: StageExplanation): string | undefined {
   if (method === "scan" && documentsExamined >= FEW)
-    return `${name} reads the other collection for each document, ${counted(documentsExamined, "document")} in all. An index on the joined field of that collection avoids this.`;
+    return (
+      `${name} reads the other collection for each document, ${counted(documentsExamined, "document")} in total. ` +
+      `An index on that collection's join field would avoid this.`
+    );
   return hasSpilled && `${name} has more groups than fit in memory, and sorts them on disk.`;
 }
 
 /** What a query without findings has done. */
 export function verdictOf(explanation: PipelineExplanation): string {
   const query = queryOf(explanation);
-  if (query === undefined) return "No stage does needless work.";
+  if (query === undefined) return "No stage does unnecessary work.";
   if (query.plan.type !== "scan")
-    return "The query uses an index, and reads few documents that it does not return.";
+    return "The query uses an index, and reads few unnecessary documents.";
   return examinedBy(query) < FEW
     ? "The query uses no index, but reads only a few documents."
-    : "The query returns much of what it reads, so an index would gain little.";
+    : "The query returns much of what it reads, so an index would not help much.";
 }
 
 export function summaryOfPlan({ type, reads, sortsDocuments }: PlanDescription): string {

@@ -38,5 +38,8 @@ export async function untilBuilt(
 }
 
 export function goneMessage(index: string): string {
-  return `the build of ${index} has ended without an index: somebody has dropped it, or a document does not fit, such as a duplicate in a unique index`;
+  return (
+    `the index ${index} was not built: either it was dropped, or a document could not be indexed, ` +
+    `for example because of a duplicate value in a unique index`
+  );
 }

@@ -53,13 +53,12 @@ export function IndexDialog({ name, onBuilding, onClose }: IndexDialogProps): VN
         value={key}
         onValue={setKey}
       >
-        Put the fields that queries compare for equality first, then those of the sort, then a
-        range. 1 ascends, -1 descends, "text" is for searching words, and "2dsphere" and "2d" are
-        for places.
+        List equality fields first, then sort fields, then a range field. Use 1 for ascending, -1
+        for descending, "text" for text search, and "2dsphere" or "2d" for locations.
       </EditorField>
       <TextField
         label="Name"
-        hint="Optional. It is made of the fields by default."
+        hint="Optional. By default, it is generated from the fields."
         value={indexName}
         onValue={setIndexName}
       />

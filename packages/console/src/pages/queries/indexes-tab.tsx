@@ -62,7 +62,8 @@ export function IndexesTab(name: CollectionName): VNode {
     <>
       <div class="row">
         <p class="muted grow">
-          An index lets a query find its documents without reading the others. Explain suggests one.
+          An index lets a query find documents without scanning the collection. The Explain tab
+          suggests indexes.
         </p>
         <Button icon="refresh" label="Refresh" onClick={list.reload} />
         <Button icon="search" onClick={() => setCreating("search")}>
@@ -87,8 +88,8 @@ export function IndexesTab(name: CollectionName): VNode {
               empty={<EmptyState icon="list" title="This collection has no indexes" />}
             />
             <small>
-              Queries are counted on all nodes since {formatTime(sinceMs)} at the latest, without
-              look-ups of one _id. Large sizes are estimates.
+              Query counts cover all nodes since {formatTime(sinceMs)} or earlier, and exclude
+              look-ups of a single _id. Large sizes are estimates.
             </small>
           </>
         )}
@@ -210,11 +211,11 @@ function DropDialog(props: {
       onSubmit={(api) => api.delete(collectionPath(name) + path`/indexes/${index.name}`)}
     >
       {index.isBuilding
-        ? "Its build is stopped."
-        : `It was read ${counted(index.readCount, "time")}.`}{" "}
-      {index.searchKind ? "Searches" : "Queries"} of {name.database}.{name.collection} that need it{" "}
-      {index.searchKind ? "fail" : "become slower"}.
-      {isUnique && " Duplicates are no longer refused."}
+        ? "The build will be stopped."
+        : `The index was used ${counted(index.readCount, "time")}.`}{" "}
+      {index.searchKind ? "Searches" : "Queries"} on {name.database}.{name.collection} that need it{" "}
+      {index.searchKind ? "will fail" : "will be slower"}.
+      {isUnique && " Duplicates will no longer be rejected."}
     </Confirmation>
   );
 }

@@ -53,10 +53,13 @@ export async function askNodes<T>(
 /** Why a node has given no answer, as sentences. The cluster has just listed the node, so "not found" means that it cannot be reached. */
 export function explainFailure({ node, error }: NodeAnswers<unknown>["failures"][number]): string {
   if (isApiError(error, "HTTP_NOT_FOUND"))
-    return `Node ${node} does not answer. It may be stopped or cut off from the network, or its HTTP API may be off.`;
+    return `Node ${node} is unreachable. It may be stopped or cut off from the network, or its HTTP API may be off.`;
   if (error instanceof Error && error.name === "TimeoutError")
-    return `Node ${node} has not answered within ${OTHER_NODE_MS / 1000} seconds. It may be overloaded or cut off from the network.`;
-  return `The request to node ${node} has failed. ${messageOf(error)}`;
+    return (
+      `Node ${node} did not respond within ${OTHER_NODE_MS / 1000} seconds. ` +
+      `It may be overloaded or cut off from the network.`
+    );
+  return `The request to node ${node} failed. ${messageOf(error)}`;
 }
 
 /** The items of all answers, each with its node. */

@@ -50,7 +50,7 @@ export function OperationsPage(): VNode {
   const chosen = useRoute().query.get("tab");
   const tab = TABS.find(({ id }) => id === chosen)?.id ?? "running";
   return (
-    <Page title="Operations" description="What all nodes are working on, over every protocol.">
+    <Page title="Operations" description="Current activity on all nodes, across all protocols.">
       <Tabs
         label="Views of the operations"
         tabs={TABS}
@@ -81,7 +81,7 @@ function Operations({ view }: { readonly view: "running" | "transactions" | "loc
       say(`Stopped ${titleOf(doomed!)}.`);
     } catch (error) {
       if (!isApiError(error) || error.status !== 404) throw error;
-      say("That operation had ended already.");
+      say("That operation had already finished.");
     }
     list.reload();
   };
@@ -89,7 +89,7 @@ function Operations({ view }: { readonly view: "running" | "transactions" | "loc
     <>
       <div class="row">
         <p class="muted grow">
-          The oldest come first. Those of others need the <code>operations</code> permission.
+          Oldest first. Seeing other accounts needs the <code>operations</code> permission.
         </p>
         <CheckField label="Refresh every 2 seconds" value={isLive} onValue={setLive} />
       </div>
@@ -148,7 +148,7 @@ function OperationTable(props: {
     <EmptyState icon="activity" title="No transaction is open" />
   ) : (
     <EmptyState icon="activity" title="Nothing is running">
-      A request appears here for as long as it runs. Gets and puts are too short for that.
+      Requests appear here while they run. Gets and puts finish too quickly to appear.
     </EmptyState>
   );
   return (
@@ -172,7 +172,8 @@ function Locks({
   readonly blockages: readonly Blockage[];
   readonly stop: Stop;
 }): VNode {
-  if (blockages.length === 0) return <EmptyState icon="lock" title="Nobody waits for a lock" />;
+  if (blockages.length === 0)
+    return <EmptyState icon="lock" title="No operation is waiting for a lock" />;
   return (
     <>
       {blockages.slice(0, ROWS_MAX / 10).map(({ node, name, holder, waiters }) => (
@@ -181,8 +182,10 @@ function Locks({
           title={`${counted(waiters.length, "operation")} waiting for ${holder ? titleOf(holder) : name}`}
           description={
             holder
-              ? `The holder is ${stateOf(holder)}. ${holder.account || "An anonymous caller"} at ${holder.address} began it ${formatDuration(holder.ageMs)} ago.`
-              : "The holder is a prepared transaction (decide it with kvsctl txn), the node's own work, or of another account."
+              ? `The lock holder is ${stateOf(holder)}. ${holder.account || "An anonymous caller"} ` +
+                `at ${holder.address} started it ${formatDuration(holder.ageMs)} ago.`
+              : "The lock is held by a prepared transaction (resolve it with kvsctl txn), " +
+                "an internal task, or another account."
           }
           actions={
             holder && (
@@ -246,8 +249,8 @@ function OperationCell(operation: Operation): VNode {
       )}
       {waitsFor && (
         <small>
-          Has waited {formatDuration(waitsFor.waitedMs)} for {waitsFor.key ?? "a lock"}, which{" "}
-          {waitsFor.holder} holds
+          Has waited {formatDuration(waitsFor.waitedMs)} for {waitsFor.key ?? "a lock"}, held by{" "}
+          {waitsFor.holder}
         </small>
       )}
     </div>

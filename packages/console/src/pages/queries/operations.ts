@@ -59,7 +59,7 @@ export function titleOf({ type, name, transaction, database, collection }: Opera
 
 /** What its user has to know before an operation is stopped. */
 export function effectOfStop({ type, transaction }: Operation): string {
-  if (type === "indexBuild") return "The index is dropped, if this account has begun it.";
-  if (transaction !== undefined) return "Its whole transaction is rolled back.";
-  return "Its caller gets an error. A write keeps only what it has committed already.";
+  if (type === "indexBuild") return "The index will be dropped if your account started the build.";
+  if (transaction !== undefined) return "The whole transaction will be rolled back.";
+  return "The caller will get an error. Only changes that are already committed will be kept.";
 }

@@ -44,7 +44,7 @@ export function PipelineDialog(props: PipelineDialogProps): VNode {
     >
       {writer.name === "$out"
         ? `$out replaces all documents of the collection ${writer.target} with the result.`
-        : `$merge inserts documents into the collection ${writer.target}, and changes those that match.`}
+        : `$merge inserts documents into the collection ${writer.target}, and updates those that match.`}
     </Confirmation>
   );
 }

@@ -79,7 +79,7 @@ export function PipelineDocuments({ name, pipeline, onStop }: ResultProps): VNod
             <Button onClick={() => resume.current?.()}>Show more</Button>
           ) : (
             <p class="muted">
-              To see all of them, end the pipeline with $out and open that collection.
+              To see all results, end the pipeline with $out and open that collection.
             </p>
           )}
         </div>

@@ -209,7 +209,7 @@ function ResultView(props: {
   if (result.type === "written") {
     return (
       <Notice kind="success">
-        The result is written to{" "}
+        The result was written to{" "}
         <a href={hrefOf(["data", name.database, result.target])}>{result.target}</a>.
       </Notice>
     );

@@ -48,8 +48,8 @@ export function SlowQueriesPage(): VNode {
             <>
               <MissingNodes failures={nodes.failures} />
               {shapes.length === 0 && (
-                <EmptyState icon="clock" title="No query has been slow">
-                  Lower the threshold to see faster ones.
+                <EmptyState icon="clock" title="No slow queries recorded">
+                  Lower the threshold to record faster queries too.
                 </EmptyState>
               )}
               {shapes.slice(0, ROWS_MAX).map((shape) => (
@@ -76,10 +76,10 @@ export function SlowQueriesPage(): VNode {
 function describeThresholds(thresholds: readonly (number | undefined)[]): string {
   const times = thresholds.filter((each) => each !== undefined).map(formatDuration);
   if (times.length === 0 && thresholds.length > 0)
-    return "Slow queries are not noted. Set a threshold.";
+    return "Slow queries are not being recorded. Set a threshold to record them.";
   const which =
     times.length === 0 ? "Slow queries" : `Queries that took at least ${times.join(" or ")}`;
-  return `${which}, with ? for each value. Those with the most time come first.`;
+  return `${which}, sorted by total time. Values are shown as ?.`;
 }
 
 function ShapeCard({
@@ -112,7 +112,7 @@ function ShapeCard({
         </h2>
         <code>{text}</code>
         <small>
-          Last at {formatTime(shape.lastAtMs)} on {shape.node}, with the plan: {shape.plan}
+          Last run at {formatTime(shape.lastAtMs)} on {shape.node}, with the plan: {shape.plan}
         </small>
       </div>
       <dl class="slow-figures">
@@ -137,9 +137,9 @@ function ShapeCard({
           )}
           {shape.suggestedIndex === undefined &&
             (isBuilt ? (
-              <Notice kind="success">The index is ready. Explain shows what it gains.</Notice>
+              <Notice kind="success">The index is ready. Click Explain to see its effect.</Notice>
             ) : (
-              <span class="muted">No further index would help.</span>
+              <span class="muted">No additional index would help.</span>
             ))}
           <ErrorNotice error={explain.error} />
         </div>
@@ -159,7 +159,8 @@ async function exampleOf(api: Api, { node, shape, ...name }: SlowShape): Promise
   } catch (error) {
     if (!isApiError(error) || error.status !== 404) throw error;
     const message =
-      "the node has not kept this query, because it is long or uses variables or $text; type it into the tab Explain of its collection";
+      "the node did not save this query, because it is too long or uses variables or $text; " +
+      "enter it in the collection's Explain tab";
     throw new Error(message, { cause: error });
   }
 }
@@ -178,7 +179,7 @@ function ThresholdDialog(props: {
     const [first] = failures;
     if (first !== undefined)
       throw new Error(
-        `it is set on the other nodes, but not on ${first.node}. ${explainFailure(first)}`,
+        `the threshold was set on the other nodes, but not on ${first.node}. ${explainFailure(first)}`,
       );
   };
   return (
@@ -190,7 +191,7 @@ function ThresholdDialog(props: {
     >
       <TextField
         label="Milliseconds"
-        hint="With 0 every query is slow, and with no number none. It holds on each node until that node restarts."
+        hint="Enter 0 to record every query, or leave empty to record none. Applies to each node until it restarts."
         value={text}
         onValue={setText}
       />
@@ -199,5 +200,5 @@ function ThresholdDialog(props: {
 }
 
 function fail(): never {
-  throw new Error("the threshold is a whole number of milliseconds, such as 20");
+  throw new Error("the threshold must be a whole number of milliseconds, such as 20");
 }

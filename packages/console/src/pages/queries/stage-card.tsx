@@ -82,8 +82,8 @@ export function StageCard(props: StageCardProps): VNode {
 
 const WITHOUT_OUTPUT = {
   off: "This stage is switched off.",
-  empty: "Type its operand. An empty stage is left out.",
-  blocked: "Its output appears once the stages above it work, and previews are on.",
+  empty: "Enter the stage's operand. Empty stages are skipped.",
+  blocked: "Output appears here when previews are on and the earlier stages have no errors.",
 } as const;
 
 function Output({ reading = { type: "empty" }, previews, onStop }: StageCardProps): VNode {
@@ -101,7 +101,7 @@ function Output({ reading = { type: "empty" }, previews, onStop }: StageCardProp
   if (preview.type === "failed") {
     return isApiError(preview.error, "QUERY_TIME_LIMIT") ? (
       <Notice kind="warning">
-        The preview takes too long. Put a $match or a $limit first, or press Run.
+        The preview timed out. Start the pipeline with $match or $limit, or press Run.
       </Notice>
     ) : (
       <ErrorNotice error={preview.error} />

@@ -37,28 +37,28 @@ export const STAGE_KINDS: ReadonlyMap<string, readonly [summary: string, example
     [
       "$search",
       [
-        "Finds documents by their words, the best first. It must come first.",
+        "Runs a full-text search, best matches first. Must be the first stage.",
         '{text: {query: "red shoes", path: "title"}}',
       ],
     ],
     [
       "$searchMeta",
       [
-        "Counts what a search finds. It must come first.",
+        "Counts the results of a search. Must be the first stage.",
         '{text: {query: "shoes", path: "title"}, count: {type: "total"}}',
       ],
     ],
     [
       "$vectorSearch",
       [
-        "Finds the documents with the nearest vectors. It must come first.",
+        "Finds the documents with the nearest vectors. Must be the first stage.",
         '{path: "embedding", queryVector: [0.1, 0.7], limit: 10}',
       ],
     ],
     [
       "$rankFusion",
       [
-        "Merges the rankings of several pipelines. It must come first.",
+        "Merges the rankings of several pipelines. Must be the first stage.",
         '{input: {pipelines: {words: [{$search: {text: {query: "shoes", path: "title"}}}], newest: [{$sort: {added: -1}}]}}}',
       ],
     ],
@@ -83,7 +83,7 @@ export const STAGE_KINDS: ReadonlyMap<string, readonly [summary: string, example
     [
       "$setWindowFields",
       [
-        "Computes over neighbouring documents.",
+        "Computes values over a window of neighbouring documents.",
         "{sortBy: {total: -1}, output: {rank: {$rank: {}}}}",
       ],
     ],
@@ -129,7 +129,7 @@ export function readPipeline(stages: readonly Stage[]): ReadPipeline {
     if (isOff) return { type: "off" };
     if (text.trim() === "") return { type: "empty" };
     const operand = readValue(text);
-    if (writer) throw new BadValue(`no stage may follow ${writer.name}; move this one up`);
+    if (writer) throw new BadValue(`no stage may follow ${writer.name}; move this stage up`);
     pipeline.push({ [name]: operand });
     if (name === "$out" || name === "$merge") {
       writer = { name, target: targetOf(operand) };
@@ -170,7 +170,9 @@ export function stagesOfText(text: string): Stage[] {
   return (Array.isArray(value) ? (value as DocumentValue[]) : [value]).map((stage, at) => {
     const [only, other] = isDocument(stage) ? entriesOf(stage) : [];
     if (only === undefined || other !== undefined || !only[0].startsWith("$"))
-      throw new BadValue(`stage ${at + 1} must be an object with one name, such as {$match: {…}}`);
+      throw new BadValue(
+        `stage ${at + 1} must be an object with one stage name, such as {$match: {…}}`,
+      );
     return { id: at, name: only[0], text: printValue(only[1]), isOff: false };
   });
 }

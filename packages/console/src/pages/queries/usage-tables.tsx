@@ -52,7 +52,7 @@ export function Connections(): VNode {
   return (
     <NodeTable<Connection>
       label="Connections"
-      description="Those with the most operations come first. The HTTP requests of one account from one address count as one."
+      description="Busiest first. HTTP requests from the same account and address count as one connection."
       at="/connections"
       member="connections"
       columns={CONNECTION_COLUMNS}
@@ -65,7 +65,7 @@ export function Top(): VNode {
   return (
     <NodeTable<Usage>
       label="Requests by collection"
-      description="The requests to each collection since its node started. Those with the most time come first."
+      description="Requests per collection since each node started, sorted by total time."
       at="/top"
       member="collections"
       columns={USAGE_COLUMNS}
@@ -115,7 +115,7 @@ function NodeTable<Row>({
                 rows={rows.slice(0, ROWS_MAX)}
                 keyOf={(_row, position) => position}
                 columns={columns}
-                empty={<EmptyState icon="activity" title="There are none yet" />}
+                empty={<EmptyState icon="activity" title="Nothing to show yet" />}
               />
               <LeftOut count={rows.length - ROWS_MAX} />
             </>

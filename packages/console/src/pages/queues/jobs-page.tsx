@@ -205,7 +205,7 @@ function ChangeDialog({ database, queue, change, onDone, onClose }: ChangeDialog
   return action === "Retry" ? (
     <FormDialog {...form}>
       <p>
-        This makes {what} of <strong>{queue}</strong> due now, with all attempts.
+        This schedules {what} in <strong>{queue}</strong> to run now, and resets the attempt count.
       </p>
     </FormDialog>
   ) : (

@@ -87,7 +87,7 @@ function Queues({ database, queues }: { database: string; queues: readonly Liste
   ];
   const empty = (
     <EmptyState icon="list" title="This database has no queues">
-      A queue begins with its first job: <code>db.queue("mail").add(data)</code>
+      A queue is created when you add its first job: <code>db.queue("mail").add(data)</code>
     </EmptyState>
   );
   return (

@@ -82,7 +82,7 @@ function RulesForm({ name, stored, onChange }: FormProps): VNode {
     // A tab that was left open must not put back rules that have been narrowed since.
     if ((await loadRules(api, name)).text !== stored.text)
       throw new Error(
-        "the stored rules have changed meanwhile; copy your text, and reload the page",
+        "the stored rules have changed since you loaded them; copy your text, and reload the page",
       );
     await api.put(path, { body: exactBody(rules) });
     setText(printValue(rules));
@@ -102,7 +102,7 @@ function RulesForm({ name, stored, onChange }: FormProps): VNode {
       <small>
         <code>read</code> and <code>write</code> are filters. <code>insert</code>,{" "}
         <code>update</code> and <code>delete</code> each override <code>write</code>, and can be{" "}
-        <code>false</code>. <code>fixed</code> lists the paths that no update changes, and{" "}
+        <code>false</code>. <code>fixed</code> lists the paths that updates cannot change, and{" "}
         <code>let</code> looks up values in other collections.
       </small>
       <ErrorNotice error={save.error} />
@@ -126,7 +126,7 @@ function RulesForm({ name, stored, onChange }: FormProps): VNode {
           onSubmit={(api) => api.delete(path).then(onChange)}
           onClose={() => setRemoving(false)}
         >
-          Ruled callers, such as web pages, lose all access to {name.collection}.
+          Ruled callers, such as web pages, will lose all access to {name.collection}.
         </Confirmation>
       )}
     </div>
@@ -135,10 +135,10 @@ function RulesForm({ name, stored, onChange }: FormProps): VNode {
 
 function stateOf({ text, isDeclared }: StoredRules, typed: string): string {
   const origin = isDeclared
-    ? " A definition declares the rules: change them there, and add a migration."
+    ? " The rules are declared in your application's definition. Change them there, and add a migration."
     : "";
   if (text === undefined)
-    return `This collection has no rules, so it is closed to ruled callers. The editor begins with an example.${origin}`;
+    return `This collection has no rules, so ruled callers cannot access it. The editor shows an example.${origin}`;
   return `${typed === text ? "These rules are in force." : "Your changes are not saved."}${origin}`;
 }
 
@@ -160,7 +160,7 @@ function Advice({ name, text }: { readonly name: CollectionName; readonly text: 
             {suggestedIndexes.map(({ collection, key }) => (
               <div key={JSON.stringify([collection, key])} class="card stack">
                 <span>
-                  The rules need an index of <strong>{collection}</strong>.
+                  The rules need an index on <strong>{collection}</strong>.
                 </span>
                 <SuggestedIndex
                   name={{ ...name, collection }}
@@ -169,7 +169,9 @@ function Advice({ name, text }: { readonly name: CollectionName; readonly text: 
                 />
               </div>
             ))}
-            {suggestedIndexes.length === 0 && <p class="muted">The rules need no further index.</p>}
+            {suggestedIndexes.length === 0 && (
+              <p class="muted">The rules need no additional index.</p>
+            )}
           </>
         )}
       </Loaded>

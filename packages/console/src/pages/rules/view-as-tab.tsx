@@ -36,7 +36,8 @@ export function ViewAsTab(name: CollectionName): VNode {
       <ValueBar label="Claims" example='{sub: "ada"}' action="View" value={text} onSubmit={show} />
       {text === "" ? (
         <EmptyState icon="search" title="See what a user sees">
-          Enter the claims of the user's token. Those of an account are its name, as sub.
+          Enter the claims from the user's token. For a KVS account, enter its name as the "sub"
+          claim.
         </EmptyState>
       ) : (
         <Loaded load={load}>{(claims) => <Visible name={name} claims={claims} />}</Loaded>

@@ -156,7 +156,7 @@ function useDraft(
 function stateOf(stored: StoredSchema, draft: SchemaDraft): string {
   if (!isSameSchema(stored, draft)) return "Your changes are not saved.";
   if (stored.text === "") return "This collection has no schema.";
-  return "This schema is in force. A program that opens the collection with another schema replaces it.";
+  return "This schema is in force. It is replaced if an application opens the collection with a different schema.";
 }
 
 /** Without `onChange`, the choices cannot be changed. */
@@ -201,8 +201,8 @@ function Removal({ name, stored, onChange }: FormProps): VNode {
             onChange();
           }}
         >
-          Later writes to {name.collection} are not checked against it. The documents stay as they
-          are.
+          Writes to {name.collection} will no longer be checked against the schema. Existing
+          documents are not changed.
         </Confirmation>
       )}
     </>
@@ -216,7 +216,7 @@ function DeclaredSchema({ name, stored }: Pick<FormProps, "name" | "stored">): V
   return (
     <>
       <Notice>
-        Revision {revision} of your program's definition declares this collection
+        Revision {revision} of your application's definition declares this collection
         {stored.text === "" && " without a schema"}. To change the schema, edit the definition and
         add a migration.
         {isMigrating && " The migrations of this revision have not finished."}
@@ -253,7 +253,7 @@ function Violations({ name, report }: { name: CollectionName; report: Report }):
       <Notice kind={invalidCount === 0 ? "success" : "warning"}>
         The last check found {formatCount(invalidCount)} invalid{" "}
         {invalidCount === 1 ? "document" : "documents"} among {formatCount(checkedCount)}.
-        {violations.length < invalidCount && ` These are the first ${violations.length}.`}
+        {violations.length < invalidCount && ` Showing the first ${violations.length}.`}
       </Notice>
       {violations.length > 0 && (
         <ul class="card schema-violations" aria-label="Invalid documents">

@@ -32,7 +32,7 @@ function Sections({ name, options }: { name: CollectionName; options: Collection
     const isAll = !hasMore && documents.length < SAMPLE_DOCUMENTS;
     return {
       ...summarize(documents),
-      source: `In ${isAll ? "the collection's" : which} ${count}.`,
+      source: `Based on ${isAll ? "the collection's" : which} ${count}.`,
     };
   }, []);
   const canHaveSchema = options.timeseries === undefined;
@@ -49,7 +49,9 @@ function Sections({ name, options }: { name: CollectionName; options: Collection
       >
         <Loaded load={load}>{(summary) => <FieldTable name={name} summary={summary} />}</Loaded>
         {load.value?.isCut === true && (
-          <small>Some fields are left out, because there are too many or they lie too deep.</small>
+          <small>
+            Some fields are not shown, because there are too many or they are nested too deeply.
+          </small>
         )}
         {!canHaveSchema && <small>A time series cannot have a schema.</small>}
       </Section>

@@ -72,7 +72,9 @@ export async function requireUnchanged(
   seen: SchemaDraft,
 ): Promise<void> {
   if (!isSameSchema(await loadSchema(api, name), seen))
-    throw new Error("the stored schema has changed meanwhile; copy your text, and reload the page");
+    throw new Error(
+      "the stored schema has changed since you loaded it; copy your text, and reload the page",
+    );
 }
 
 export function saveSchema(api: Api, name: CollectionName, draft: SchemaDraft): Promise<Report> {

@@ -57,7 +57,7 @@ export function SearchBox({ name, index, value, onValue, onSubmit }: SearchBoxPr
         aria-controls={id}
         aria-activedescendant={offered[chosen] === undefined ? undefined : `${id}-${chosen}`}
         placeholder={
-          isOfWords ? 'words, "a phrase", -without, begin*' : "a document's _id, or [0.1, 0.7, …]"
+          isOfWords ? 'words, "a phrase", -exclude, prefix*' : "a document's _id, or [0.1, 0.7, …]"
         }
         autocomplete="off"
         autocapitalize="off"

@@ -76,13 +76,13 @@ export function SearchIndexDialog({ name, onBuilding, onClose }: SearchIndexDial
           <TextField
             label="Fields"
             placeholder="title, body"
-            hint="Optional. By default, all texts of a document are searched."
+            hint="Optional. By default, all strings in a document are searched."
             {...bound("fields")}
           />
           <SelectField
             label="Language"
             options={LANGUAGES}
-            hint="With a language, a word also finds its other forms. cjk is for Chinese, Japanese and Korean."
+            hint="With a language, searches also match other forms of a word. Use cjk for Chinese, Japanese and Korean."
             {...bound("language")}
           />
         </>
@@ -100,7 +100,7 @@ export function SearchIndexDialog({ name, onBuilding, onClose }: SearchIndexDial
       )}
       <TextField
         label="Name"
-        hint="Optional. It is made of the fields by default."
+        hint="Optional. By default, it is generated from the fields."
         {...bound("name")}
       />
       {isBusy && <BuildProgress {...name} />}
@@ -126,5 +126,5 @@ async function vectorIndex(api: Api, name: CollectionName, form: Form): Promise<
       : Number(form.dimensions);
   if (dimensions !== undefined)
     return { key: { [path]: "vector" }, dimensions, similarity: form.similarity };
-  throw new Error(`no document has a vector in ${path}; check the field, or give the dimensions`);
+  throw new Error(`no document has a vector in ${path}; check the field, or enter the dimensions`);
 }

@@ -41,7 +41,8 @@ export async function vectorOfText(
   const vector = await firstValue(asker, vectorPath!, { _id: { $eq: example.id } });
   if (dimensionsOf(vector) !== undefined) return vector!;
   throw new Error(
-    `no document with the _id ${printLine(example.id)} has a vector in ${vectorPath}; give an _id, or a list of numbers such as [0.1, 0.7]`,
+    `no document with the _id ${printLine(example.id)} has a vector in ${vectorPath}; ` +
+      `enter another _id, or an array of numbers such as [0.1, 0.7]`,
   );
 }
 

@@ -67,7 +67,9 @@ export function SearchResults({ name, indexes, index }: SearchResultsProps): VNo
             </span>
             <a href={pipelineHref(name, stages)}>Open as a pipeline</a>
           </div>
-          {text === "" && <p class="muted">Choose Similar to find the nearest documents.</p>}
+          {text === "" && (
+            <p class="muted">Click Similar on a result to find the nearest documents.</p>
+          )}
           <ol class="search-hits" aria-label="Results">
             {hits.slice(0, PAGE_HITS).map((hit) => (
               <HitCard key={printLine(hit.id)} name={name} hit={hit} similar={similar} />

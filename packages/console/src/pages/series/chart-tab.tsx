@@ -44,7 +44,8 @@ const ACCUMULATORS = [
 export function ChartTab(name: CollectionName): VNode {
   const options = useContext(ShownOptions);
   if (options === undefined) return <Loading />;
-  if (options.timeseries === undefined) return <Notice>Only a time series has a chart.</Notice>;
+  if (options.timeseries === undefined)
+    return <Notice>Charts are available only for time series.</Notice>;
   return <ChartOfSeries name={name} series={options.timeseries} />;
 }
 
@@ -73,8 +74,8 @@ function ChartOfSeries({ name, series }: Pick<Question, "name" | "series">): VNo
       {field === undefined ? (
         <Loaded load={fields}>
           {() => (
-            <EmptyState icon="chart" title="There is no field with numbers to draw">
-              The chart offers the numeric fields of the oldest and the newest points.
+            <EmptyState icon="chart" title="No numeric fields to chart">
+              Only numeric fields found in the oldest and newest points can be charted.
             </EmptyState>
           )}
         </Loaded>
@@ -131,7 +132,7 @@ function Result({ title, data }: { title: string; data: Lines | null }): VNode {
     return (
       <EmptyState
         icon="chart"
-        title="No point of this time matches, and has a number in the field"
+        title="No matching points in this time range have a number in this field"
       />
     );
   return (
@@ -142,7 +143,9 @@ function Result({ title, data }: { title: string; data: Lines | null }): VNode {
         {formatDuration(data.intervalMs)}. Drag across the chart to zoom in.
       </small>
       {data.hasMoreSeries && (
-        <Notice>The chart has the first {LINES_MAX} series. A filter chooses others.</Notice>
+        <Notice>
+          The chart shows only the first {LINES_MAX} series. Use a filter to see others.
+        </Notice>
       )}
     </>
   );

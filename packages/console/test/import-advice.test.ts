@@ -1,0 +1,36 @@
+import { readSource } from "@kvs/transfer";
+import { expect, test } from "vitest";
+import { inWordsOfForm } from "../src/pages/data/import-file.ts";
+
+/** Reads a file to its end, and returns its hints or the error that stopped it. */
+async function adviceOn(path: string, text: string): Promise<string> {
+  async function* open(): AsyncGenerator<Uint8Array> {
+    yield new TextEncoder().encode(text);
+  }
+  try {
+    const source = readSource({ path, isRepeatable: true, open }, {});
+    const records = [];
+    for await (const record of source.records) records.push(record);
+    return source.hints().join("\n");
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+test.each([
+  [
+    "prices.csv",
+    "name;price\nCoffee;1.234\nTea;2.345\n",
+    "under “Options”, choose the decimal mark “.” or the decimal mark “,”",
+  ],
+  ["people.csv", '[{"name": "Ada"}]', "under “Options”, choose the format json"],
+  ["born.csv", "name,born\nAda,10.12.1815\nZoe,31.01.1990\n", "the type “dmy” for born"],
+])(
+  "the advice on %s names the fields of the import form, and no flag of kvsctl",
+  async (path, text, expected) => {
+    const advice = inWordsOfForm(await adviceOn(path, text));
+
+    expect(advice).toContain(expected);
+    expect(advice).not.toMatch(/--|\bpass\b/);
+  },
+);
