@@ -35,7 +35,7 @@ test("a new user imports a CSV file into an empty server, and finds its document
   await page.getByText("Imported 3 documents, 1 rejected.").waitFor();
   await page
     .getByRole("list", { name: "Records that were not imported" })
-    .getByText("line 4: it has 6 fields")
+    .getByText("line 4: the record has 6 fields")
     .waitFor();
   await checkLook(page, "data-import");
   await page.getByRole("link", { name: "Show the documents" }).click();

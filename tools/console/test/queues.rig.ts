@@ -56,5 +56,5 @@ test("an operator finds failed jobs, reads their errors, and retries and purges 
   expect(await mail.jobs("ready")).toMatchObject([{ key: "a", attempt: 0 }, { data }]);
 
   await page.goto(`${server.origin}/#/queues/shop/mial`);
-  await page.getByRole("alert").getByText("no such queue").waitFor();
+  await page.getByRole("alert").getByText("queue not found").waitFor();
 });
