@@ -12,7 +12,7 @@ test("databases and collections are created, counted and dropped", async () => {
   await field(dialog, "Database").fill("my shop");
   await field(dialog, "Collection").fill("customers");
   await button(dialog, "Create").click();
-  await dialog.getByRole("alert").getByText("is no name of a database").waitFor();
+  await dialog.getByRole("alert").getByText("Invalid database name").waitFor();
   await field(dialog, "Database").fill("shop");
   await button(dialog, "Create").click();
   await seeCount(page, "0 documents");
