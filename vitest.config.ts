@@ -50,7 +50,10 @@ export default {
       provider: "v8",
       include: CORE_PACKAGES.map((name) => `packages/${name}/src/**`),
       exclude: ["packages/*/src/index.ts"],
-      reporter: ["text"],
+      reporter: ["text", "json"],
+      // The folder above has the test map of `pnpm mutants`, which must survive an interrupted run.
+      reportsDirectory: "coverage/report",
+      reportOnFailure: true,
       thresholds: Object.fromEntries(
         CORE_PACKAGES.map((name) => [`packages/${name}/**`, { lines: 90, branches: 90 }]),
       ),

@@ -1,9 +1,16 @@
-import { globSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Instrumenter } from "@stryker-mutator/instrumenter";
 import { type Random, shuffle } from "@kvs/env";
-import { type Area } from "./areas.ts";
 import { type Change, ROOT } from "./change.ts";
+import { type LineRange } from "./line-diff.ts";
+
+/** A random change, and the lines that it replaces. */
+export interface DrawnChange extends Change {
+  readonly lines: LineRange;
+}
+
+type Mutation = Awaited<ReturnType<Instrumenter["instrument"]>>["mutants"][number];
 
 /** Stryker's mutators that change only texts, or nothing that a test can see. */
 const EXCLUDED = ["StringLiteral", "ObjectLiteral", "ArrayDeclaration", "Regex", "ArrowFunction"];
@@ -11,35 +18,56 @@ const EXCLUDED = ["StringLiteral", "ObjectLiteral", "ArrayDeclaration", "Regex",
 const SILENT = new Proxy({}, { get: () => () => false });
 
 /**
- * Draws small changes of the sources of an area: another comparison, a condition that always holds, an empty block.
- * They are numbered, and a greater count draws the same ones first.
+ * Draws small changes of the sources: another comparison, a condition that always holds, an empty
+ * block. Each line that can be changed is equally likely, and is drawn at most once. The changes are
+ * numbered, and a greater count draws the same ones first.
+ *
+ * @param candidates The lines to draw from, by file.
  */
-export async function drawChanges(area: Area, count: number, random: Random): Promise<Change[]> {
-  const files = globSync([...area.files], { cwd: ROOT }).toSorted();
-  const sources = files.map((name) => ({
-    name,
-    content: readFileSync(join(ROOT, name), "utf8"),
-    mutate: true,
-  }));
-  // Stryker only lists the changes. Its runner compiles all of them at once, which takes hours for one package, and it cannot
-  // run a change that is written by hand, such as a vote that is answered before it is durable.
-  const instrumenter = new Instrumenter(SILENT as never);
-  const { mutants } = await instrumenter.instrument(sources, {
-    plugins: null,
-    excludedMutations: EXCLUDED,
-    ignorers: [],
+export async function drawChanges(
+  candidates: ReadonlyMap<string, readonly LineRange[]>,
+  count: number,
+  random: Random,
+): Promise<DrawnChange[]> {
+  const places = [...candidates].flatMap(([file, ranges]) => {
+    const source = readFileSync(join(ROOT, file), "utf8");
+    return source
+      .split("\n")
+      .map((_, index) => ({ file, source, line: index + 1 }))
+      .filter(({ line }) => ranges.some(({ start, end }) => start <= line && line < end));
   });
-  // The instrumenter lists the excluded ones, too.
-  const candidates = mutants.filter(({ status }) => status !== "Ignored");
-  const drawn = shuffle(random, candidates).slice(0, count);
-  return drawn.map(({ fileName, location, replacement, mutatorName }, at) => {
-    const source = sources.find(({ name }) => name === fileName)!.content;
-    const [start, end] = [offsetOf(source, location.start), offsetOf(source, location.end)];
-    const id = `${area.name}.${at + 1} ${fileName}:${location.start.line + 1} ${mutatorName}`;
+  const mutations = new Map<string, readonly Mutation[]>();
+  const changes: DrawnChange[] = [];
+  for (const { file, source, line } of shuffle(random, places)) {
+    if (changes.length === count) break;
+    if (!mutations.has(file)) mutations.set(file, await listMutations(file, source));
+    const inLine = mutations.get(file)!.filter(({ location }) => location.start.line + 1 === line);
+    const [mutation] = shuffle(random, inLine);
+    if (mutation === undefined) continue;
+    const { location, replacement, mutatorName } = mutation;
     // `||` in place of `&&` binds less tightly than what is around it.
     const text = mutatorName === "LogicalOperator" ? `(${replacement})` : replacement;
-    return { id, file: fileName, ...unique(source, start, end, text) };
-  });
+    changes.push({
+      id: `${changes.length + 1} ${file}:${line} ${mutatorName}`,
+      file,
+      lines: { start: line, end: location.end.line + 2 },
+      ...unique(source, offsetOf(source, location.start), offsetOf(source, location.end), text),
+    });
+  }
+  return changes;
+}
+
+/**
+ * Stryker only lists the changes. Its runner compiles all of them at once, which takes hours for one
+ * package, and it cannot run a change that is written by hand.
+ */
+async function listMutations(name: string, content: string): Promise<Mutation[]> {
+  const { mutants } = await new Instrumenter(SILENT as never).instrument(
+    [{ name, content, mutate: true }],
+    { plugins: null, excludedMutations: EXCLUDED, ignorers: [] },
+  );
+  // The instrumenter lists the excluded ones, too.
+  return mutants.filter(({ status }) => status !== "Ignored");
 }
 
 function offsetOf(source: string, { line, column }: { line: number; column: number }): number {

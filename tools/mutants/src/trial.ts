@@ -1,6 +1,6 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { type Change, ROOT, changedEnvironment } from "./change.ts";
 import { type Mutant } from "./catalogue.ts";
 import { type Ended, runLimited } from "./run-limited.ts";
@@ -9,10 +9,12 @@ import { type Ended, runLimited } from "./run-limited.ts";
 export type Trial =
   | {
       readonly type: "tests";
-      /** Of one project, from the root, in the order in which they run. */
+      /** From the root, in the order in which they run. */
       readonly files: readonly string[];
       /** A part of the names of those to run. */
       readonly name: string;
+      /** The value of `TEST_SEEDS`, which multiplies the repetitions of randomized tests. */
+      readonly seedFactor: number;
       readonly limitMs: number;
     }
   | {
@@ -33,8 +35,8 @@ export interface Verdict {
   readonly type: "noticed" | "unseen" | "unfit";
   /** By what, or why. */
   readonly reason: string;
-  /** If all went well: the time that the longest process used. */
-  readonly usedMs?: number;
+  /** The test file that failed, if one did. */
+  readonly failedFile?: string;
 }
 
 const VITEST_CONFIG: string = join(import.meta.dirname, "../changed.vitest.config.ts");
@@ -43,10 +45,10 @@ const SIMULATOR: string = join(ROOT, "tools/simulator/src/main.ts");
 const SEEDS_MAX = 200;
 /** A mutant may make its test loop or wait for ever. Times are counted as `runLimited` does. */
 const TEST_MAX_MS = 60_000;
-/** The same for many seeds, or many files of tests. */
-export const TRIAL_MAX_MS = 600_000;
-/** A change gets twice the time of the unchanged sources, and this for a cold cache. */
-const SPARE_MS = 5000;
+/** The same for many seeds. */
+const TRIAL_MAX_MS = 600_000;
+/** The test that notices a written mutant may need more seeds than CI tries. */
+const SEED_FACTOR = 5;
 const COMPILE_CACHE: string = join(ROOT, "node_modules/.cache/compile");
 const REASON_CHARACTERS_MAX = 160;
 
@@ -57,6 +59,7 @@ export function trialsOf({ tests = {}, seeds = {}, shows }: Mutant): Trial[] {
       type: "tests",
       files: [file],
       name,
+      seedFactor: SEED_FACTOR,
       limitMs: TEST_MAX_MS,
     })),
     ...Object.entries(seeds).map(([scenario, seed]): Trial => ({
@@ -72,24 +75,8 @@ export function trialsOf({ tests = {}, seeds = {}, shows }: Mutant): Trial[] {
 
 /** Runs a trial on changed sources, in processes of its own. */
 export function tryChanges(changes: readonly Change[], trial: Trial): Promise<Verdict> {
-  // The case that notices it may need more seeds than CI tries.
-  const env = {
-    NODE_COMPILE_CACHE: COMPILE_CACHE,
-    ...changedEnvironment(changes),
-    TEST_SEEDS: "5",
-  };
+  const env = { NODE_COMPILE_CACHE: COMPILE_CACHE, ...changedEnvironment(changes) };
   return trial.type === "tests" ? runTests(env, trial) : runSeeds(env, trial);
-}
-
-/**
- * Runs a trial on the unchanged sources, and returns it with a limit that follows from the time it used.
- *
- * @throws {Error} if it fails: it would seem to notice every change.
- */
-export async function calibrate(trial: Trial): Promise<Trial> {
-  const { usedMs, reason } = await tryChanges([], trial);
-  if (usedMs === undefined) throw new Error(`the unchanged sources fail: ${reason}`);
-  return { ...trial, limitMs: 2 * usedMs + SPARE_MS };
 }
 
 /** What Vitest reports, as far as it is read: https://vitest.dev/guide/reporters.html#json-reporter */
@@ -97,6 +84,8 @@ interface Report {
   readonly numPassedTests: number;
   readonly numFailedTests: number;
   readonly testResults: readonly {
+    readonly name: string;
+    readonly status: string;
     readonly message?: string;
     readonly assertionResults: readonly {
       readonly fullName: string;
@@ -107,18 +96,21 @@ interface Report {
 
 async function runTests(
   env: NodeJS.ProcessEnv,
-  { files, name, limitMs }: Trial & { readonly type: "tests" },
+  { files, name, seedFactor, limitMs }: Trial & { readonly type: "tests" },
 ): Promise<Verdict> {
   const folder = mkdtempSync(join(tmpdir(), "kvs-mutant-"));
   try {
     const reportFile = join(folder, "report.json");
-    const project = files[0]!.split("/", 2).join("/");
-    const paths = files.map((file) => file.slice(project.length + 1));
     const pattern = name.replaceAll(/[\\^$.*+?()[\]{}|]/g, String.raw`\$&`);
-    const given = ["run", "--config", VITEST_CONFIG, ...paths, "-t", pattern];
+    const given = ["run", "--config", VITEST_CONFIG, "-t", pattern];
     const ended = await runLimited(join(ROOT, "node_modules/.bin/vitest"), given, {
-      cwd: join(ROOT, project),
-      env: { ...env, REPORT_FILE: reportFile, TEST_ORDER: JSON.stringify(files) },
+      cwd: ROOT,
+      env: {
+        ...env,
+        REPORT_FILE: reportFile,
+        TEST_ORDER: JSON.stringify(files),
+        TEST_SEEDS: String(seedFactor),
+      },
       limitMs,
     });
     if (ended.isLate) return { type: "noticed", reason: "the tests do not end" };
@@ -128,7 +120,7 @@ async function runTests(
   }
 }
 
-function judgeReport(file: string, { exitCode, output, usedMs }: Ended, ifNone: string): Verdict {
+function judgeReport(file: string, { exitCode, output }: Ended, ifNone: string): Verdict {
   let report: Report;
   try {
     report = JSON.parse(readFileSync(file, "utf8")) as Report;
@@ -144,14 +136,18 @@ function judgeReport(file: string, { exitCode, output, usedMs }: Ended, ifNone: 
   // A test's own timeout goes by the clock, and so may come from a busy machine. A name that is not defined is no subtle bug.
   if (/(?:Test|Hook) timed out|ReferenceError/u.test(failure ?? ""))
     return { type: "unfit", reason: failure! };
-  if (numFailedTests > 0) return { type: "noticed", reason: failure ?? "a test failed" };
+  const failed = testResults.find(({ status }) => status === "failed");
+  if (numFailedTests > 0) {
+    const failedFile = relative(ROOT, failed!.name);
+    return { type: "noticed", reason: failure ?? "a test failed", failedFile };
+  }
   if (numPassedTests === 0) {
     const message = testResults.find((result) => result.message)?.message;
     return { type: "unfit", reason: message ?? ifNone };
   }
   // An assertion that fails outside any test also ends the run with an error.
   if (exitCode !== 0) return { type: "noticed", reason: "an unhandled error" };
-  return { type: "unseen", reason: `${numPassedTests} tests pass`, usedMs };
+  return { type: "unseen", reason: `${numPassedTests} tests pass` };
 }
 
 async function runSeeds(
@@ -160,11 +156,9 @@ async function runSeeds(
 ): Promise<Verdict> {
   const likely = ["--seed", String(seed)];
   const all = ["--seed", "1", "--seeds", String(others), "--bail"];
-  let usedMs = 0;
   for (const seeds of seed === 1 && shows === undefined ? [all] : [likely, all]) {
     const given = [SIMULATOR, "--scenario", scenario, ...seeds];
     const ended = await runLimited(process.execPath, given, { cwd: ROOT, env, limitMs });
-    ({ usedMs } = ended);
     if (ended.isLate) return { type: "noticed", reason: "the simulation does not end" };
     const found = ended.output.split("\n").filter((line) => line.startsWith("VIOLATION "));
     const sign = found.find((line) => shows === undefined || shows.test(line));
@@ -176,7 +170,7 @@ async function runSeeds(
       return { type: "unfit", reason: ended.output.trim() };
     }
   }
-  return { type: "unseen", reason: `${others} seeds of ${scenario} find nothing`, usedMs };
+  return { type: "unseen", reason: `${others} seeds of ${scenario} find nothing` };
 }
 
 function firstLine(text: string): string {

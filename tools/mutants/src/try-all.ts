@@ -14,14 +14,14 @@ export interface Outcome extends Verdict {
 
 /** Makes all attempts, some at a time, and prints a line for each as it ends, and the change if nothing noticed it. */
 export async function tryAll(
-  attempts: readonly Attempt[],
+  attempts: readonly (() => Promise<Outcome>)[],
   { jobs, print }: { readonly jobs: number; readonly print: (line: string) => void },
 ): Promise<Outcome[]> {
   const outcomes: Outcome[] = [];
   const left = attempts.values();
   const work = async (): Promise<void> => {
     for (const attempt of left) {
-      const outcome = await tryOne(attempt);
+      const outcome = await attempt();
       outcomes.push(outcome);
       const { change, type, reason } = outcome;
       print(`${type.padEnd(8)} ${change.id}, ${reason}`);

@@ -9,6 +9,8 @@ export interface Tier {
   readonly projects: readonly string[];
   /** Environment variables for the tests. */
   readonly variables: Readonly<Record<string, string>>;
+  /** Arguments that Vitest always gets in this tier. */
+  readonly vitestArguments?: readonly string[];
 }
 
 export interface TierOptions {
@@ -70,7 +72,7 @@ async function runScript(script: string, { root, stop, print }: TierOptions): Pr
 }
 
 async function runTests(
-  { projects, variables }: Tier,
+  { projects, variables, vitestArguments: tierArguments = [] }: Tier,
   { root, vitestArguments, stop, print }: TierOptions,
 ): Promise<Counts> {
   const reportFile = join(root, "test-report.json");
@@ -82,6 +84,7 @@ async function runTests(
     "--reporter=default",
     "--reporter=json",
     `--outputFile.json=${reportFile}`,
+    ...tierArguments,
     ...vitestArguments,
   ];
   const options = { cwd: root, stop, variables, showsOutput: true };

@@ -1,6 +1,6 @@
 /**
- * `node verify.ts TIER [VITEST ARGUMENTS…]` is behind `npm test`, `npm run test:slow` and
- * `npm run test:deep`. With arguments, it leaves out the static checks.
+ * `node verify.ts TIER [VITEST ARGUMENTS…]` is behind `npm test`, `npm run test:slow`,
+ * `npm run test:deep` and `pnpm coverage`. With arguments, it leaves out the static checks.
  */
 import { fileURLToPath } from "node:url";
 import { type Tier, runTier } from "./run-tier.ts";
@@ -24,6 +24,12 @@ const TIERS: Readonly<Record<string, Tier>> = {
       RELEASE_DIR: inRoot("release"),
       TEST_SEEDS: process.env["TEST_SEEDS"] ?? "10",
     },
+  },
+  coverage: {
+    stages: [["release --dry-run"]],
+    projects: ["fast", "slow"],
+    variables: { BUNDLE_DIR: inRoot("dist"), RELEASE_DIR: inRoot("release") },
+    vitestArguments: ["--coverage", `--reporter=${inRoot("tools/mutants/src/map-reporter.ts")}`],
   },
 };
 /** The scripts that build what the tests start. */
