@@ -37,7 +37,7 @@ test("rules narrow by database, collection and user", () => {
   const databases = parseAuditRules('read@zürich,write@"a,b"/pay').map(({ database }) => database);
   expect(databases).toEqual(["zürich", "a,b"]);
   for (const wrong of ["", "writes", "read@", "read/x", "read by", "read write", "read,,write"]) {
-    expect(() => parseAuditRules(wrong), wrong).toThrow(/no rule of the audit log/);
+    expect(() => parseAuditRules(wrong), wrong).toThrow(/invalid audit rule/);
   }
 });
 
@@ -105,7 +105,7 @@ test("a second server cannot use the folder", () =>
   withHost(async ({ environment }) => {
     await openLog(environment);
 
-    await expect(openLog(environment)).rejects.toThrow(/AUDIT_UNAVAILABLE.*folder of its own/);
+    await expect(openLog(environment)).rejects.toThrow(/AUDIT_UNAVAILABLE.*its own audit folder/);
   }));
 
 test("after its file was removed the log goes on in a new one, and the gap shows", () =>

@@ -71,7 +71,7 @@ test("documents are found by comparisons, sorted, cut and projected", async () =
 
 test("calls that are newer than the model are refused by name", async () => {
   await withDatabase(async (database) => {
-    expect(() => database.dropDatabase()).toThrow("MemoryDatabases have no dropDatabase");
-    expect(() => database.watch()).toThrow("MemoryDatabases have no watch");
+    expect(() => database.dropDatabase()).toThrow("MemoryDatabases does not support dropDatabase");
+    expect(() => database.watch()).toThrow("MemoryDatabases does not support watch");
   });
 });

@@ -134,7 +134,7 @@ test("a node is heard only as the member that its certificate names", async () =
     expect(await isHeard(world, nodeCertificate("n3"), 2)).toBe(false);
     expect(await isHeard(world, nodeCertificate("n9"), 9)).toBe(false);
     expect(settings.warnings).toContain(
-      'n1: a peer was refused: the certificate is that of node "n3", not of member "n2"',
+      'n1: a peer was refused: the certificate was issued for node "n3", not for member "n2"',
     );
   });
 });
@@ -147,7 +147,7 @@ test.each([
     "not signed by a known authority",
   ],
   ["an expired", nodeCertificate("n2", { expiresAtMs: 1 }), "the certificate has expired"],
-  ["no", undefined, "a node's certificate is required"],
+  ["no", undefined, "a node certificate is required"],
 ])("the path of peers refuses %s certificate", async (_, certificate, reason) => {
   await withNodes({ tls: new Settings().tls, names: ["n1"] }, async (world) => {
     await world.leader();
@@ -217,7 +217,7 @@ test("a cluster changes to TLS and back node by node, and all nodes follow at ea
     }
 
     expect(settings.warnings).toContain(
-      "n1: a node speaks no TLS, and is reached without encryption: ",
+      "n1: a node does not use TLS; connecting to it without encryption: ",
     );
   });
 });
@@ -318,7 +318,7 @@ test("a node with another's certificate does not start", async () => {
     new NetworkTls(environment, { encryption: "required", credentials });
 
   await expect(withNodes({ tls }, async (world) => void (await world.leader()))).rejects.toThrow(
-    'it is that of node "n1"',
+    'it was issued for node "n1"',
   );
 });
 
@@ -336,8 +336,8 @@ test("health and metrics tell of a certificate that expires, and of what is open
       status: "healthy",
       checks: { certificate: "ok" },
       insecure: [
-        "connections need no encryption, and nodes no certificate",
-        "clients need no login",
+        "encryption and node certificates are not required",
+        "clients do not have to log in",
       ],
     });
     expect(JSON.parse(await get(world, "/health"))).toMatchObject({

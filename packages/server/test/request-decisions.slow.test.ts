@@ -118,7 +118,7 @@ async function questionsOf(request: DataRequest, answer: unknown): Promise<strin
 }
 
 const REFUSAL =
-  /^FORBIDDEN: the user "ann" needs (\w+) access to (?:collection "(\w*)" of )?(database "app"|all databases), for the operation (\w+); ask the administrator of the server$/;
+  /^FORBIDDEN: the user "ann" needs (\w+) access to (?:collection "(\w*)" of )?(database "app"|all databases), for the operation (\w+); ask the server's administrator$/;
 
 /** The grant that the message of a refusal asks for; `undefined` if the request is allowed. */
 function refusalOf(grants: readonly Grant[], request: DataRequest): Grant | undefined {

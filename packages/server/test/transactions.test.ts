@@ -221,7 +221,7 @@ test("a connection has a bounded number of transactions; those that ended make r
       for (let count = 1; count < 5; count++) await begin(client);
       const [, status, code, text, retryable] = await client.ask(BEGIN, encodeDocument({}));
       expect([status, code, retryable]).toEqual([1, "TOO_MANY_TRANSACTIONS", true]);
-      expect(text).toContain("5 transactions");
+      expect(text).toContain("5 open transactions");
       const another = await peer();
       await begin(another);
       await sleep(3000);
@@ -259,8 +259,8 @@ test("a deadlock is told to the youngest, with the circle", () =>
     const first = put(client, one, "b", 1);
     const answer = await put(client, two, "a", 2);
     expect(answer.slice(1, 3)).toEqual([1, "TXN_DEADLOCK"]);
-    expect(answer[3]).toMatch(/t-\S+-2 waits for key "a" of database app, which t-\S+-1/);
-    expect(answer[3]).toMatch(/t-\S+-1 waits for key "b" of database app, which t-\S+-2/);
+    expect(answer[3]).toMatch(/t-\S+-2 waits for key "a" of database app, blocked by t-\S+-1/);
+    expect(answer[3]).toMatch(/t-\S+-1 waits for key "b" of database app, blocked by t-\S+-2/);
     expect(answer.slice(4, 6)).toEqual([true, 0]);
     expect(codeOf(await first)).toBe(0);
     await client.fields(COMMIT, one);

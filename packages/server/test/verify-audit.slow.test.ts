@@ -178,7 +178,9 @@ test("with keys, each file needs one of them", async () => {
   const without = await written({ key: KEY }, {});
 
   expect((await changed.verify({ keys: [KEY, OTHER_KEY] })).problem).toBeUndefined();
-  await expect(changed.verify({ keys: [KEY] })).rejects.toThrow(/AUDIT_BAD_KEY.*lacks it/);
+  await expect(changed.verify({ keys: [KEY] })).rejects.toThrow(
+    /AUDIT_BAD_KEY.*does not contain that key/,
+  );
   await expect(changed.verify()).rejects.toThrow(/AUDIT_BAD_KEY.*--key-file/);
   expect((await without.verify({ keys: [KEY] })).problem).toMatchObject({
     type: "unkeyed",
@@ -197,12 +199,12 @@ test("a key that changes while the log is open begins a new file", async () => {
 
   const verify = (keys: Uint8Array[]) => verifyAudit(environment, { directory: FOLDER, keys });
   expect((await verify([KEY, OTHER_KEY])).problem).toBeUndefined();
-  await expect(verify([KEY])).rejects.toThrow(/AUDIT_BAD_KEY.*lacks it/);
+  await expect(verify([KEY])).rejects.toThrow(/AUDIT_BAD_KEY.*does not contain that key/);
 });
 
 test("a key file may come from Windows, and a short key is refused without being shown", () => {
   expect(parseAuditKeys(`\uFEFF# old\r\n${"k".repeat(32)}\r\n\r\n`, "f")).toEqual([KEY]);
-  expect(() => parseAuditKeys("hunter2", "f")).toThrow(/^(?!.*hunter2).*32 or more/);
+  expect(() => parseAuditKeys("hunter2", "f")).toThrow(/^(?!.*hunter2).*at least 32/);
   expect(() => parseAuditKeys("k\0".repeat(32), "f")).toThrow(/UTF-16/);
 });
 
@@ -234,8 +236,10 @@ test("reading continues after any position, and refuses one that is not in the l
   for (const { seq } of records) {
     expect(await seqsAfter(seq)).toEqual(records.slice(seq).map((each) => each.seq));
   }
-  await expect(seqsAfter(3, records[0]!.hash)).rejects.toThrow(/is another one/);
-  await expect(seqsAfter(15, records[0]!.hash)).rejects.toThrow(/ends before it/);
+  await expect(seqsAfter(3, records[0]!.hash)).rejects.toThrow(
+    /a different record now has that number/,
+  );
+  await expect(seqsAfter(15, records[0]!.hash)).rejects.toThrow(/ends before that record/);
   await environment.disk.unlink(paths[0]!);
   expect(await seqsAfter(7)).toHaveLength(7);
   await expect(seqsAfter(6)).rejects.toThrow(/AUDIT_NO_POSITION.*removed/);

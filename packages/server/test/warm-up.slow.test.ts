@@ -72,5 +72,5 @@ test("a warm-up ends when it is no longer wanted", async () => {
 });
 
 test("a warm-up whose requests fail says so", async () => {
-  await expect(warmedUp(1000, true)).rejects.toThrow("a request of the warm-up failed");
+  await expect(warmedUp(1000, true)).rejects.toThrow("a warm-up request failed");
 });

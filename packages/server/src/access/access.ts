@@ -206,7 +206,7 @@ export class Access {
     const max = SESSIONS_PER_SECOND;
     const retryAfterMs = Math.ceil(opened.waitMs(max, clock.monotonicMs()));
     if (retryAfterMs > 0) {
-      const message = `a connection opens at most ${max} sessions a second; try again in ${retryAfterMs} ms`;
+      const message = `a connection can open at most ${max} sessions per second; try again in ${retryAfterMs} ms`;
       const details = { retryAfterMs, scope: "caller", limit: "requests", max };
       throw protocolError("RATE_LIMITED", message, { details });
     }

@@ -22,6 +22,7 @@ function claimsOf({ type, name, claims }: Principal): Claims {
   if (type !== "jwt") return { sub: name };
   if (claims !== undefined) return claims;
   const message =
-    "the JWT has logged in before its role had the access ruled, or through an older node; connect again, or upgrade all nodes";
+    'this JWT logged in before its role was given "ruled" access, or through a ' +
+    "node of an older version; reconnect, or upgrade all nodes";
   throw protocolError("FORBIDDEN", message);
 }

@@ -27,22 +27,24 @@ export function forbidden({ principal, database }: Asker, need: Need): KvsError 
 }
 
 export function noRightIn({ principal, database }: Asker): KvsError {
-  const message = `${nameOf(principal)} has no right in database ${quote(database)}; ${adviceFor(principal, database)}`;
+  const message =
+    `${nameOf(principal)} has no permissions in database ${quote(database)}; ` +
+    `${adviceFor(principal, database)}`;
   return protocolError("FORBIDDEN", message, { details: { database } });
 }
 
 function adviceFor({ type, ruledDatabase }: Principal, database: string | undefined): string {
   if (type === "visitor") return "sign in";
   return ruledDatabase === undefined || database === undefined || ruledDatabase === database
-    ? "ask the administrator of the server"
-    : `name the database ${quote(ruledDatabase)} in the URL, since a JWT reaches no other`;
+    ? "ask the server's administrator"
+    : `use the database ${quote(ruledDatabase)} in the URL, because a JWT can access only that database`;
 }
 
 /** For a principal that is void. */
 export function loggedOut({ type }: Principal): KvsError {
   const message =
     type === "anonymous"
-      ? "the server needs a login; connect with a user and its password, or with an API key"
+      ? "the server requires a login; connect with a user name and password, or with an API key"
       : "the account has been removed or disabled, has expired, or has a new password; log in again";
   return protocolError("UNAUTHENTICATED", message);
 }

@@ -81,7 +81,7 @@ function update<T>(table: Map<string, T>, name: string, schema: z.ZodMiniType, r
 function checked<T>(schema: z.ZodMiniType<T>, row: unknown): T {
   const result = schema.safeParse(row);
   if (result.success) return result.data;
-  const message = "a row of the accounts is damaged; restore the data from a copy";
+  const message = "a stored account record is damaged; restore the data from a backup";
   throw serverError("SERVER_DAMAGED_NODE", message);
 }
 

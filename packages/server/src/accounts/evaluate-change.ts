@@ -51,7 +51,7 @@ export function evaluateChange(
   const isFirst = change.action === "createUser" && change.verifier !== undefined;
   if (!isFirst || !administers(change.grant ?? [], rows.roles)) {
     const message =
-      "the first account is a user with a password and the role admin; create it first";
+      'the first account must be a user with a password and the role "admin"; create that user first';
     throw protocolError("ACCOUNT_NEEDED", message);
   }
   const value = environment.random.fill(new Uint8Array(TOKEN_KEY_BYTES));
@@ -98,7 +98,7 @@ class Evaluation {
   removeUser(): BatchOperation {
     const { name } = this.#user();
     if (this.#rows.tenants.has(name)) {
-      const message = `the tenant ${quote(name)} needs its first user; disable the user, or drop the tenant`;
+      const message = `cannot delete the first user of the tenant ${quote(name)}; disable the user, or drop the tenant`;
       throw protocolError("ACCOUNT_NEEDED", message);
     }
     this.#requireAdministrator(this.#rows.roles, [name, undefined]);
@@ -136,7 +136,7 @@ class Evaluation {
     const prefix = `${name}@`;
     for (const holder of [...users.values(), ...keys.values()]) {
       if (!holder.roles.some((held) => held === name || held.startsWith(prefix))) continue;
-      const message = `${quote(holder.name)} holds the role ${name}; revoke it first`;
+      const message = `the role ${name} is still granted to ${quote(holder.name)}; revoke it first`;
       throw protocolError("ACCOUNT_NEEDED", message);
     }
     return { type: "delete", key: accountKey("roles", name) };
@@ -148,7 +148,7 @@ class Evaluation {
       throw exists("an API key", name);
     }
     if ((key!.expiresAtMs ?? Infinity) <= this.#environment.clock.wallMs()) {
-      const message = "the key would have expired already; expiresAtMs is milliseconds since 1970";
+      const message = '"expiresAtMs" must be a time in the future, in milliseconds since 1970';
       throw badArgument("expiresAtMs", message);
     }
     this.#requireRoom("keys");
@@ -200,13 +200,16 @@ class Evaluation {
     const notHeld = revoke.find((held) => !account.roles.includes(held));
     if (notHeld !== undefined) {
       const held = account.roles.join(", ") || "none";
-      throw badArgument("roles", `${quote(name)} does not hold ${notHeld}; its roles are: ${held}`);
+      throw badArgument(
+        "roles",
+        `${quote(name)} does not have the role ${notHeld}; its roles are: ${held}`,
+      );
     }
     for (const held of grant) this.#requireRole(held);
     const kept = account.roles.filter((held) => !revoke.includes(held));
     const roles = [...new Set([...kept, ...grant])];
     if (roles.length > HELD_ROLES_MAX) {
-      const message = `an account holds at most ${HELD_ROLES_MAX} roles; define one that has their grants`;
+      const message = `an account can have at most ${HELD_ROLES_MAX} roles; define one role that combines their grants`;
       throw badArgument("roles", message);
     }
     return { ...account, roles, ...(limits && { limits }) };
@@ -216,7 +219,10 @@ class Evaluation {
     const { role, database } = splitHeldRole(held);
     if (!BUILT_IN_ROLES.has(role) && !this.#rows.roles.has(role)) throw unknown("role", role);
     if (role === "backup" && database !== undefined) {
-      throw badArgument("roles", `a copy holds all databases; grant backup, without @${database}`);
+      throw badArgument(
+        "roles",
+        `the role "backup" applies to all databases; grant it without @${database}`,
+      );
     }
   }
 
@@ -237,7 +243,7 @@ class Evaluation {
       if (user?.isDisabled === false && user.roles.some(isAble)) return;
     }
     const message =
-      "no user could administer the accounts after this; grant admin to another first";
+      'this change would leave no user who can manage accounts; grant the role "admin" to another user first';
     throw protocolError("ACCOUNT_NEEDED", message);
   }
 
@@ -245,7 +251,7 @@ class Evaluation {
     const most = ACCOUNTS_MAX[table];
     const uncounted = table === "users" ? this.#rows.tenants.size : 0;
     if (this.#rows[table].size - uncounted < most) return;
-    const message = `there are ${most} ${table}, as many as there may be; remove some`;
+    const message = `the limit of ${most} ${table} has been reached; delete some first`;
     throw protocolError("TOO_MANY_ACCOUNTS", message, { details: { most } });
   }
 
@@ -265,7 +271,7 @@ function heldWithin(tenant: string | undefined, roles: readonly string[]): reado
   return roles.map((held) => {
     const { role, database = tenant } = splitHeldRole(held);
     if (database === tenant) return `${role}@${tenant}`;
-    const message = `an account of the tenant ${quote(tenant)} holds no role in another database, such as ${held}`;
+    const message = `an account of the tenant ${quote(tenant)} cannot have a role in another database, but got ${held}`;
     throw badArgument("roles", message);
   });
 }
@@ -282,15 +288,17 @@ function checkOperations(grant: Grant): void {
   for (const name of grant.operations ?? []) {
     const operation = GRANTED_OPERATIONS.find((each) => each === name);
     if (operation === undefined) {
-      const message = `there is no operation ${quote(name)}; there are ${GRANTED_OPERATIONS.join(", ")}`;
+      const message = `unknown operation ${quote(name)}; the operations are ${GRANTED_OPERATIONS.join(", ")}`;
       throw badArgument("operations", message);
     }
     if (!grantsUnderRules(grant).some((each) => covers(each, operation))) {
-      const message = `${name} needs ${accessOf(operation)} access, and the grant has ${grant.access}`;
+      const message =
+        `the operation ${name} requires ${accessOf(operation)} access, ` +
+        `but the grant has ${grant.access} access`;
       throw badArgument("operations", message);
     }
     if (concernsServer(operation) && (grant.database ?? grant.collection) !== undefined) {
-      const message = `${name} concerns all databases; grant it without a database and a collection`;
+      const message = `the operation ${name} applies to all databases; grant it without a database or collection`;
       throw badArgument("operations", message);
     }
   }
@@ -298,7 +306,10 @@ function checkOperations(grant: Grant): void {
 
 function refuseBuiltIn(role: string): void {
   if (!BUILT_IN_ROLES.has(role)) return;
-  throw badArgument("role", `the role ${role} is built in; define one of another name`);
+  throw badArgument(
+    "role",
+    `the built-in role ${role} cannot be changed or deleted; define a role with another name`,
+  );
 }
 
 function put(table: "users" | "keys" | "roles", name: string, value: object): BatchOperation {
@@ -306,10 +317,10 @@ function put(table: "users" | "keys" | "roles", name: string, value: object): Ba
 }
 
 function exists(what: string, name: string): KvsError {
-  const message = `there is ${what} called ${quote(name)}; choose another name, or remove the existing one`;
+  const message = `${what} named ${quote(name)} already exists; choose another name, or delete the existing one`;
   return protocolError("ACCOUNT_EXISTS", message);
 }
 
 function unknown(what: string, name: string): KvsError {
-  return protocolError("ACCOUNT_UNKNOWN", `there is no ${what} called ${quote(name)}`);
+  return protocolError("ACCOUNT_UNKNOWN", `the ${what} ${quote(name)} does not exist`);
 }

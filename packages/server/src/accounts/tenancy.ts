@@ -37,7 +37,7 @@ export class Tenancy {
     const { name, state } = this.#tenant;
     if (!this.isBound || state === "active" || state === "readOnly") return undefined;
     if (state === "moved") return this.#moved();
-    const message = `the tenant ${quote(name)} is suspended; ask the administrator of the server`;
+    const message = `the tenant ${quote(name)} is suspended; ask the server's administrator`;
     return protocolError("TENANT_SUSPENDED", message);
   }
 
@@ -47,7 +47,7 @@ export class Tenancy {
     if (state === "active" || (state === "suspended" && !this.#isPaused)) return this.halt();
     if (state === "moved") return this.#moved();
     const why =
-      state === "dropping" ? "is being dropped" : "takes no writes at present; try again later";
+      state === "dropping" ? "is being dropped" : "is currently read-only; try again later";
     return protocolError("TENANT_READ_ONLY", `the tenant ${quote(name)} ${why}`);
   }
 
@@ -60,7 +60,9 @@ export class Tenancy {
       if (refusal !== undefined) return refusal;
     }
     if (!this.isBound || useOf(request) !== undefined) return undefined;
-    const message = `the accounts of a tenant may not ask for ${request.type}, which concerns all databases; ask the administrator of the server`;
+    const message =
+      `a tenant's account cannot use the operation ${request.type}, which applies ` +
+      "to all databases; ask the server's administrator";
     return protocolError("FORBIDDEN", message, { details: { operation: request.type } });
   }
 

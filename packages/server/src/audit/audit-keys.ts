@@ -17,7 +17,8 @@ export function parseAuditKeys(text: string, name: string): Uint8Array[] {
   const isGood = (key: string): boolean => key.length >= KEY_CHARACTERS_MIN && /^[ -~]+$/.test(key);
   if (keys.length > 0 && keys.every(isGood)) return keys.map((key) => encodeUtf8(key));
   const cause = text.includes("\0")
-    ? "is in UTF-16 or no text; save it as UTF-8"
-    : `needs a key of ${KEY_CHARACTERS_MIN} or more ASCII characters on each line; make one with: kvsctl keys new`;
+    ? "is UTF-16 or binary; save it as UTF-8"
+    : `must have a key of at least ${KEY_CHARACTERS_MIN} ASCII characters on each ` +
+      "line; create a key with: kvsctl encryption-key create";
   throw auditError("AUDIT_BAD_KEY", `the audit log's key file ${name} ${cause}`);
 }

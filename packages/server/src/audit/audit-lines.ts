@@ -69,8 +69,8 @@ export async function requireAuditFiles(disk: Disk, directory: string): Promise<
   const files = auditFilesIn(names);
   if (files.length > 0) return files;
   const advice = names.some((name) => name.startsWith("audit-"))
-    ? "its files need their first names and must not be compressed"
-    : "name the folder that the server has as --audit-dir";
+    ? "audit files must have their original names and must not be compressed"
+    : "specify the folder that the server uses as --audit-dir";
   throw auditError("AUDIT_UNREADABLE", `there is no audit log in ${directory}; ${advice}`);
 }
 
@@ -129,7 +129,7 @@ function refuseUtf16(bytes: Uint8Array, path: string): void {
   const start = bytes.subarray(0, 4).join();
   if (start !== "255,254,123,0" && start !== "254,255,0,123") return;
   const message =
-    `${path} is in UTF-16, as Windows PowerShell writes what > redirects; ` +
-    "copy the file as it is, or convert it back to UTF-8";
+    `${path} is encoded as UTF-16, which Windows PowerShell uses for output redirected ` +
+    "with >; copy the original file, or convert this file back to UTF-8";
   throw auditError("AUDIT_UNREADABLE", message, { details: { path } });
 }

@@ -260,10 +260,18 @@ export class AuditLog extends ManyFields implements AuditSink {
   addMetrics(metrics: Metrics): void {
     const total = (name: string, help: string, read: () => number): void =>
       metrics.total(`kvs_audit_${name}_total`, help, read);
-    total("records", "Requests and events that the rules asked for.", () => this.#recordCount);
-    total("lost_records", "Those of them that found no room.", () => this.#lostCount);
-    total("write_failures", "Writes of the audit log that failed.", () => this.#failureCount);
-    metrics.gauge("kvs_audit_queue_bytes", "Records not written yet.", () => this.#queueBytes);
+    total("records", "Requests and events that matched the audit rules.", () => this.#recordCount);
+    total(
+      "lost_records",
+      "Audit records that were dropped because the buffer was full.",
+      () => this.#lostCount,
+    );
+    total("write_failures", "Failed writes to the audit log.", () => this.#failureCount);
+    metrics.gauge(
+      "kvs_audit_queue_bytes",
+      "Audit records waiting to be written.",
+      () => this.#queueBytes,
+    );
     metrics.gauge("kvs_audit_failing", "1 while the audit log cannot be written.", () =>
       Number(this.#isFailing),
     );
@@ -288,7 +296,9 @@ export class AuditLog extends ManyFields implements AuditSink {
       else line.written?.resolve();
     }
     if (records === 0) return;
-    trace.event("error", "server.audit", "the audit log lacks its last records", { records });
+    trace.event("error", "server.audit", "the last records could not be written to the audit log", {
+      records,
+    });
   }
 
   async #finish(): Promise<void> {
@@ -331,7 +341,7 @@ export class AuditLog extends ManyFields implements AuditSink {
       return;
     }
     if (this.#state !== "open") return;
-    this.#environment.trace.event("error", "server.audit", "records of the audit log are lost");
+    this.#environment.trace.event("error", "server.audit", "audit records are being dropped");
     this.#loss = this.#enqueue(LOST, EVENT, timeMs);
   }
 
@@ -393,7 +403,7 @@ export class AuditLog extends ManyFields implements AuditSink {
       }
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      const message = "the audit log cannot begin a file or remove an old one";
+      const message = "could not start a new audit log file or remove an old one";
       this.#environment.trace.event("warn", "server.audit", message, { error: error.message });
     }
     if (this.#queue.length === 0) this.#recover(); // no write would end a failure that was only a slow call
@@ -417,7 +427,7 @@ export class AuditLog extends ManyFields implements AuditSink {
   }
 
   #watched<T>(call: Promise<T>): Promise<T> {
-    const hangs = (): void => this.#fail(`the disk has not answered for ${HANG_MS} ms`);
+    const hangs = (): void => this.#fail(`the disk has not responded for ${HANG_MS} ms`);
     const timer = scheduleUpkeep(this.#environment.clock, HANG_MS, hangs);
     return call.finally(() => timer.cancel());
   }
@@ -426,8 +436,8 @@ export class AuditLog extends ManyFields implements AuditSink {
     if (this.#isFailing) return;
     this.#isFailing = true;
     const message = this.#waits
-      ? "the audit log cannot be written; audited requests wait"
-      : "the audit log cannot be written; requests go on";
+      ? "the audit log cannot be written; audited requests will wait until it can"
+      : "the audit log cannot be written; requests are still being served";
     this.#environment.trace.event("error", "server.audit", message, { error });
     if (!this.#waits) for (const { written } of this.#queue) written?.resolve();
   }
@@ -435,7 +445,7 @@ export class AuditLog extends ManyFields implements AuditSink {
   #recover(): void {
     if (!this.#isFailing) return;
     this.#isFailing = false;
-    this.#environment.trace.event("info", "server.audit", "the audit log is written again");
+    this.#environment.trace.event("info", "server.audit", "the audit log is writable again");
   }
 
   #now(members: string): Unchained {
@@ -481,18 +491,18 @@ function expiryMembers({ files, throughSeq }: Expired): string {
 
 function oneOf<const T extends string>(name: string, given: T | undefined, all: readonly T[]): T {
   if (given === undefined || all.includes(given)) return given ?? all[0]!;
-  throw protocolError("BAD_OPTION", `${name} of the audit log is one of ${all.join(", ")}`);
+  throw protocolError("BAD_OPTION", `the audit option "${name}" must be one of ${all.join(", ")}`);
 }
 
 function notOpened(directory: string, cause: Error): Error {
   const advice = isKvsError(cause, "DISK_LOCKED")
-    ? "each node needs a folder of its own"
-    : "mend that, or choose another folder";
-  const message = `no audit log can be written in ${directory} (${cause.message}); ${advice}`;
+    ? "each node needs its own audit folder"
+    : "fix the problem, or choose another folder";
+  const message = `cannot write the audit log in ${directory} (${cause.message}); ${advice}`;
   return auditError("AUDIT_UNAVAILABLE", message, { cause });
 }
 
 function unrecorded(): Error {
-  const message = "the request was executed, and its record for the audit log could not be written";
+  const message = "the request was executed, but its audit record could not be written";
   return auditError("AUDIT_UNAVAILABLE", message, { outcome: "unknown" });
 }

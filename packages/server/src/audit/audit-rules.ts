@@ -35,7 +35,7 @@ const RULE =
  */
 export function parseAuditRules(text: string): AuditRule[] {
   if (text.length > RULES_CHARACTERS_MAX) {
-    const message = `the rules of the audit log have at most ${RULES_CHARACTERS_MAX} characters`;
+    const message = `the audit rules must have at most ${RULES_CHARACTERS_MAX} characters, but got ${text.length}`;
     throw protocolError("BAD_OPTION", message);
   }
   const rules: AuditRule[] = [];
@@ -77,7 +77,7 @@ function badRule(rest: string): Error {
   const shown = JSON.stringify(rest.split(",", 1)[0]!.trim().slice(0, 60));
   return protocolError(
     "BAD_OPTION",
-    `${shown} is no rule of the audit log; write one of ${AUDIT_CATEGORIES.join(", ")}, all, ` +
-      'alone or as in "write@shop/orders by ann"',
+    `invalid audit rule ${shown}; use one of ${AUDIT_CATEGORIES.join(", ")}, ` +
+      'all, either alone or as in "write@shop/orders by ann"',
   );
 }

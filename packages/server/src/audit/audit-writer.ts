@@ -185,7 +185,7 @@ export class AuditWriter {
   }
 
   async close(): Promise<void> {
-    if (this.#current !== undefined) this.#tellHead("the audit log is closed");
+    if (this.#current !== undefined) this.#tellHead("closed the audit log");
     await this.#closeFile();
     await this.#releaseFolder();
   }
@@ -206,7 +206,7 @@ export class AuditWriter {
     await this.#write([current.first]);
     current.dueMs = clock.monotonicMs() + (this.#options.fileMs ?? DEFAULT_FILE_MS);
     this.#isExpiryDue = true;
-    this.#tellHead("the audit log begins a file");
+    this.#tellHead("started a new audit log file");
   }
 
   #nextFile(): CurrentFile {
@@ -249,7 +249,7 @@ export class AuditWriter {
     this.#lookedMs = nowMs;
     const { path, sizeBytes } = current;
     if (((await disk.stat(path))?.sizeBytes ?? 0) >= sizeBytes) return false;
-    const message = "the newest file of the audit log was removed or shortened";
+    const message = "the newest audit log file was removed or truncated";
     trace.event("error", "server.audit", message, { path });
     return true;
   }

@@ -73,7 +73,7 @@ class AuditReader {
         if (!isKvsError(error, "DISK_NOT_FOUND")) throw error; // past its retention: the next file shows a gap
       }
     }
-    if (this.#isSeeking) throw this.#lost("the log ends before it");
+    if (this.#isSeeking) throw this.#lost("the log ends before that record");
   }
 
   async *#readFile({ name }: AuditFile, isNewest: boolean): AsyncGenerator<AuditItem> {
@@ -116,16 +116,16 @@ class AuditReader {
     const { seq, hash } = this.#last!;
     if (record.seq < seq) return false;
     const found = record.seq === seq ? record.hash : record["previous"];
-    if (record.seq > seq + 1 || found === undefined) throw this.#lost("it was removed");
-    if (found !== hash) throw this.#lost("the record of that number is another one");
+    if (record.seq > seq + 1 || found === undefined) throw this.#lost("that record was removed");
+    if (found !== hash) throw this.#lost("a different record now has that number");
     this.#isSeeking = false;
     return record.seq > seq;
   }
 
   #lost(why: string): Error {
     const message =
-      `the audit log in ${this.#directory} cannot be continued after record ${this.#last!.seq}: ${why}; ` +
-      "check the log with kvsctl audit verify, then read it from its first record";
+      `cannot continue reading the audit log in ${this.#directory} after record ${this.#last!.seq}: ` +
+      `${why}; check the log with kvsctl audit verify, then read it from its first record`;
     return auditError("AUDIT_NO_POSITION", message);
   }
 }

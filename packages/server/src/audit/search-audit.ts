@@ -86,6 +86,6 @@ function parsePlace(text: string | undefined): {
   if (text === undefined) return { firstSeq: Infinity, offset: 0 };
   const [, firstSeq, offset] = /^(\d{1,15}):(\d{1,15})$/.exec(text) ?? [];
   if (offset === undefined)
-    throw badArgument("before", "before is the member next of an earlier answer");
+    throw badArgument("before", '"before" must be the "next" value of an earlier response');
   return { firstSeq: Number(firstSeq), offset: Number(offset) };
 }

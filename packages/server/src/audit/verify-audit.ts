@@ -167,20 +167,22 @@ class ChainCheck {
 
   #openFile({ format, keyId, previous, seq }: AuditRecord, place: Place): void {
     if (typeof format === "number" && format > AUDIT_FORMAT) {
-      const message = `${place.file} has format ${format}; use a newer kvsctl`;
+      const message = `${place.file} has the unsupported format ${format}; upgrade kvsctl to read it`;
       throw auditError("AUDIT_UNREADABLE", message);
     }
     this.#key = this.#keys.get(keyId);
     if (keyId !== undefined && this.#key === undefined) {
       const advice =
-        this.#keys.size === 0 ? "name its file with --key-file" : "the key file lacks it";
-      const message = `${place.file} says that it was written with a key; ${advice}`;
+        this.#keys.size === 0
+          ? "specify the key file with --key-file"
+          : "the key file does not contain that key";
+      const message = `${place.file} is marked as written with a key; ${advice}`;
       throw auditError("AUDIT_BAD_KEY", message);
     }
     if (keyId === undefined && this.#keys.size > 0) {
       const message =
-        "the file was written without a key, so anybody could have made it; " +
-        "if the key was set later, begin at its first file with --from";
+        "the file was written without a key, so anyone could have created it; " +
+        "if the key was added later, use --from to start at the first file that has the key";
       this.#problem = { type: "unkeyed", ...place, seq, message };
     }
     if (this.#last !== undefined || seq === 1) return;
@@ -213,8 +215,8 @@ class ChainCheck {
     const { head } = this.#options;
     if (head?.seq !== this.#head.seq || head.hash === this.#head.hash) return;
     const message =
-      `record ${head.seq} has another hash than the head that was kept: ` +
-      "the log was rewritten at or before it, or the head is of another log";
+      `the hash of record ${head.seq} does not match the saved head: ` +
+      "the log was rewritten at or before that record, or the head belongs to another log";
     this.#problem ??= { type: "rewritten", ...place, seq: head.seq, message };
   }
 
@@ -251,7 +253,7 @@ class ChainCheck {
     if (found !== undefined && found > seq && (broken.nextSeq ?? Infinity) > found) {
       return { type: "removed", ...place, seq, message: `${recordsText(seq, found - 1)} removed` };
     }
-    const what = found === undefined ? "the line is no record" : "its hash does not fit";
+    const what = found === undefined ? "the line is not a valid record" : "its hash does not match";
     return { type: "changed", ...place, seq, message: `record ${seq} was changed: ${what}` };
   }
 
@@ -260,8 +262,8 @@ class ChainCheck {
     const seq = Math.max(this.#expiredSeq + 1, this.#options.fromSeq ?? 1);
     if (seq >= firstSeq) return undefined;
     const message =
-      `${recordsText(seq, firstSeq - 1)} removed, and not by the server's retention; ` +
-      `if their files are archived, say --from ${firstSeq}`;
+      `${recordsText(seq, firstSeq - 1)} removed, but not by the server's retention ` +
+      `policy; if the files were archived, pass --from ${firstSeq}`;
     return { type: "removed", file: name, line: 1, seq, message };
   }
 
@@ -269,12 +271,14 @@ class ChainCheck {
     const { head } = this.#options;
     const { firstSeq } = this.#files[0]!;
     if (head !== undefined && head.seq < firstSeq - 1) {
-      const message = `the head is of record ${head.seq}, and the log begins at ${firstSeq}; give a newer one`;
+      const message =
+        `the saved head refers to record ${head.seq}, but the log starts at record ${firstSeq}; ` +
+        "use a newer head";
       throw auditError("AUDIT_NO_POSITION", message);
     }
     if (head === undefined || head.seq <= this.#head.seq) return undefined;
     const seq = this.#head.seq + 1;
-    const message = `the log ends before the head that was kept: ${recordsText(seq, head.seq)} cut off`;
+    const message = `the log ends before the saved head: ${recordsText(seq, head.seq)} cut off`;
     return { type: "cut", file: this.#place.file, line: this.#place.line + 1, seq, message };
   }
 }
@@ -286,7 +290,7 @@ function reordering(
 ): string | undefined {
   const found = line.record?.seq ?? 0;
   if (foundAt === undefined || found <= seq || !hasPredecessor || isRepeated) return undefined;
-  return `record ${found} stands before record ${seq}, which is at ${foundAt.file}:${foundAt.line}`;
+  return `record ${found} appears before record ${seq}, which is at ${foundAt.file}:${foundAt.line}`;
 }
 
 /** Whether the record that belongs there follows, or the line is an old record that takes the place of none. */

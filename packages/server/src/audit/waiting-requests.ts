@@ -110,8 +110,8 @@ export function owned(answer: unknown): unknown {
 
 function notBegun({ write }: RequestContext): Error {
   const message =
-    "the server cannot write its audit log, and has not executed the request; " +
-    "try again later, or tell its administrator";
+    "the request was not executed because the server cannot write its audit log; " +
+    "try again later, or tell the server's administrator";
   // The first copy of a repeated write may have been executed.
   const outcome = write?.isRepeated === true ? "unknown" : "none";
   return auditError("AUDIT_UNAVAILABLE", message, { outcome });

@@ -200,7 +200,8 @@ class ClusterBackup implements NodeBackup {
   #logLeftCommits(cause: KvsError): void {
     const { code, message: error } = incomplete(withoutCode(cause));
     const level = isKvsError(cause, "ARCHIVE_STOPPED", "NOT_LEADER") ? "warn" : "error";
-    const message = "the newest commits are not in the backup; the next leader uploads them";
+    const message =
+      "the newest commits are not in the backup yet; the next leader will upload them";
     this.#deps.environment.trace.event(level, "server.backup", message, { code, error });
   }
 
@@ -233,9 +234,9 @@ function whyBehind(writer: BackupWriter): string | undefined {
   if (writer.isCaughtUp) return undefined;
   if (error !== undefined && /^(?:TARGET|ARCHIVE)_/.test(error.code)) return withoutCode(error);
   if (writer.lacksFullBackup)
-    return "the full backup that they need was not complete when this node stopped leading";
+    return "the full backup that they depend on was not complete when this node lost leadership";
   if (lagMs <= LAG_MS_MAX) return undefined;
-  return `they had waited ${Math.round(lagMs / 1000)} s for their upload when this node stopped leading`;
+  return `they had been waiting ${Math.round(lagMs / 1000)} s for upload when this node lost leadership`;
 }
 
 function incomplete(cause: string): KvsError {

@@ -105,7 +105,8 @@ export class LogHold {
     if (this.#loggedIndex === this.#index) return;
     this.#loggedIndex = this.#index;
     const message =
-      "the log that waits for the backup target was dropped; the backup may have a gap until the next full backup";
+      "log entries waiting for upload to the backup target were dropped; " +
+      "the backup may have a gap until the next full backup";
     const fields = { limitBytes: this.#limitBytes, freeBytes: this.#freeBytes };
     this.#deps.environment.trace.event("warn", "server.backup", message, fields);
   }

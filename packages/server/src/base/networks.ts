@@ -22,7 +22,10 @@ export class NetworkList {
   /** @param name Of the option, for messages. @throws {KvsError} `BAD_OPTION` with the entry and its fault. */
   constructor(name: string, entries: readonly string[]) {
     if (!Array.isArray(entries) || entries.length > NETWORKS_MAX) {
-      throw protocolError("BAD_OPTION", `${name} is a list of at most ${NETWORKS_MAX} networks`);
+      throw protocolError(
+        "BAD_OPTION",
+        `${name} must be an array of at most ${NETWORKS_MAX} networks`,
+      );
     }
     this.#networks = entries.map((entry) => {
       const network = readNetwork(String(entry));
@@ -96,7 +99,7 @@ function readNetwork(entry: string): Network | string {
   const [text = "", given, ...rest] = entry.split("/");
   const address = readAddress(text);
   if (address === undefined || rest.length > 0) {
-    return `${shown} is no address or network; write it as 10.0.0.7, 10.0.0.0/8 or 2001:db8::/32`;
+    return `${shown} is not a valid address or network; use a form such as 10.0.0.7, 10.0.0.0/8 or 2001:db8::/32`;
   }
   const bitsMax = 8 * address.toByteArray().length;
   const bits = given === undefined ? bitsMax : /^(?:0|[1-9]\d*)$/u.test(given) ? Number(given) : -1;

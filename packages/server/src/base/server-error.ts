@@ -7,12 +7,13 @@ import { KvsError, type KvsErrorOptions } from "@kvs/env";
  * - `CERTIFICATE_REFUSED`: the connection's certificate is revoked, expired or no longer trusted; renew it.
  * - `PROMOTION_REFUSED`: the current state of the primary or standby does not allow this command. Nothing has changed, and
  *   the message says why.
- * - `PROMOTION_UNFINISHED`: a promotion did not finish, and the old primary may already refuse writes; repeat the command.
+ * - `PROMOTION_UNFINISHED`: a promotion did not finish, and the old primary may already refuse writes; run the command
+ *   again.
  * - `REPAIR_FAILED`: a node's store was not replaced, and the node stays quarantined; the message says why.
  * - `SERVER_BAD_CERTIFICATE`: other nodes would refuse this node's certificate; the message says why.
  * - `SERVER_BAD_CLUSTER`: the list of nodes is invalid, or lacks this node; correct `cluster.nodes`.
- * - `SERVER_DAMAGED_NODE`: a file of the node, such as `node.json`, is damaged or from a newer program; restore it, or
- *   use that program.
+ * - `SERVER_DAMAGED_NODE`: a file of the node, such as `node.json`, is damaged or was written by a newer version of
+ *   KVS; restore the file, or upgrade.
  * - `SERVER_DIFFERS`: the node's writes differ from the cluster's, because disks were lost or rolled back; replace the
  *   node, and keep its directory to look for lost writes.
  * - `SERVER_DIVERGED`: a standby node or read replica has commits that its source lacks, or its data is from another
@@ -25,7 +26,7 @@ import { KvsError, type KvsErrorOptions } from "@kvs/env";
  * - `SERVER_NO_ID`: a retried insert had already succeeded, but its generated ids are unknown; query for the documents.
  * - `SERVER_OTHER_NODE`: the data directory belongs to another node, or to another cluster; start it as that node, or
  *   use an empty directory.
- * - `SERVER_UNKNOWN_COMMAND`: the cluster's log has a command of a newer program; upgrade this node.
+ * - `SERVER_UNKNOWN_COMMAND`: the cluster's log has an entry from a newer version of KVS; upgrade this node.
  * - `SERVER_WRITE_KNOWN`: the server received the same write twice. The caller gets the result of the first, and does not
  *   need to do anything.
  * - `TOO_MANY_DATABASES` (retryable): too many databases are in use at once; close the connections, cursors and

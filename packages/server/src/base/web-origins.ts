@@ -55,7 +55,9 @@ export class WebOrigins {
     for (const text of allowed) {
       const origin = parseOrigin(text);
       if (origin === undefined) {
-        const message = `an allowed origin is one such as https://app.example.com, or *, not ${JSON.stringify(text)}`;
+        const message =
+          "an allowed origin must be * or an origin such as https://app.example.com, " +
+          `but got ${JSON.stringify(text)}`;
         throw protocolError("BAD_OPTION", message);
       }
       this.#allowed.add(origin);
@@ -98,11 +100,14 @@ export class WebOrigins {
     if (originIn(headers) !== undefined) {
       const isJson = /^application\/json\s*(?:;|$)/i.test(headers.get("content-type") ?? "");
       if (method !== "POST" || isJson) return undefined;
-      return "a POST of a web page needs the header Content-Type: application/json";
+      return "a POST request from a web page must have the header Content-Type: application/json";
     }
     const site = headers.get("sec-fetch-site");
     if (site === "cross-site" || site === "same-site") {
-      return "a link, image or script of another site may not use the API; call fetch, from a page in allowed_origins";
+      return (
+        "the API cannot be used from a link, image or script on another site; " +
+        "call fetch from a page listed in allowed_origins"
+      );
     }
     const isSilent = headers.has("accept-language") && !headers.has("sec-fetch-mode");
     return isSilent ? this.#problemOfSilentBrowser(headers) : undefined;
@@ -111,10 +116,16 @@ export class WebOrigins {
   #problemOfSilentBrowser(headers: Headers): string | undefined {
     const host = headers.get("host") ?? "";
     if (!isFixed(host) && !this.#allows(`http://${host}`)) {
-      return "a web page asks under a name that is not in the setting allowed_origins; a program must not send Accept-Language";
+      return (
+        "a web page used a host name that is not in the setting allowed_origins; " +
+        "a client that is not a browser must not send Accept-Language"
+      );
     }
     if (headers.has("x-requested-with")) return undefined;
-    return "over plain HTTP, a web page must add the header X-Requested-With, with any value; a program must not send Accept-Language";
+    return (
+      "over plain HTTP, a web page must send the header X-Requested-With, with any value; " +
+      "a client that is not a browser must not send Accept-Language"
+    );
   }
 
   /** The CORS headers that let a page read the answer; none for programs. */

@@ -160,7 +160,7 @@ export class ClientConnection extends ManyFields {
     this.#lastHeardMs = environment.clock.monotonicMs();
     this.#connectedMs = this.#lastHeardMs;
     this.#login = new ConnectionLogin(environment, host.logins, connection, () => {
-      this.#hangUp(protocolError("OVERLOADED", "too many connections have not logged in yet"));
+      this.#hangUp(protocolError("OVERLOADED", "too many connections are waiting to log in"));
     });
     const sendsSingly = environment.hooks.buggify("server.single-answers");
     const { clock } = environment;
@@ -299,9 +299,9 @@ export class ClientConnection extends ManyFields {
     const expiry = this.#login.expiry();
     if (expiry !== undefined) this.#hangUp(expiry);
     else if (this.#isHalfSent(nowMs)) {
-      this.#hangUp(tooSilent("a frame was begun, and next to nothing of it came", frameTimeoutMs));
+      this.#hangUp(tooSilent("a partly received frame made almost no progress", frameTimeoutMs));
     } else if (isIdle && silentMs >= idleTimeoutMs) {
-      this.#hangUp(tooSilent("no frame, not even a heartbeat,", idleTimeoutMs));
+      this.#hangUp(tooSilent("no frame or heartbeat was received", idleTimeoutMs));
     }
   }
 
@@ -314,7 +314,12 @@ export class ClientConnection extends ManyFields {
     if (!this.#isStranger) {
       return this.#host.environment.memory === undefined ? undefined : this.#reserve(frameBytes);
     }
-    this.#hangUp(protocolError("PROTOCOL_HANDSHAKE", "a long frame must wait for the welcome"));
+    this.#hangUp(
+      protocolError(
+        "PROTOCOL_HANDSHAKE",
+        "a large frame must not be sent before the handshake is complete",
+      ),
+    );
     return never(); // nothing of it is read
   }
 
@@ -452,7 +457,7 @@ export class ClientConnection extends ManyFields {
   /** @throws {KvsError} if the first message is not a good HELLO. */
   #greet(reader: FrameReader, frameBytes: number): void {
     if (!reader.next() || reader.code !== RequestCode.HELLO || frameBytes > HELLO_BYTES_MAX) {
-      const message = `a connection begins with a HELLO, in a frame of at most ${HELLO_BYTES_MAX} bytes`;
+      const message = `a connection must start with a HELLO, in a frame of at most ${HELLO_BYTES_MAX} bytes`;
       throw protocolError("PROTOCOL_HANDSHAKE", message);
     }
     const { id } = reader;
@@ -482,7 +487,10 @@ export class ClientConnection extends ManyFields {
 
   #challenge(id: number, answer: Welcome): void {
     if (this.#inbox.hasUnread) {
-      throw protocolError("PROTOCOL_HANDSHAKE", "requests must wait for the end of a login");
+      throw protocolError(
+        "PROTOCOL_HANDSHAKE",
+        "requests must not be sent before the login is complete",
+      );
     }
     this.#answerHello(id, answer);
     this.#state = "hello";
@@ -504,7 +512,8 @@ export class ClientConnection extends ManyFields {
     const welcome = { version: chooseVersion(hello), nodeId: this.#host.nodeId };
     return this.#login.renew(hello.credentials).then((login) => {
       if (login !== undefined) return welcomeDocument({ ...welcome, login });
-      const message = "the new JWT has another subject or other roles; connect again with it";
+      const message =
+        "the new JWT has a different subject or different roles; reconnect with the new JWT";
       const error = protocolError("UNAUTHENTICATED", message, { retryable: true });
       this.end(error);
       throw error;
@@ -618,7 +627,7 @@ export class ClientConnection extends ManyFields {
     metrics.refusedConnections.add();
     // Refused logins have a line of their own, of which strangers can cause only so many.
     const level = this.#isStranger ? "debug" : "info";
-    environment.trace.event(level, "server.session", "a connection is ended", {
+    environment.trace.event(level, "server.session", "the server is closing a connection", {
       connection: this.#connection.id,
       code: error.code,
     });
@@ -666,7 +675,7 @@ export class ClientConnection extends ManyFields {
     this.#waiting.cancel();
     this.#outbox.close();
     this.#exchange?.abandon();
-    this.#host.environment.trace.event("debug", "server.session", "a connection is closed", {
+    this.#host.environment.trace.event("debug", "server.session", "a connection was closed", {
       connection: this.#connection.id,
       reason,
     });
@@ -689,7 +698,7 @@ function never(): Promise<void> {
 }
 
 function tooSilent(what: string, ms: number): KvsError {
-  return protocolError("DEADLINE_EXCEEDED", `${what} for ${ms} ms; connect again`);
+  return protocolError("DEADLINE_EXCEEDED", `${what} for ${ms} ms; reconnect`);
 }
 
 /** What a welcome tells of the node's site, so that a client never takes a standby for the primary. */

@@ -178,7 +178,7 @@ export class ClientTransaction implements Executor {
   /** A closed walk says that it has no more items, and its client would take a part of the result for all of it. */
   #requireNotEnded(): void {
     if (!this.#hasEnded) return;
-    const message = `transaction ${this.id} has ended; begin another`;
+    const message = `transaction ${this.id} has ended; start a new transaction`;
     throw new KvsError("TXN_ENDED", message, {
       outcome: "none",
       details: { transaction: this.id },

@@ -92,8 +92,8 @@ export class CursorTable {
       [...this.#cursors.values()].some(({ hasBegun }) => !hasBegun);
     throw protocolError(
       "TOO_MANY_CURSORS",
-      `${cursorsMax} cursors of this connection are open, as many as it may have; ` +
-        "read them to their end, or leave their loops",
+      `this connection has reached its limit of ${cursorsMax} open cursors; ` +
+        "read some to the end, or break out of their loops",
       { details: { cursorsMax, isBurst } },
     );
   }
@@ -139,7 +139,7 @@ export class CursorTable {
     const cursor = this.#cursors.get(id);
     if (cursor === undefined) throw expired(id);
     if (cursor.isBusy) {
-      const message = `cursor ${id} is asked for a step while another is under way`;
+      const message = `cursor ${id} received a request while its previous request was still running`;
       throw protocolError("PROTOCOL_BAD_REQUEST", message, { details: { cursor: id } });
     }
     cursor.isBusy = true;
@@ -170,7 +170,7 @@ export class CursorTable {
     if (cursor === undefined) throw expired(id);
     const queue = (cursor.queue ??= { count: 0, last: Promise.resolve() });
     if (cursor.source.isFeed !== true || queue.count >= STEPS_AHEAD) {
-      const message = `only a cursor of FOLLOW takes steps ahead, and at most ${STEPS_AHEAD}`;
+      const message = `only a FOLLOW cursor accepts pipelined requests, and at most ${STEPS_AHEAD} at a time`;
       throw protocolError("PROTOCOL_BAD_REQUEST", message, { details: { cursor: id } });
     }
     queue.count++;
@@ -219,7 +219,7 @@ export interface StepBounds {
 function expired(id: number): Error {
   return protocolError(
     "CURSOR_EXPIRED",
-    `cursor ${id} is not open: it was closed, or not stepped for too long; begin again`,
+    `cursor ${id} is not open: it was closed, or was idle for too long; run the query again`,
     { details: { cursor: id } },
   );
 }

@@ -241,7 +241,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     const code = reader.uint();
     const isAboutData = code === RequestCode.AT || requestFormat(code)?.scope === "data";
     if (isAboutData || code === RequestCode.BEGIN) return requestKind(code)!;
-    throw reader.badField(`the code ${code} is not that of a request that can have claims`);
+    throw reader.badField(`request code ${code} cannot be used with claims`);
   }
 
   enter(transaction: number): ClientTransaction {
@@ -265,8 +265,9 @@ export class Exchange extends ManyFields implements HandledRequest {
   /** Makes the current request wait for its rate: in the queue of its transaction, or else for the result. */
   #pace(transaction: ClientTransaction | undefined): Promise<void> | undefined {
     const [throttle, asked] = [this.#throttle!, this.#asked!];
-    if (transaction === undefined) return throttle.wait(asked, "the cursor is closed, begin again");
-    transaction.pace(() => throttle.wait(asked, "the transaction is rolled back, begin another"));
+    if (transaction === undefined)
+      return throttle.wait(asked, "the cursor was closed, so run the query again");
+    transaction.pace(() => throttle.wait(asked, "the transaction was rolled back, so retry it"));
     return undefined;
   }
 
@@ -653,7 +654,8 @@ export class Exchange extends ManyFields implements HandledRequest {
   /** ONCE isRepeated, session, sequence, floor, code, field … → as the request with this code. */
   #readOnce(reader: FrameReader): RequestKind {
     this.#number = readNumber(reader);
-    if (this.replica === undefined) throw reader.badField("this server knows no numbers");
+    if (this.replica === undefined)
+      throw reader.badField("this server does not support numbered writes");
     const code = reader.uint();
     if (code === RequestCode.FENCED) return this.#readFenced(reader);
     const kind = code === RequestCode.AS ? this.readAs(reader) : requestKind(code);
@@ -762,7 +764,7 @@ function readNumber(reader: FrameReader): NumberedWrite {
   const sequence = reader.uint();
   const floor = reader.uint();
   if (session === 0 || sequence === 0 || floor > sequence) {
-    throw reader.badField("a write has no proper number");
+    throw reader.badField("the write has an invalid session or sequence number");
   }
   return { session, sequence, floor, isRepeated };
 }
@@ -786,44 +788,51 @@ function isRequestId(id: number): boolean {
 }
 
 function badId(id: number): Error {
-  const message = `the id of a request is 1 to 2^32 - 1, not ${id}`;
+  const message = `a request id must be from 1 to 2^32 - 1, but got ${id}`;
   return protocolError("PROTOCOL_MALFORMED", message, { details: { id } });
 }
 
 function unknownCode(code: number): Error {
-  const message = `the server knows no request with code ${code}; use a newer server`;
+  const message = `the server does not support the request with code ${code}; upgrade the server`;
   return protocolError("PROTOCOL_UNKNOWN_CODE", message, { details: { code } });
 }
 
 function secondHello(): Error {
-  return protocolError("PROTOCOL_BAD_REQUEST", "a connection says HELLO once, at its begin");
+  return protocolError(
+    "PROTOCOL_BAD_REQUEST",
+    "HELLO must be sent only once, at the start of a connection",
+  );
 }
 
 /** `SHUTTING_DOWN`: the server begins nothing new. */
 export function shuttingDown(): KvsError {
-  const message = "the server is shutting down; try again, there or at another node";
+  const message = "the server is shutting down; try again later, or use another node";
   return protocolError("SHUTTING_DOWN", message);
 }
 
 function deadlineExceeded(outcome: "none" | "unknown"): KvsError {
-  const what = outcome === "none" ? "nothing happened" : "whether it happened is not known";
-  const message = `the server did not answer in time; ${what}`;
+  const what =
+    outcome === "none"
+      ? "the request had no effect"
+      : "it is unknown whether the request took effect";
+  const message = `the request timed out on the server; ${what}`;
   return protocolError("DEADLINE_EXCEEDED", message, { outcome });
 }
 
 /** The request was executed, but its answer cannot be encoded. */
 function unwritable(kind: RequestKind, cause: unknown): KvsError {
-  const message = `the answer to the request "${kind.name}" cannot be sent`;
+  const message = `the response to the request "${kind.name}" could not be encoded`;
   return protocolError("INTERNAL", message, { outcome: kind.isWrite ? "applied" : "none", cause });
 }
 
 export function overloaded({ requests, bytes, fullOwner }: Admission): Error {
   const [who, most] =
-    fullOwner === undefined ? ["the server", "it accepts"] : [fullOwner, "it may"];
+    fullOwner === undefined
+      ? ["the server", "the most that it accepts"]
+      : [fullOwner, "the most that it is allowed"];
   return protocolError(
     "OVERLOADED",
-    `${who} has ${requests} requests of ${bytes} bytes under way, as much as ${most}; ` +
-      "try again later",
+    `${who} has ${requests} requests (${bytes} bytes) in progress, ${most}; try again later`,
     { details: { requests, bytes } },
   );
 }

@@ -23,8 +23,8 @@ export function longestRequest({ limitBytes }: MemoryBudget): number {
 export function tooLong(requestBytes: number, memory: MemoryBudget): KvsError {
   const [{ limitBytes }, requestBytesMax] = [memory, longestRequest(memory)];
   const message =
-    `a request of ${requestBytes} bytes takes more memory than the server has for requests; ` +
-    `the longest it can execute has ${requestBytesMax}: split it, or raise --request-memory`;
+    `a request of ${requestBytes} bytes needs more than the server's request memory; ` +
+    `the maximum size is ${requestBytesMax} bytes, so split the request, or raise --request-memory`;
   const details = { requestBytes, requestBytesMax, limitBytes };
   return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details });
 }

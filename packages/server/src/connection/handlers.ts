@@ -292,7 +292,7 @@ const handleAt: Handler = (handled, reader) => {
 function handleRead(handled: HandledRequest, reader: FrameReader, code: number): void {
   const format = requestFormat(code);
   if (format?.scope !== "data" || format.kind.isWrite)
-    throw reader.badField(`a request with code ${code} does not only read`);
+    throw reader.badField(`a request with code ${code} is not read-only`);
   handleData(handled, reader, format);
 }
 
@@ -352,7 +352,8 @@ const handleOutcome: Handler = (handled, reader) => {
 
 function replicaOf({ replica }: HandledRequest): HostedReplica {
   if (replica !== undefined) return replica;
-  const message = "this server remembers no writes; make them without numbers";
+  const message =
+    "this server does not support numbered writes; send writes without a session and sequence number";
   throw protocolError("PROTOCOL_BAD_REQUEST", message);
 }
 

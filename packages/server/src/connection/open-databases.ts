@@ -113,8 +113,8 @@ export class OpenDatabases {
 function tooManyDatabases(places: MemoryBudget, owner: string | undefined): KvsError {
   const { isShare, limit } = places.reachedLimit(owner);
   const problem = isShare
-    ? `${owner} uses its share of ${limit} databases`
-    : `${limit} databases are in use, as many as the server may hold open`;
+    ? `${owner} has reached its share of ${limit} open databases`
+    : `the server has reached its limit of ${limit} open databases`;
   const message = `${problem}; close connections, cursors or transactions in some of them`;
   const details = { databasesMax: places.limitBytes };
   return serverError("TOO_MANY_DATABASES", message, { retryable: true, details });

@@ -81,7 +81,7 @@ export class TransactionTable {
     const { prefix } = this.#options;
     if (prefix === undefined || serial <= this.#lastSerial || serial >= AHEAD_NUMBERS_FROM) {
       const message =
-        "BEGIN_AHEAD needs a transactionPrefix from the server, and a rising serial below 2^48";
+        "BEGIN_AHEAD requires a transactionPrefix from the server, and an increasing serial number below 2^48";
       throw protocolError("PROTOCOL_BAD_REQUEST", message);
     }
     this.#lastSerial = serial;
@@ -112,7 +112,7 @@ export class TransactionTable {
     const transaction = this.#transactions.get(number);
     if (transaction !== undefined) return transaction;
     // The code is one of @kvs/txn, of which a server knows nothing.
-    const message = `transaction ${number} of this connection has ended, or was never begun; begin another`;
+    const message = `transaction ${number} of this connection has ended or was never started; start a new transaction`;
     throw new KvsError("TXN_ENDED", message, { outcome: "none", details: { number } });
   }
 
@@ -161,8 +161,8 @@ export class TransactionTable {
     if (this.#transactions.size + this.#beginning < transactionsMax) return;
     this.#fullError = protocolError(
       "TOO_MANY_TRANSACTIONS",
-      `${transactionsMax} transactions of this connection are open, as many as it may have; ` +
-        "commit some, or roll them back",
+      `this connection has reached its limit of ${transactionsMax} open ` +
+        "transactions; commit or roll back some of them",
       { details: { transactionsMax } },
     );
     clock.defer(() => (this.#fullError = undefined));

@@ -164,8 +164,7 @@ class InnerClient implements Connection {
   send(frame: Uint8Array): boolean {
     const answers = decodeDocument(frame) as readonly (readonly DocumentValue[])[];
     for (const [, status, code] of answers) {
-      if (status !== 0)
-        this.fail(new Error(`a request of the warm-up failed: ${JSON.stringify(code)}`));
+      if (status !== 0) this.fail(new Error(`a warm-up request failed: ${JSON.stringify(code)}`));
     }
     this.#unanswered -= answers.length;
     this.#resolveIfDone();
@@ -191,7 +190,7 @@ class InnerClient implements Connection {
   }
 
   close(): void {
-    this.fail(new Error("the server hung up on its warm-up"));
+    this.fail(new Error("the server closed the warm-up connection"));
   }
 
   hangUp(reason: CloseReason = "remote"): void {

@@ -101,6 +101,8 @@ export interface SourceCopy extends Pick<SourceHead, "isAheadOfSource"> {
 
 /** The source's data have a format that this program does not know. */
 export function unknownFormat(format: number): KvsError {
-  const message = `the source's data have format ${format}, which this program does not know; upgrade this node`;
+  const message =
+    `the source's data has format ${format}, which this version of KVS does not support; ` +
+    "upgrade this node";
   return protocolError("CLUSTER_VERSION", message, { details: { format } });
 }

@@ -175,8 +175,8 @@ export class CommitStreamServer {
     const isCopy = request.type === "follow" && request.position === undefined;
     if (isCopy && this.#origin.admitsRepair(claim.name, claim.secret)) return "repair";
     const message =
-      `the node ${JSON.stringify(claim.name.slice(0, 200))} may not follow this one; ` +
-      "let it join as a read replica, or log in as a user with the role backup";
+      `the node ${JSON.stringify(claim.name.slice(0, 200))} is not allowed to replicate from this ` +
+      'node; join it as a read replica, or log in as a user with the role "backup"';
     throw protocolError("FORBIDDEN", message);
   }
 
@@ -286,19 +286,21 @@ function claimOf(
 }
 
 function ended(): Error {
-  const message = "the source is closing, or has replaced its data; ask again, there or elsewhere";
+  const message =
+    "the source node is shutting down or has replaced its data; try again, or use another node";
   return protocolError("SHUTTING_DOWN", message);
 }
 
 function cutOff(): Error {
   const message =
-    "the source lacks data that the follower needs, and is not receiving any; check its own connection";
+    "the source node lacks data that this standby node or read replica needs, and is " +
+    "not receiving any; check the source's own replication connection";
   return protocolError("NOT_LEADER", message);
 }
 
 function tooSlow(): Error {
   const message =
-    "the copy was given up because the log that it keeps on the source's disk grew too long; " +
-    "use a faster link, or free some space there";
+    "the copy was aborted because the log retained for it on the source's disk grew too " +
+    "large; use a faster network link, or free disk space on the source";
   return protocolError("OVERLOADED", message);
 }

@@ -112,7 +112,7 @@ export class NodeIntegrity {
   async release(): Promise<void> {
     if (this.#isClosed) throw closing();
     if (this.#repair !== undefined)
-      throw failed("this node is being repaired; release it afterwards");
+      throw failed("this node is being repaired; release it from quarantine after the repair");
     await this.#node.state.condition.release();
   }
 
@@ -167,9 +167,9 @@ export class NodeIntegrity {
     } finally {
       for (const source of named ?? []) await source.close();
     }
-    const listed = [...causes.values()].join("; ") || "it has no source";
+    const listed = [...causes.values()].join("; ") || "no source is available";
     throw failed(
-      `this node got no usable copy (${listed}); remove the cause, and repeat the repair`,
+      `this node could not get a usable copy of the data (${listed}); fix the cause, and retry the repair`,
     );
   }
 
@@ -181,7 +181,7 @@ export class NodeIntegrity {
     const { state } = this.#node;
     const before = state.store;
     const copy = await orCanceled(source.copy(signal), signal);
-    if (!this.#node.isRelated(copy)) throw failed("its data have another history");
+    if (!this.#node.isRelated(copy)) throw failed("the source's data has a different history");
     if ((copy.newestTs ?? Infinity) < before.publishedTs) throw older();
     const { totalBytes } = copy;
     await this.#requireRoom((totalBytes ?? before.stats().dataBytes) + MARGIN_BYTES);
@@ -196,7 +196,12 @@ export class NodeIntegrity {
     });
     if (state.store === before) throw older();
     const fields = { source: source.name, evidence: evidencePath ?? "" };
-    this.#environment.trace.event("info", "server.repair", "this node's store is replaced", fields);
+    this.#environment.trace.event(
+      "info",
+      "server.repair",
+      "this node's store was replaced with a copy from another node",
+      fields,
+    );
     return { evidencePath };
   }
 
@@ -205,8 +210,9 @@ export class NodeIntegrity {
     const { freeBytes } = await this.#environment.disk.space(path);
     if (freeBytes >= neededBytes) return;
     const message =
-      `the repair needs about ${Math.ceil(neededBytes / MEGABYTE)} MB beside the old data, and the disk with "${path}" has ` +
-      `${Math.floor(freeBytes / MEGABYTE)} MB free; free space there, such as an earlier folder evidence-N, or replace the node`;
+      `the repair needs about ${Math.ceil(neededBytes / MEGABYTE)} MB in addition to the old data, but ` +
+      `the disk that holds "${path}" has only ${Math.floor(freeBytes / MEGABYTE)} MB free; ` +
+      "free some space (for example, delete an old evidence-N folder), or replace the node";
     throw new KvsError("DISK_FULL", message, {
       outcome: "none",
       details: { path, neededBytes, freeBytes },
@@ -232,9 +238,9 @@ function failed(message: string): KvsError {
 }
 
 function older(): KvsError {
-  return failed("its copy is older than this node's data");
+  return failed("the source's copy is older than this node's data");
 }
 
 function closing(): KvsError {
-  return protocolError("SHUTTING_DOWN", "this node is closing; try again when it is back");
+  return protocolError("SHUTTING_DOWN", "this node is shutting down; try again after it restarts");
 }

@@ -192,8 +192,7 @@ export class NodeLink {
     if (receivedBytes - this.#receivedBytes < BUSY_BYTES) this.#tickCount++;
     this.#receivedBytes = receivedBytes;
     for (const { dueTick } of this.#pending.values()) {
-      if (this.#tickCount > dueTick)
-        return this.close(lost("the source has not answered a request"));
+      if (this.#tickCount > dueTick) return this.close(lost("a request to the source timed out"));
     }
     const isDue = this.#pending.size > 0;
     if (this.#silentTicks >= (isDue ? SILENT_TICKS : UNUSED_TICKS)) {

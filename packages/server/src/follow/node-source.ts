@@ -132,7 +132,7 @@ export class NodeSource implements CommitSource {
   async commitsAfter(position: Position, signal: CancelSignal): Promise<SourceAnswer> {
     const { head, messages } = await this.#follow(encodePosition(position), signal);
     const { type, history, newestTs, isAheadOfSource } = head;
-    if (type === "copy" || type === "head") throw damaged("an answer is of another kind");
+    if (type === "copy" || type === "head") throw damaged("a response has an unexpected type");
     if (type !== "commits") return { type, history, newestTs, isAheadOfSource };
     return { type, history, newestTs, isAheadOfSource, pages: pagesOf(messages) };
   }
@@ -238,7 +238,9 @@ export class NodeSource implements CommitSource {
     if (login === undefined || "node" in login) return void (await link.hello(client, undefined));
     if ("apiKey" in login) {
       if (!isEncrypted && !isLoopback(this.name.replaceAll(/^\[|\]?:\d+$/g, ""))) {
-        const message = `others could read the API key on its way to ${this.name}; use kvss://, or a password`;
+        const message =
+          `refusing to send the API key to ${this.name} without encryption; ` +
+          "use kvss://, or log in with a password";
         throw protocolError("UNAUTHENTICATED", message);
       }
       return void (await link.hello(client, { method: "key", text: login.apiKey }));
@@ -277,7 +279,7 @@ async function* stepsOf(
   let [askedCount, answeredCount] = [0, 0];
   const ask = (number: number): Promise<Step> =>
     askCursor(link, RequestCode.FOLLOW_NEXT, cursor, (reader) => {
-      if (number !== answeredCount++) throw damaged("the answer to a step is missing");
+      if (number !== answeredCount++) throw damaged("a response is missing");
       return readStep(reader);
     });
   let leave: (reason: unknown) => void = nothing;
@@ -333,7 +335,7 @@ async function* chunksOf(messages: AsyncIterable<Uint8Array>): AsyncIterable<Uin
 
 function impostor(): KvsError {
   const message =
-    "the source did not prove that it knows this user's password; it may be another server than the one that was meant";
+    "the source did not prove that it knows this user's password; it may not be the intended server";
   return protocolError("UNAUTHENTICATED", message);
 }
 

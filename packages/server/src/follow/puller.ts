@@ -336,7 +336,7 @@ export class Puller {
       timestamp <= untilTs && (mayDiscard || timestamp >= position.timestamp);
     if (!(await data.install({ ...copy, isAheadOfSource, chunks: this.#counted(copy) }, accepts))) {
       const message =
-        "the source's copy is older than this node's data, or newer than the wanted commit";
+        "the source's copy is older than this node's data, or newer than the requested commit";
       throw serverError("SERVER_DIFFERS", message, { retryable: true });
     }
     assert(
@@ -372,7 +372,8 @@ export class Puller {
 
   #log({ state, source, error }: Progress): void {
     const { environment, data } = this.#deps;
-    const message = error === undefined ? EVENTS[state] : "this node cannot follow its source";
+    const message =
+      error === undefined ? EVENTS[state] : "this node cannot replicate from its source";
     const fields = { source: source?.name ?? "", ...(error && { error: error.message }) };
     const line = JSON.stringify([message, fields]);
     if (message === undefined || line === this.#logged) return;
@@ -389,8 +390,8 @@ export class Puller {
 }
 
 const EVENTS: Partial<Record<StreamReaderState, string>> = {
-  copying: "this node takes a copy of its source",
-  following: "this node follows its source",
+  copying: "this node is copying the data of its source",
+  following: "this node is replicating from its source",
 };
 
 /** States that last until an administrator acts. */
@@ -435,7 +436,7 @@ function failureOf(source: CommitSource, error: KvsError): Progress {
 function diverged(position: Position, { history }: Pick<SourceHead, "history">): KvsError {
   const fork = forkOf(position.history, history);
   const forkVersion = fork === undefined || fork >= position.timestamp ? 0 : fork;
-  let cause = "the source's data are those of another cluster; check its address";
+  let cause = "the source's data belongs to another cluster; check the source's address";
   if (forkVersion > 0) {
     const seconds = (timestampToMs(position.timestamp) - timestampToMs(forkVersion)) / 1000;
     cause = `the source's history forks at version ${forkVersion}, and this node has ${seconds} s of later commits`;
@@ -443,6 +444,8 @@ function diverged(position: Position, { history }: Pick<SourceHead, "history">):
     cause =
       "the source lacks this node's newest commit; its files may have been replaced by older ones";
   }
-  const message = `${cause}. This node keeps its data; to follow that source, discard them or use an empty directory`;
+  const message =
+    `${cause}. This node has kept its data; ` +
+    "to replicate from that source, discard the data or use an empty directory";
   return serverError("SERVER_DIVERGED", message, { details: { forkVersion } });
 }

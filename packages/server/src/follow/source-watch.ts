@@ -92,8 +92,9 @@ export class SourceWatch {
   async #ask(): Promise<void> {
     const { environment, data, puller, untilApplied } = this.#deps;
     const { state, source, error } = puller.progress;
-    if (state !== "following") throw unconfirmed(error?.message ?? `its state is ${state}`);
-    if (source?.confirm === undefined) throw unconfirmed("it follows a backup target");
+    if (state !== "following")
+      throw unconfirmed(error?.message ?? `its replication state is "${state}"`);
+    if (source?.confirm === undefined) throw unconfirmed("it replicates from a backup target");
     const { clock } = environment;
     const asked = { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
     const isWatched = this.#isWatched;
@@ -104,12 +105,15 @@ export class SourceWatch {
       this.#failures = 0;
     } catch (cause) {
       this.#failures++;
-      throw isKvsError(cause) ? unconfirmed(`its source answers ${cause.message}`) : cause;
+      throw isKvsError(cause)
+        ? unconfirmed(`its source returned the error ${cause.message}`)
+        : cause;
     }
     const isOurs = (): boolean => head.history.at(-1)?.id === data.position.history.at(-1)?.id;
     if (isOurs()) puller.sourceTs = Math.max(puller.sourceTs, head.newestTs);
-    if (!(await untilApplied(head.newestTs, CATCH_UP_MS))) throw unconfirmed("it is behind");
-    if (!isOurs()) throw unconfirmed("its source has begun another timeline");
+    if (!(await untilApplied(head.newestTs, CATCH_UP_MS)))
+      throw unconfirmed("it is lagging behind its source");
+    if (!isOurs()) throw unconfirmed("its source has started a new timeline");
     this.confirmed = asked;
   }
 
@@ -168,6 +172,8 @@ export class SourceWatch {
 }
 
 function unconfirmed(cause: string): Error {
-  const message = `this follower cannot confirm that it has the newest writes, because ${cause}; ask another node, or allow older data`;
+  const message =
+    "this standby node or read replica cannot confirm that it has the newest writes, " +
+    `because ${cause}; use another node, or allow stale reads`;
   return protocolError("NOT_LEADER", message);
 }

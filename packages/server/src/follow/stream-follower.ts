@@ -448,10 +448,13 @@ export class StreamFollower {
 function pausedForPromotion(): KvsError {
   return serverError(
     "REPAIR_FAILED",
-    "this node is paused for a promotion; repair it when that is over",
+    "this node is paused for a promotion; repair it after the promotion ends",
   );
 }
 
 function closed(): Error {
-  return protocolError("SHUTTING_DOWN", "this follower is closing; ask another node");
+  return protocolError(
+    "SHUTTING_DOWN",
+    "this standby node or read replica is shutting down; use another node",
+  );
 }

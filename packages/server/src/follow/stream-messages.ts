@@ -155,10 +155,10 @@ export class PageReader {
 
   #join(timestamp: Timestamp, part: Uint8Array, missing: number): Uint8Array | undefined {
     const leftBytes = part.length + missing;
-    if (leftBytes > BATCH_BYTES_MAX) throw damaged("a batch is too long");
+    if (leftBytes > BATCH_BYTES_MAX) throw damaged("a batch is too large");
     const long = (this.#long ??= { timestamp, batch: new Uint8Array(leftBytes), filledBytes: 0 });
     if (long.timestamp !== timestamp || long.filledBytes + leftBytes !== long.batch.length) {
-      throw damaged("the parts of a batch do not fit together");
+      throw damaged("the parts of a batch are inconsistent");
     }
     long.batch.set(part, long.filledBytes);
     long.filledBytes += part.length;
@@ -170,7 +170,7 @@ export class PageReader {
 
 /** The error for a message that cannot be used. It is retryable, and the stream reader asks again. */
 export function damaged(what: string): KvsError {
-  const message = `the stream of commits is damaged: ${what}; check the network if this recurs`;
+  const message = `the commit stream is damaged: ${what}; check the network if this happens again`;
   return protocolError("PROTOCOL_MALFORMED", message, { retryable: true });
 }
 
@@ -195,9 +195,10 @@ function finish(writer: ByteWriter): Uint8Array {
 }
 
 function unseal(kind: number, message: Uint8Array): Uint8Array {
-  if (message[CHECKSUM_BYTES] !== kind) throw damaged("a message is of another kind");
+  if (message[CHECKSUM_BYTES] !== kind) throw damaged("a message has an unexpected type");
   const checksum = new DataView(message.buffer, message.byteOffset).getUint32(0, true);
-  if (checksum !== crc32(message.subarray(CHECKSUM_BYTES))) throw damaged("a checksum is wrong");
+  if (checksum !== crc32(message.subarray(CHECKSUM_BYTES)))
+    throw damaged("a checksum does not match");
   return message.subarray(CHECKSUM_BYTES + 1);
 }
 

@@ -202,7 +202,7 @@ export class StreamReaderReplica implements Replica, LocalReplica {
     const leader = this.#leader();
     if (leader !== undefined) return notLeader(leader);
     const message =
-      "this node follows a primary, and only serves reads; send writes to the primary";
+      "this node replicates from a primary and is read-only; send writes to the primary";
     return protocolError("NOT_LEADER", message);
   }
 

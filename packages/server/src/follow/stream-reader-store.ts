@@ -215,7 +215,8 @@ function commitsOf(
   version: Timestamp,
   untilTs: Timestamp,
 ): readonly StreamedCommit[] {
-  if (page.afterTs !== version) throw damaged("a page does not continue the one before it");
+  if (page.afterTs !== version)
+    throw damaged("a page of commits does not start where the previous page ended");
   let lastTs = version;
   for (const { timestamp } of page.commits) {
     if (timestamp <= lastTs) throw damaged("commits are out of order");

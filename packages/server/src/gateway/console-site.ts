@@ -50,13 +50,13 @@ export class ConsoleSite {
     if (files === undefined) {
       return respond(
         500,
-        encodeUtf8("the files of the console cannot be read; see the server's log\n"),
+        encodeUtf8("the web console's files cannot be read; see the server's log\n"),
       );
     }
     if (path === "/") return this.#page(files.get("index.html")!);
     const file = files.get(`${path.slice(FOLDER.length)}.gz`);
     if (file === undefined)
-      return respond(404, encodeUtf8("there is no such file; the console is at /\n"));
+      return respond(404, encodeUtf8("file not found; the web console is at /\n"));
     // Every browser accepts gzip, and only browsers have a use for these files.
     return respond(200, file, {
       "content-type":
@@ -69,7 +69,7 @@ export class ConsoleSite {
   /** After a failure, the next visit tries again. */
   #load(): Promise<ConsoleFiles | undefined> {
     return this.#read().catch((error: unknown) => {
-      const message = "the files of the console cannot be read";
+      const message = "the web console's files cannot be read";
       this.#environment.trace.event("error", "server.console", message, { error: String(error) });
       return (this.#files = undefined);
     });

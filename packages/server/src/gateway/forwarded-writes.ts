@@ -85,8 +85,8 @@ export async function forwardToLeader(
   if (leader === undefined) throw refusal;
   if (host.logins.isNeeded && host.tlsListener === undefined) {
     const message =
-      "this node does not lead, and without TLS it cannot pass a user's write to the leader; " +
-      "run $out and $merge with the read preference primary";
+      "this node is not the leader, and cannot forward a user's write to the leader without " +
+      'TLS; run $out and $merge with the read preference "primary"';
     throw new KvsError(refusal.code, message, refusal);
   }
   const { collection, into, reads, bypassValidation = false, pipeline } = request;
@@ -127,12 +127,12 @@ async function ask(
 
 function lostTrack(cause: unknown): KvsError {
   const message =
-    "the leader was lost while it ran the pipeline; look whether its results are there";
+    "the connection to the leader was lost while the pipeline was running; check whether its results were written";
   return protocolError("NOT_LEADER", message, { outcome: "unknown", retryable: false, cause });
 }
 
 function killed(): KvsError {
-  const message = "the operation was killed on the node that had forwarded it";
+  const message = "the operation was killed on the node that forwarded it";
   return protocolError("OPERATION_KILLED", message);
 }
 

@@ -93,7 +93,12 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     this.#connectedMs = environment.clock.monotonicMs();
     this.stream = new MeteredStream(environment, stream, (heldBytes) => {
       if (heldBytes <= STRANGER_BYTES_MAX || !this.isStranger) return;
-      this.cut(protocolError("PROTOCOL_HANDSHAKE", "too much was sent or asked before a login"));
+      this.cut(
+        protocolError(
+          "PROTOCOL_HANDSHAKE",
+          "the client sent or requested too much data before logging in",
+        ),
+      );
     });
   }
 
@@ -208,7 +213,8 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     const { throttle } = this.#login!;
     const bytes = this.stream.takenBytes;
     const deadlineMs = this.#beganMs + REQUEST_TIMEOUT_MS;
-    if (isLimited) await throttle?.wait({ bytes, deadlineMs }, "nothing happened, try again");
+    if (isLimited)
+      await throttle?.wait({ bytes, deadlineMs }, "the request had no effect, so try again");
     else throttle?.payBytes(Math.max(0, bytes - FREE_BYTES));
     if (isLimited) throttle?.meter?.countRequest(bytes);
     this.#isMetered = isLimited;
@@ -328,7 +334,12 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     // Strangers must not be able to fill the log.
     const level = this.isStranger ? "debug" : "info";
     const fields = { connection: this.id, gateway: this.#port.name, reason: error.message };
-    this.#host.environment.trace.event(level, "server.gateway", "a connection is ended", fields);
+    this.#host.environment.trace.event(
+      level,
+      "server.gateway",
+      "the server is closing a connection",
+      fields,
+    );
     this.stream.end();
   }
 
@@ -349,7 +360,7 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     const origin = this.#beginLogin();
     const principal = origin.identity && (await logins.withoutCredentials(origin));
     if (principal?.type === "user") return this.#enter(principal);
-    const message = "the client has shown no certificate whose common name is that of a user";
+    const message = "the client did not present a certificate whose common name matches a user";
     const claim = { ...NOBODY, method: "certificate" } as const;
     throw logins.log.refused(origin, claim, protocolError("UNAUTHENTICATED", message));
   }
@@ -367,9 +378,9 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     // The pools of drivers keep connections for hours without a word.
     const idleMs = this.isStranger ? limits.idleTimeoutMs : Infinity;
     const isMute = nowMs - (this.#connectedMs ?? nowMs) >= limits.handshakeTimeoutMs;
-    const problem = isMute ? "no greeting came" : this.stream.sweep(nowMs, limits, idleMs);
+    const problem = isMute ? "the client's handshake" : this.stream.sweep(nowMs, limits, idleMs);
     if (problem === undefined) return;
-    this.cut(protocolError("DEADLINE_EXCEEDED", `${problem} in time`));
+    this.cut(protocolError("DEADLINE_EXCEEDED", `timed out waiting for ${problem}`));
   }
 
   /** As `end`, without waiting for the client to read. */

@@ -15,11 +15,11 @@ export class GatewayMetrics {
     const prefix = `kvs_${name}`;
     this.#registry = registry;
     this.#prefix = prefix;
-    registry.gauge(`${prefix}_connections`, "Connections that are open.", () => this.openCount);
+    registry.gauge(`${prefix}_connections`, "Open connections.", () => this.openCount);
     this.connections = registry.counter(`${prefix}_connections_total`, "Connections accepted.");
     this.failedConnections = registry.counter(
       `${prefix}_connections_failed_total`,
-      "Connections that the server ended because of what they did, or did not do.",
+      "Connections that the server closed because of a client error or timeout.",
     );
   }
 
@@ -29,7 +29,7 @@ export class GatewayMetrics {
       const labels = { command };
       const seconds = this.#registry.histogram({
         name: `${this.#prefix}_command_duration_seconds`,
-        help: "From the arrival of a command to its answer.",
+        help: "Time from the arrival of a command to its response.",
         bounds: SECONDS_BOUNDS,
         labels,
       });

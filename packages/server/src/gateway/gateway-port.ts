@@ -58,7 +58,10 @@ export class OpenPort implements GatewayPort {
     const { environment, listensOn, limits, gate, tlsListener, cluster, accounts } = this.#host;
     const { network, trace } = environment;
     if (network.listenStreams === undefined) {
-      throw protocolError("BAD_OPTION", "a gateway needs a network that has listenStreams");
+      throw protocolError(
+        "BAD_OPTION",
+        "a gateway requires a network that implements listenStreams",
+      );
     }
     this.#listener = await network.listenStreams({
       host: listensOn,
@@ -77,7 +80,7 @@ export class OpenPort implements GatewayPort {
     this.#finder.sweep(cluster.status());
     if (cluster.type === "read-replica") cluster.gatewayListens(this.name, this.address!);
     const fields = { gateway: this.name, host: listensOn, port: this.port };
-    trace.event("info", "server.gateway", "a gateway listens", fields);
+    trace.event("info", "server.gateway", "a gateway is listening", fields);
   }
 
   get port(): number {
@@ -255,6 +258,6 @@ export class OpenPort implements GatewayPort {
       evicted = connection;
       break;
     }
-    evicted.cut(protocolError("OVERLOADED", "the port has all the connections that it may"));
+    evicted.cut(protocolError("OVERLOADED", "this port has reached its connection limit"));
   }
 }

@@ -197,7 +197,12 @@ export class HttpApi {
     const { name, stack = "" } = error instanceof Error ? error : new Error("no error");
     const at = stack.split("\n").find((line) => /^ +at /.test(line)) ?? "";
     const fields = { error: name, at: at.trim(), trace_id: span?.traceId };
-    this.#host.environment.trace.event("error", "server.http", "a request has failed", fields);
+    this.#host.environment.trace.event(
+      "error",
+      "server.http",
+      "an HTTP request failed unexpectedly",
+      fields,
+    );
     const message = "the server failed unexpectedly; see its log";
     return protocolError("INTERNAL", message, { outcome: "unknown" });
   }
@@ -284,7 +289,9 @@ class Exchange extends ManyFields implements HttpExchange {
     this.#hasPlace = this.#places.tryTake(1, owner);
     if (this.#hasPlace) return;
     if (owner === undefined) throw noPlace();
-    const message = `${owner} has its share of ${this.#places.shareOf(owner)} HTTP requests under way; try again`;
+    const message =
+      `${owner} has reached its share of ${this.#places.shareOf(owner)} concurrent HTTP requests; ` +
+      "try again";
     throw protocolError("OVERLOADED", message);
   }
 
@@ -302,7 +309,7 @@ class Exchange extends ManyFields implements HttpExchange {
     if (kind === "commit" || kind === "release")
       return throttle.payBytes(Math.max(0, bytes - FREE_BYTES));
     const deadlineMs = this.#beganMs + (kind === "step" ? REQUEST_TIMEOUT_MS : 0);
-    return throttle.wait({ bytes, deadlineMs }, "nothing happened, try again");
+    return throttle.wait({ bytes, deadlineMs }, "the request had no effect, so try again");
   }
 
   /** That of the caller's owner, if it has one. */
@@ -461,14 +468,17 @@ function requireRoom(memory: MemoryBudget, { throttle }: SharedCaller): void {
 }
 
 function noPlace(): KvsError {
-  const message = `this node serves ${EXCHANGES_MAX} HTTP requests at once; try again`;
+  const message = `this node has reached its limit of ${EXCHANGES_MAX} concurrent HTTP requests; try again`;
   return protocolError("OVERLOADED", message);
 }
 
 function noMemory(memory: MemoryBudget, owner: string | undefined): KvsError {
   if (owner !== undefined && memory.heldBy(owner) > memory.shareOf(owner)) {
-    const message = `the share of memory for ${owner}, ${memory.shareOf(owner)} bytes, is used up; try again`;
+    const message = `${owner} has used up its share of request memory (${memory.shareOf(owner)} bytes); try again`;
     return protocolError("OVERLOADED", message);
   }
-  return protocolError("OVERLOADED", "the server has no memory for this request now; try again");
+  return protocolError(
+    "OVERLOADED",
+    "the server does not have enough free memory for this request; try again",
+  );
 }

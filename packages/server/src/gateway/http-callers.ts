@@ -87,7 +87,7 @@ export class HttpCallers {
       if (this.#callers.size >= limits.connectionsMax) {
         throw protocolError(
           "OVERLOADED",
-          "the HTTP API has all the callers that it may; try again",
+          "the HTTP API has reached its limit of concurrent callers; try again",
         );
       }
       const caller = new SharedCaller(this.#host, origin, principal);
@@ -175,14 +175,15 @@ export class SharedCaller implements HttpCaller {
     const basic = basicOf(headers.get("authorization"));
     if (basic !== undefined) return this.#host.logins.newHttpToken(this.principal, basic.password);
     const message =
-      "only a password earns a token; send it as Authorization: Basic, and a key or a JWT as it is";
+      "a token is issued only for a password, sent as Authorization: " +
+      "Basic; use an API key or JWT directly, without a token";
     throw protocolError("FORBIDDEN", message);
   }
 
   logOut(): string[] {
     const { logins, cluster } = this.#host;
     if (this.principal.method !== "token") {
-      throw protocolError("FORBIDDEN", "only a token from /v1/login can be logged out");
+      throw protocolError("FORBIDDEN", "logout requires a token from /v1/login");
     }
     logins.httpTokens.logOut(this.principal);
     logins.log.loggedOut(this.principal);

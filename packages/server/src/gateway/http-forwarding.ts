@@ -40,7 +40,10 @@ export function forwardedPrincipal(
   if (admitted.type === "admitted") return admitted.message;
   if (admitted.status === 403) return undefined;
   // The request would otherwise run with the rights of the node that has sent it.
-  throw protocolError("UNAUTHENTICATED", `the header ${FORWARDED_HEADER} names no caller`);
+  throw protocolError(
+    "UNAUTHENTICATED",
+    `the header ${FORWARDED_HEADER} does not identify a caller`,
+  );
 }
 
 interface Forwarding {
@@ -74,7 +77,9 @@ export async function forwardRequest(
   } catch (error) {
     if (!isKvsError(error)) throw error;
     if (error.outcome === "none" || NOT_SENT.includes(error.code)) return undefined;
-    const message = `${member} was lost before it answered; repeat the request if it reads or has an Idempotency-Key`;
+    const message =
+      `the connection to ${member} was lost before it responded; ` +
+      "retry the request if it is read-only or has an Idempotency-Key";
     const retryable = method === "GET" || headers.has("idempotency-key");
     throw protocolError("NOT_LEADER", message, { outcome: "unknown", retryable, cause: error });
   }

@@ -189,11 +189,11 @@ export class MeteredStream extends ManyFields {
     const waitedMs = nowMs - this.#progressMs;
     if (this.#awaited === undefined) return undefined;
     if (this.#awaited === "room") {
-      return waitedMs >= limits.slowReaderMs ? "its answer was not read" : undefined;
+      return waitedMs >= limits.slowReaderMs ? "the client to read its response" : undefined;
     }
-    if (!this.#isInMessage()) return waitedMs >= idleMs ? "no message came" : undefined;
+    if (!this.#isInMessage()) return waitedMs >= idleMs ? "a message from the client" : undefined;
     this.#reservation?.yieldIfSlow(nowMs);
-    return waitedMs >= limits.frameTimeoutMs ? "next to nothing came of a message" : undefined;
+    return waitedMs >= limits.frameTimeoutMs ? "the rest of a message from the client" : undefined;
   }
 
   #isInMessage(): boolean {

@@ -43,10 +43,10 @@ const PERIOD_MS = 60_000;
 const TOLD_MAX = 100;
 
 const REASONS = {
-  denied: "the list network.deny has its address",
-  unlisted: "the list network.allow does not have its address",
-  connections: "its address has all the connections that it may",
-  logins: "its address goes on with failed logins although it is told to wait",
+  denied: "its address is listed in network.deny",
+  unlisted: "its address is not listed in network.allow",
+  connections: "its address has reached the connection limit",
+  logins: "its address keeps sending failed logins despite being rate limited",
 } as const;
 
 type Reason = keyof typeof REASONS;
@@ -89,7 +89,11 @@ export class AddressGate {
     this.#proxies = new TrustedProxies(rules.proxies ?? []);
     this.#socketsMax = connections === 0 ? Infinity : connections + SPARE_SOCKETS;
     const counter = (reason: Reason): Counter =>
-      metrics.counter("kvs_sockets_refused_total", "Sockets that were closed unread.", { reason });
+      metrics.counter(
+        "kvs_sockets_refused_total",
+        "Connections that were refused before any data was read.",
+        { reason },
+      );
     this.#refused = {
       denied: counter("denied"),
       unlisted: counter("unlisted"),
@@ -98,7 +102,7 @@ export class AddressGate {
     };
     metrics.gauge(
       "kvs_nodes_refused",
-      "Other nodes of the cluster with an address that the lists of networks refuse.",
+      "Other cluster nodes whose address is blocked by network.allow or network.deny.",
       () => new Set(this.#cutOff().map(({ name }) => name)).size,
     );
     this.#requireNodes();
@@ -196,7 +200,7 @@ export class AddressGate {
     if (this.#told.has(name) || this.#told.size >= TOLD_MAX) return;
     this.#told.add(name);
     const address = plainAddress(host);
-    const message = `a socket was refused: ${REASONS[reason]}`;
+    const message = `a connection was refused: ${REASONS[reason]}`;
     environment.trace.event("warn", "server.limits", message, { address });
     audit?.note({
       category: "login",
@@ -228,7 +232,7 @@ export class AddressGate {
     const [node] = this.#cutOff();
     if (node === undefined) return;
     const message =
-      `node ${JSON.stringify(node.name)} of this cluster, at ${node.address}, could not connect: ` +
+      `node ${JSON.stringify(node.name)} of this cluster, at ${node.address}, would be unable to connect: ` +
       `${REASONS[this.#listedAs(node.address)!]}; correct the list, or remove the node from the cluster first`;
     throw protocolError("BAD_OPTION", message, { details: { ...node } });
   }

@@ -61,12 +61,12 @@ export class Eviction {
     this.#deps = deps;
     this.#count = deps.metrics.counter(
       "kvs_memory_evictions_total",
-      "Times that a tenant or account lost its connections, because the process was about to run out of memory.",
+      "Times that a tenant or account was disconnected because the process was about to run out of memory.",
     );
     const { memory, clock } = deps.environment;
     deps.metrics.gauge(
       "kvs_memory_lockouts",
-      "Tenants and accounts that cannot connect at present, because they were evicted.",
+      "Tenants and accounts that currently cannot connect because they were evicted.",
       () =>
         [...this.#lockouts.values()].filter(({ untilMs }) => untilMs > clock.monotonicMs()).length,
     );
@@ -147,7 +147,7 @@ export class Eviction {
     const { environment, owners, operations } = this.#deps;
     const { count, lockoutMs } = this.#lockOut(owner, nowMs);
     const message =
-      "the process is about to run out of memory, so the owner that holds most is disconnected";
+      "the process is about to run out of memory; disconnecting the tenant or account that uses the most";
     environment.trace.event("warn", "server.memory", message, {
       owner,
       held_bytes: bytes,
@@ -180,7 +180,8 @@ export class Eviction {
 function describeEviction(owner: string, count: number, remainingMs: number): string {
   const reason = count > 1 ? `this has happened ${count} times in a row, so ` : "";
   return (
-    `the server was about to run out of memory, and ${owner} held most of it, so its connections, cursors and transactions ` +
-    `were ended; ${reason}it may connect again in ${remainingMs} ms; keep less open at once, or give the server more memory`
+    `the server was about to run out of memory, and ${owner} was using the most, so its connections, ` +
+    `cursors and transactions were closed; ${reason}it can reconnect in ${remainingMs} ms; ` +
+    "keep fewer of them open at once, or give the server more memory"
   );
 }

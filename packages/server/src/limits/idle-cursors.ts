@@ -82,7 +82,7 @@ export class IdleCursors {
     }
     const message =
       `the open cursors of ${owner} need more than its share of ${limitBytes} bytes of memory; ` +
-      "read some to their end, close them, or give the server more memory";
+      "close some or read them to the end, or give the server more memory";
     const details = { limitBytes, mongoCode: 146 };
     return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details });
   }

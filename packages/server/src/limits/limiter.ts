@@ -151,7 +151,8 @@ export class Limiter extends ManyFields {
       const scope = shares.some((share) => share.scope === "tenant") ? "tenant" : "caller";
       const max = places.shareOf(owner);
       const excess = { scope, limit: "connections", max, waitMs: CONNECTION_RETRY_MS } as const;
-      const advice = "that is its share of limits.connections, so close some, or try again";
+      const advice =
+        "that is its share of limits.connections, so close some connections, or try again";
       throw this.#refusals.refuse(excess, advice);
     }
     places.charge(1, owner);

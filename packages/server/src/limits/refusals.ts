@@ -36,7 +36,7 @@ export class Refusals {
     }
     this.delayed = metrics.counter(
       "kvs_rate_delayed_total",
-      "Requests of transactions and cursors that waited for a limit.",
+      "Requests in transactions and cursors that were delayed by a rate limit.",
     );
   }
 
@@ -49,7 +49,10 @@ export class Refusals {
     this.count(excess);
     if (advice !== undefined) return rateLimited(excess, advice);
     if (this.#last === undefined || !isSame(this.#last.excess, excess)) {
-      this.#last = { excess, error: rateLimited(excess, "nothing happened, try again") };
+      this.#last = {
+        excess,
+        error: rateLimited(excess, "the request had no effect, so try again"),
+      };
     }
     return this.#last.error;
   }
@@ -63,7 +66,7 @@ function isSame(left: Excess, right: Excess): boolean {
 function rateLimited({ scope, limit, max, waitMs }: Excess, advice: string): KvsError {
   const retryAfterMs = Math.max(1, Math.ceil(waitMs));
   const who = scope === "caller" ? "this account" : `this ${scope}`;
-  const what = limit === "connections" ? `${max} connections` : `${max} ${limit} a second`;
+  const what = limit === "connections" ? `${max} connections` : `${max} ${limit} per second`;
   const message = `${who} has reached its limit of ${what} on this node; ${advice} in ${retryAfterMs} ms`;
   return protocolError("RATE_LIMITED", message, { details: { retryAfterMs, scope, limit, max } });
 }

@@ -352,14 +352,19 @@ function countPoll(held: Held, keys: readonly unknown[], change: 1 | -1): void {
 }
 
 function tooSlow(limitMs: number): KvsError {
-  const message = `the request of a ruled caller may take ${limitMs} ms; add an index, ask for less, or raise limits.ruled.query_time`;
+  const message =
+    `the request exceeded the time limit of ${limitMs} ms for ruled callers; ` +
+    "add an index, request less data, or raise limits.ruled.query_time";
   return protocolError("OPERATION_KILLED", message);
 }
 
 function tooOld(what: string, limitMs: number): string {
-  return `the ${what} of a ruled caller ends after ${limitMs} ms; begin again, or raise limits.ruled.lifetime`;
+  return (
+    `the ${what} exceeded the maximum lifetime of ${limitMs} ms for ruled callers; ` +
+    "start a new one, or raise limits.ruled.lifetime"
+  );
 }
 
 function tooMany(max: number, what: string, setting: string): string {
-  return `a ruled caller may have ${max} ${what}; end some, or raise limits.ruled.${setting}`;
+  return `a ruled caller can have at most ${max} ${what}; close some, or raise limits.ruled.${setting}`;
 }

@@ -104,8 +104,8 @@ function dailyLimitError(
   day: number,
 ): KvsError {
   const message =
-    `a ruled caller may store ${max} bytes a day, but this one has stored ${storedBytes}, and the write has ${bytes}; ` +
-    "try again after midnight UTC, or raise limits.ruled.write_per_day";
+    `a ruled caller can write at most ${max} bytes per day, but this caller has written ${storedBytes} and this ` +
+    `write adds ${bytes}; try again after midnight UTC, or raise limits.ruled.write_per_day`;
   const details = { storedBytes, max, resetAtMs: (day + 1) * DAY_MS };
   return protocolError("QUOTA_EXCEEDED", message, { outcome: "none", details });
 }

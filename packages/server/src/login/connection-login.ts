@@ -115,7 +115,8 @@ export class ConnectionLogin {
 
   #finish(scram: ScramLogin, credentials: Credentials | undefined): Proven {
     this.#scram = undefined;
-    if (credentials?.method !== "proof") throw outOfOrder("a challenge is answered by a proof");
+    if (credentials?.method !== "proof")
+      throw outOfOrder("the response to a challenge must be a proof");
     const { principal, signature, newToken } = scram.finish(credentials.text);
     this.#newToken = newToken;
     const token = credentials.takesToken === true ? this.#token() : {};
@@ -127,7 +128,8 @@ export class ConnectionLogin {
     const origin = this.#origin;
     if (method === "key") return this.#proven(await logins.withKey(origin, text));
     if (method === "jwt") return this.#proven(await logins.withJwt(origin, text));
-    if (method !== "password") throw outOfOrder("a login begins with a password, a key or a JWT");
+    if (method !== "password")
+      throw outOfOrder("a login must start with a password, an API key or a JWT");
     const principal = token === undefined ? undefined : logins.withToken(origin, token);
     if (principal !== undefined) return this.#proven(principal);
     this.#scram = await logins.withScram(origin, text, setup);
@@ -153,7 +155,7 @@ export class ConnectionLogin {
       return this.#describe(principal, this.#token());
     }
     if (method !== "jwt" || principal.type !== "jwt") {
-      throw outOfOrder("an open connection renews only its JWT or its token");
+      throw outOfOrder("an open connection can renew only its JWT or its token");
     }
     const renewed = await this.#logins.withJwt(this.#origin, text);
     const [before, after] = [principal, renewed].map(({ name, roles, claims }) =>

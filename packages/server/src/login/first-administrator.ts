@@ -49,7 +49,7 @@ export class FirstAdministrator {
         if (error.retryable || error.code === "ACCOUNT_EXISTS") return;
         this.#notBeforeMs = clock.monotonicMs() + RETRY_MS;
         const fields = { error: error.message };
-        trace.event("warn", "server.login", "the first administrator cannot be created", fields);
+        trace.event("warn", "server.login", "could not create the first administrator", fields);
       })
       .finally(() => (this.#preparing = undefined));
     return this.#preparing;
@@ -69,7 +69,7 @@ export class FirstAdministrator {
     if (this.#configured === undefined) {
       this.#code = toHex(random.fill(new Uint8Array(CODE_BYTES)));
       const command = `kvsctl setup --code ${this.#code.replace(/(.{4})(?=.)/g, "$1-")}`;
-      const message = "there is no account yet; this command creates the first administrator";
+      const message = "no accounts exist yet; run this command to create the first administrator";
       trace.event("warn", "server.login", message, { command });
       return;
     }
@@ -86,7 +86,10 @@ export function verifierOf(setup: Setup): ScramVerifier {
     decodeBase64(text),
   );
   if (salt === undefined || storedKey === undefined || serverKey === undefined) {
-    throw protocolError("PROTOCOL_HANDSHAKE", "the verifier of a setup is not in base64");
+    throw protocolError(
+      "PROTOCOL_HANDSHAKE",
+      "the password verifier in the setup request must be base64",
+    );
   }
   return { salt, iterations: setup.iterations, storedKey, serverKey };
 }

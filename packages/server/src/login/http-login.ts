@@ -66,7 +66,7 @@ export class HttpLogin {
       const isAllowed = isAtWitness || this.#authorise(principal, operation);
       logins.log.accepted(origin, principal, isAllowed ? "ok" : "FORBIDDEN");
       if (isAllowed) return undefined;
-      return protocolError("FORBIDDEN", `/${operation} needs a role such as monitor`);
+      return protocolError("FORBIDDEN", `/${operation} requires a role such as "monitor"`);
     } catch (error) {
       if (isKvsError(error)) return error;
       throw error;
@@ -88,13 +88,15 @@ export async function principalOfHeader(
   const refuse = (message: string): KvsError =>
     logins.log.refused(origin, NOBODY, protocolError("UNAUTHENTICATED", message));
   if (logins.isWitness) {
-    throw refuse("a witness has no accounts; ask it with a JWT or the certificate of a node");
+    throw refuse("a witness stores no accounts; authenticate with a JWT or a node certificate");
   }
   if (isToken) return logins.withHttpToken(origin, bearer);
   if (bearer !== undefined) return logins.withKey(origin, bearer);
   const basic = basicOf(header);
   if (basic === undefined)
-    throw refuse("the header Authorization is neither Bearer nor Basic in UTF-8");
+    throw refuse(
+      "the Authorization header must use the Bearer scheme, or the Basic scheme with UTF-8 credentials",
+    );
   return logins.withPassword(origin, basic.user, basic.password);
 }
 
@@ -129,8 +131,8 @@ function textOf(base64: string): string {
   return bytes !== undefined && isUtf8(bytes) ? decodeUtf8(bytes) : "";
 }
 
-const PROBE: KvsError = protocolError("FORBIDDEN", "the details of health need a login");
+const PROBE: KvsError = protocolError("FORBIDDEN", "health details require a login");
 const BEHIND: KvsError = protocolError(
   "OVERLOADED",
-  "this node is still catching up with the accounts of its cluster; try again later",
+  "this node is still loading the cluster's accounts; try again later",
 );

@@ -35,27 +35,31 @@ export async function parseJwtKeys(text: string, isPublished: boolean): Promise<
   if (!trimmed.startsWith("{") && trimmed.includes(PEM_BEGIN)) return pemKeys(trimmed);
   const parsed = KEYS.safeParse(parseJson(trimmed));
   if (!parsed.success)
-    throw badKeys(`are no JWK, public key in PEM or set of up to ${KEYS_MAX} JWKs`);
+    throw badKeys(
+      `must be a JWK, a public key in PEM format, or a set of at most ${KEYS_MAX} JWKs`,
+    );
   const keys = ("kty" in parsed.data ? [parsed.data] : parsed.data.keys) as JWK[];
   if (keys.length === 0) return NO_KEYS;
   const secrets = keys.filter(({ kty }) => kty === "oct");
   if (secrets.length === 0) return publicKeys(keys.filter((key) => !isWeak(key)));
   if (isPublished || secrets.length < keys.length) {
-    throw badKeys("hold a shared secret, which belongs into a file without public keys");
+    throw badKeys("contain a shared secret, which must be in a local file that has no public keys");
   }
   return (header) => Promise.resolve(secretsFor(secrets, header));
 }
 
 async function pemKeys(text: string): Promise<JwtKeys> {
   const blocks = text.match(PEM_KEY) ?? [];
-  if (blocks.length > KEYS_MAX) throw badKeys(`are more than ${KEYS_MAX}`);
+  if (blocks.length > KEYS_MAX) throw badKeys(`exceed the limit of ${KEYS_MAX} keys`);
   if (blocks.length !== text.split(PEM_BEGIN).length - 1) {
-    throw badKeys("hold a block of PEM that is cut short, or is no PUBLIC KEY");
+    throw badKeys("contain a PEM block that is truncated or is not a PUBLIC KEY");
   }
   for (const [at, block] of blocks.entries()) {
     const readings = await fulfilled(ALGORITHM_OF_EACH_TYPE.map((alg) => importSPKI(block, alg)));
     if (readings.length === 0) {
-      throw badKeys(`cannot be read: key ${at + 1} is damaged, or is no RSA, EC or Ed25519 key`);
+      throw badKeys(
+        `cannot be read: key ${at + 1} is damaged, or is not an RSA, EC or Ed25519 key`,
+      );
     }
   }
   return ({ alg }) => fulfilled(blocks.map((block) => importSPKI(block, alg!)));
@@ -136,5 +140,5 @@ function bytesOf(text: unknown): Uint8Array {
 }
 
 function badKeys(what: string): KvsError {
-  return badArgument("keys", `the keys of JWTs ${what}`);
+  return badArgument("keys", `the JWT keys ${what}`);
 }

@@ -80,7 +80,10 @@ export class JwtVerifier {
     const { issuer, audience, algorithms = ["RS256", "ES256", "EdDSA"] } = this.#options;
     const { clockToleranceMs = 30_000 } = this.#options;
     if (this.#checkCount >= CHECKS_MAX) {
-      throw protocolError("OVERLOADED", `${CHECKS_MAX} JWTs are being checked; try again later`);
+      throw protocolError(
+        "OVERLOADED",
+        `the server is already verifying ${CHECKS_MAX} JWTs; try again later`,
+      );
     }
     this.#checkCount++;
     try {
@@ -106,7 +109,10 @@ export class JwtVerifier {
     const { audience, rolesClaim = "roles", ruledDatabase } = this.#options;
     // RFC 7519, 4.1.3. An issuer may sign for many applications, and the users of the others must not get in.
     if (!audience && payload.aud !== undefined)
-      throw refusal("claims", 'has the claim "aud"; name that audience in security.jwt.audience');
+      throw refusal(
+        "claims",
+        'has an "aud" claim, but the server has no audience configured; set security.jwt.audience to that audience',
+      );
     requireClaimValues(payload, this.#options);
     const roles = ruledDatabase === undefined ? rolesOf(payload, rolesClaim) : [];
     return { subject: subjectOf(payload), roles, payload: payload as Claims };
@@ -131,7 +137,8 @@ export class JwtVerifier {
     if (known === undefined || known === NO_KEYS) await (this.#reading ?? this.#readSoon());
     else await this.#readAfter(READ_PAUSE_MS); // the issuer may have begun to use a new key
     if (this.#keys === undefined) {
-      const message = "the server has no keys of the issuer of JWTs yet; its log says why";
+      const message =
+        "the server has not loaded the JWT issuer's keys yet; see the server's log for the cause";
       throw protocolError("OVERLOADED", message);
     }
     const keys = await this.#keys(header);
@@ -156,7 +163,7 @@ export class JwtVerifier {
       .catch((error: unknown) => {
         if (error instanceof AssertionFailure) throw error;
         const fields = { error: String(error) };
-        trace.event("warn", "server.login", "the keys of JWTs cannot be read", fields);
+        trace.event("warn", "server.login", "could not load the JWT keys", fields);
       })
       .finally(() => (this.#reading = undefined));
     return this.#reading;
@@ -172,7 +179,8 @@ export class JwtVerifier {
       return;
     }
     const { status, body = new Uint8Array() } = await network.request(keys, FETCH);
-    if (status !== 200) throw badArgument("keys", `their URL answers with status ${status}`);
+    if (status !== 200)
+      throw badArgument("keys", `the URL of the JWT keys returned status ${status}`);
     this.#keys = await parseJwtKeys(decodeUtf8(body), true);
   }
 }
@@ -203,7 +211,7 @@ function isCanonical(jwt: string): boolean {
 function subjectOf({ sub }: JWTPayload): string {
   const isName = typeof sub === "string" && sub !== "" && sub.length <= SUBJECT_MAX;
   if (isName && sub.isWellFormed()) return sub;
-  throw refusal("claims", `has no subject of 1 to ${SUBJECT_MAX} characters`);
+  throw refusal("claims", `must have a subject ("sub") of 1 to ${SUBJECT_MAX} characters`);
 }
 
 /** @throws {KvsError} `UNAUTHENTICATED` unless the JWT has all required claims, and no refused one. */
@@ -211,12 +219,12 @@ function requireClaimValues(payload: JWTPayload, options: JwtOptions): void {
   const { requiredClaims = {}, refusedClaims = {} } = options;
   for (const [claim, values] of Object.entries(requiredClaims)) {
     if (hasClaimValue(payload, claim, values)) continue;
-    const what = `must have the claim "${claim}" with a value that security.jwt.required_claims lists`;
+    const what = `must have the claim "${claim}" with a value listed in security.jwt.required_claims`;
     throw refusal("claims", what);
   }
   for (const [claim, values] of Object.entries(refusedClaims)) {
     if (!hasClaimValue(payload, claim, values)) continue;
-    const what = `must not have the claim "${claim}" with a value that security.jwt.refused_claims lists`;
+    const what = `must not have the claim "${claim}" with a value listed in security.jwt.refused_claims`;
     throw refusal("claims", what);
   }
 }
@@ -256,7 +264,7 @@ function rolesOf(payload: JWTPayload, claim: string): string[] {
   const roles = (Array.isArray(all) ? all : []).filter(
     (role): role is string => typeof role === "string" && role !== "" && role.isWellFormed(),
   );
-  if (roles.length > ROLES_MAX) throw refusal("claims", `names more than ${ROLES_MAX} roles`);
+  if (roles.length > ROLES_MAX) throw refusal("claims", `lists more than ${ROLES_MAX} roles`);
   return [...new Set(roles)].toSorted();
 }
 
@@ -266,10 +274,11 @@ function refusalFor(error: unknown): KvsError {
   if (error instanceof errors.JWTClaimValidationFailed) {
     return refusal(
       "claims",
-      `lacks the claim "${error.claim}", or has another than the server needs`,
+      `lacks the claim "${error.claim}", or the server does not accept its value`,
     );
   }
-  if (error instanceof errors.JWTInvalid) return refusal("claims", "holds no claims");
+  if (error instanceof errors.JWTInvalid)
+    return refusal("claims", "does not contain a valid set of claims");
   return unsigned(false);
 }
 

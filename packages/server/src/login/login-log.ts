@@ -47,7 +47,8 @@ export class LoginLog {
   addMetrics(registry: Metrics): void {
     registry.total("kvs_logins_total", "Logins that succeeded.", () => this.#acceptedCount);
     registry.total("kvs_logins_refused_total", "Logins that failed.", () => this.#refusedCount);
-    const help = "Logins that had to wait, because others from their address had failed.";
+    const help =
+      "Logins that were rate limited because earlier logins from the same address had failed.";
     registry.total("kvs_logins_throttled_total", help, () => this.#throttledCount);
   }
 
@@ -95,7 +96,7 @@ export class LoginLog {
     const name = claim.name.slice(0, NAME_SHOWN_MAX).toWellFormed();
     const { action, address } = origin;
     const fields = { address, user: name, method: claim.method, code: error.code, ...omitted };
-    trace.event("info", "server.login", "a login is refused", fields);
+    trace.event("info", "server.login", "a login was refused", fields);
     const principal = principalOf(origin, { ...claim, name });
     const details = { ...origin.details, ...omitted };
     this.#audit?.note({ category: "login", action, principal, outcome: error.code, details });

@@ -91,14 +91,17 @@ const JWT_OPTIONS: KnownOptions<JwtOptions> = new KnownOptions("jwt", {
 export function checkLoginOptions(given: LoginOptions | undefined): LoginOptions {
   const options = LOGIN_OPTIONS.read(given);
   if (!MODES.includes(options.mode ?? "auto")) {
-    throw badArgument("mode", `the mode of login is one of ${MODES.join(", ")}`);
+    throw badArgument("mode", `the login option "mode" must be one of ${MODES.join(", ")}`);
   }
   const { firstAdministrator: first } = options;
   if (first !== undefined && !(isText(first.name) && isText(first.password))) {
-    throw badArgument("firstAdministrator", "the first administrator needs a name and a password");
+    throw badArgument("firstAdministrator", '"firstAdministrator" must have a name and a password');
   }
   if (options.adminCertificate !== undefined && !isText(options.adminCertificate)) {
-    throw badArgument("adminCertificate", "adminCertificate is the common name of a certificate");
+    throw badArgument(
+      "adminCertificate",
+      '"adminCertificate" must be a non-empty string, the common name of a certificate',
+    );
   }
   if (options.jwt !== undefined) checkJwtOptions(options.jwt);
   if (options.visitorDatabase !== undefined) checkDatabaseName(options.visitorDatabase);
@@ -117,14 +120,18 @@ function checkJwtOptions(given: JwtOptions): void {
   if (!isText(issuer) || ![audience, ruledDatabase].some(isText)) {
     throw badArgument(
       "jwt",
-      "JWTs need an issuer and an audience, or one for any service would do",
+      '"jwt" must have an issuer and an audience; otherwise a JWT issued for any other service would be accepted',
     );
   }
   if (algorithms?.length === 0 || algorithms?.some((name) => !JWT_ALGORITHMS.includes(name))) {
-    throw badArgument("algorithms", `the algorithms of JWTs are some of ${JWT_ALGORITHMS.join()}`);
+    throw badArgument(
+      "algorithms",
+      `the JWT option "algorithms" must list one or more of ${JWT_ALGORITHMS.join(", ")}`,
+    );
   }
   if (typeof keys !== "function" && !KEYS_URL.test(keys ?? "")) {
-    const message = "the keys of JWTs come from a file, or from an https:// URL without a password";
+    const message =
+      "the JWT keys must come from a file, or from an https:// URL without a password";
     throw badArgument("keys", message);
   }
   checkInteger("clockToleranceMs", clockToleranceMs, 0);

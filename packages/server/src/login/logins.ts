@@ -57,14 +57,14 @@ const CATCH_UP_PAUSE_MS = 100;
  */
 const CHARACTERS_MAX = { name: 512, password: 1024 } as const;
 
-const WRONG_PASSWORD = "the name or the password is wrong";
+const WRONG_PASSWORD = "the user name or password is wrong";
 const WRONG_KEY = "the API key is wrong, or was revoked";
 const ENDED_TOKEN = "the login has expired or was ended, or its account has changed; log in again";
 const NO_CREDENTIALS =
-  "the server needs a login: give a user and a password, an API key, a JWT or a certificate; " +
-  "a client that has no such options must be upgraded";
+  "the server requires a login: provide a user name and password, an API key, a JWT or " +
+  "a certificate; upgrade the client if it does not have these options";
 const NO_ACCOUNTS = "the server has no accounts";
-const SETUP_ADVICE = "run `kvsctl setup` with the code in the log of the server that leads";
+const SETUP_ADVICE = "run `kvsctl setup` with the setup code from the leader's log";
 
 export interface LoginDependencies {
   readonly options: LoginOptions;
@@ -224,7 +224,8 @@ export class Logins {
     const user = find();
     if (user !== undefined) return userAs(origin, user, "certificate");
     if (!this.isNeeded) return principalOf(origin, NOBODY);
-    const message = "the common name of the client's certificate is that of no user who may log in";
+    const message =
+      "the common name of the client's certificate does not match a user who is allowed to log in";
     throw this.#refuse({ origin, claim, isCurrent }, message);
   }
 
@@ -287,7 +288,7 @@ export class Logins {
     try {
       if (this.#jwts === undefined) {
         throw unauthenticated(
-          "the server accepts no JWTs; security.jwt.issuer names an issuer",
+          "the server does not accept JWTs; set security.jwt.issuer to enable them",
           "signature",
         );
       }
@@ -441,7 +442,8 @@ export class Logins {
     const attempt = { origin, claim, isCurrent };
     const key = this.#deps.accounts?.tokenKey;
     if (key === undefined && this.#deps.options.firstAdministrator !== undefined) {
-      const message = "the first administrator is not created yet; the leader's log says why";
+      const message =
+        "the first administrator has not been created yet; see the leader's log for the cause";
       throw protocolError("UNAUTHENTICATED", message, { retryable: true });
     }
     if (key === undefined) throw this.#refuse(attempt, NO_ACCOUNTS);
@@ -476,13 +478,14 @@ export class Logins {
       isCurrent: true,
     };
     this.#checkThrottle(origin, attempt.claim);
-    if (accounts === undefined) throw this.#refuse(attempt, "this server cannot hold accounts");
+    if (accounts === undefined)
+      throw this.#refuse(attempt, "this server does not support accounts");
     if (accounts.hasAccounts) {
-      throw this.#refuse(attempt, "the cluster has an administrator already; log in as that user");
+      throw this.#refuse(attempt, "the cluster already has an administrator; log in as that user");
     }
     if (!accounts.isLeading) throw this.redirect();
     if (this.isNeeded && !this.#first!.isCode(setup.code)) {
-      throw this.#refuse(attempt, `the code is missing or wrong; ${SETUP_ADVICE}`);
+      throw this.#refuse(attempt, `the setup code is missing or wrong; ${SETUP_ADVICE}`);
     }
     await accounts.createFirstAdministrator(name, verifierOf(setup));
     this.#created(origin, name);
@@ -495,7 +498,7 @@ export class Logins {
 
   #created({ connection, address }: Pick<Origin, "connection" | "address">, name: string): void {
     const principal: Principal = { type: "user", name, method: "setup", connection, address };
-    const message = "the first administrator is created";
+    const message = "the first administrator was created";
     this.#environment.trace.event("info", "server.login", message, { user: name });
     this.#deps.audit?.note({ category: "admin", action: "setup", principal, outcome: "ok" });
   }
@@ -562,11 +565,11 @@ export class Logins {
     let message = why;
     if (!isCurrent) {
       message +=
-        ", as far as this node knows; it cannot reach a leader, so try again or at another";
+        ", as far as this node knows; it cannot reach a leader, so try again or use another node";
     } else if (!this.hasAccounts && claim.method !== "setup") {
       message = this.isNeeded
         ? `${NO_ACCOUNTS} yet; ${SETUP_ADVICE}`
-        : `${NO_ACCOUNTS} and checks no credentials; connect without them, or run \`kvsctl setup\``;
+        : `${NO_ACCOUNTS} and does not check credentials; connect without them, or run \`kvsctl setup\``;
     }
     const error = protocolError("UNAUTHENTICATED", message, { retryable: !isCurrent });
     return this.log.refused(origin, claim, error);

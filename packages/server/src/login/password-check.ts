@@ -30,7 +30,7 @@ export class PasswordCheck {
     const known = this.#checks.get(id);
     if (known !== undefined) return known;
     if (this.#waitingCount >= WAITING_MAX) {
-      const message = `${WAITING_MAX} passwords are being checked; try again later, or use an API key`;
+      const message = `${WAITING_MAX} password checks are already pending; try again later, or use an API key`;
       throw protocolError("OVERLOADED", message);
     }
     const check = this.#derive(password, verifier);

@@ -169,6 +169,6 @@ export class SoleNode implements ClusterControl {
 
 /** The refusal of a request that needs a cluster. */
 export function noCluster(): Error {
-  const message = "the server has no cluster: its databases are its own";
+  const message = "this request requires a cluster, but this server is not a cluster node";
   return protocolError("BAD_OPTION", message);
 }

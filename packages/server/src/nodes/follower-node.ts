@@ -140,7 +140,10 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
   async open(name: string): Promise<HostedDatabase> {
     checkDatabaseName(name);
     if (name === CLUSTER_DATABASE)
-      throw protocolError("BAD_DATABASE_NAME", `${name} is the cluster's own; choose another name`);
+      throw protocolError(
+        "BAD_DATABASE_NAME",
+        `the database name ${name} is reserved for the cluster; choose another name`,
+      );
     const { clock, random } = this.#environment;
     const replica = this.#replica;
     return new ReplicatedDatabase(name, {

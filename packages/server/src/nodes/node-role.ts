@@ -148,7 +148,7 @@ class AnyRole {
     const follower = control.followerStatus?.();
     if (follower !== undefined)
       return follower.version > 0 ? undefined : "the node has no data yet";
-    if (control.status().leaderName === undefined) return "no node leads the cluster";
+    if (control.status().leaderName === undefined) return "the cluster has no leader";
     return (await control.isCaughtUp?.()) === false ? "the node has not caught up" : undefined;
   }
 
@@ -194,6 +194,6 @@ function feedOf({ feed }: ClusterControl): NonNullable<ClusterControl["feed"]> {
 }
 
 function noBackup(): Error {
-  const message = "the server has no continuous backup; start every node with --backup-to";
+  const message = "continuous backup is not configured; start every node with --backup-to";
   return protocolError("BAD_OPTION", message);
 }

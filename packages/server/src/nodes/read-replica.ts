@@ -221,11 +221,12 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
   whyNotReady(): string | undefined {
     const { problem, cluster } = this.#link;
     if (this.#refusal !== undefined) return "the cluster has removed this read replica";
-    if (problem !== undefined) return `no leader answers (${problem})`;
+    if (problem !== undefined) return `the leader is unreachable (${problem})`;
     const { isStandby, replicas = [] } = cluster!.status;
-    if (isStandby === true) return "its cluster is no longer the primary; let it join the new one";
+    if (isStandby === true)
+      return "this read replica's cluster is no longer the primary; join the replica to the new primary";
     if (replicas.some(({ name }) => name === this.name)) return undefined;
-    return `this read replica is not current: ${this.followerStatus().state}`;
+    return `this read replica is not up to date: ${this.followerStatus().state}`;
   }
 
   gatewayListens(protocol: string, address: string): void {
@@ -332,9 +333,9 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
     }
     const { problem } = this.#link;
     if (problem === undefined) return;
-    const message = `no leader has answered this read replica (${problem})`;
+    const message = `this read replica cannot reach a leader (${problem})`;
     if (!hasData) throw protocolError("NOT_LEADER", `${message}; check --join and the cluster`);
-    trace.event("warn", "server.replicas", `${message}; it serves the data that it has`, {});
+    trace.event("warn", "server.replicas", `${message}; serving its existing data`, {});
   }
 
   #report(): ReplicaReport {
@@ -364,7 +365,7 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
       address === undefined ? [] : [new NodeSource(this.#environment, { address, login })];
     this.#node.follower.setSources(sources);
     if (source !== undefined || !hadSource) return;
-    const message = "this read replica gets no more data; stop it";
+    const message = "this read replica no longer receives data; stop it";
     const fields = { reason: this.#refusal!.message };
     this.#environment.trace.event("error", "server.replicas", message, fields);
   }
@@ -391,7 +392,7 @@ async function claim(environment: Environment, path: string): Promise<NodeFile> 
   if (file.isReadReplica) return file;
   const hasStore = (await environment.disk.stat(storePaths(file.statePath).pages)) !== undefined;
   if (hasStore || file.identity !== undefined) {
-    const message = `the data in ${path} are not those of a read replica; give it an empty directory`;
+    const message = `the data in ${path} does not belong to a read replica; start the replica with an empty directory`;
     throw serverError("SERVER_OTHER_NODE", message, { details: { path } });
   }
   await file.becomeReadReplica();

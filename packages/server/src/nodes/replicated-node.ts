@@ -222,7 +222,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     const { environment, replica, isWitness, roster, node } = this.#deps;
     const { clock, random } = environment;
     if (name === CLUSTER_DATABASE) {
-      const message = `${name} is the cluster's own; choose another name`;
+      const message = `the database name ${name} is reserved for the cluster; choose another name`;
       return Promise.reject(protocolError("BAD_DATABASE_NAME", message));
     }
     if (isWitness) return Promise.reject(notLeader(roster.hint(node.leader)));
@@ -310,8 +310,8 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     if (target === undefined) {
       const message =
         to === undefined
-          ? "there is no other node to hand leadership to"
-          : `no node is called ${to}; the nodes are ${roster.members.map(({ name }) => name).join(", ")}`;
+          ? "there is no other node to transfer leadership to"
+          : `unknown node ${to}; the nodes are ${roster.members.map(({ name }) => name).join(", ")}`;
       throw protocolError("BAD_OPTION", message);
     }
     if (target !== roster.self) {
@@ -439,7 +439,8 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     } catch (error) {
       if (!isKvsError(error)) throw error;
       const message =
-        "programs cannot write in the data directory until the server has stopped again";
+        "could not release the data directory for embedded use; " +
+        "programs cannot write to it until the server is started and stopped again";
       environment.trace.event("warn", "server.cluster", message, { code: error.code });
     }
   }

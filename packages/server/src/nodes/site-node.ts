@@ -134,7 +134,8 @@ export class SiteNode implements AsyncDisposable {
         await this.#openRole(false);
       } catch (error) {
         const { onFailure } = this.#options.node;
-        const message = "the node has not opened in its new role; it takes it at its next start";
+        const message =
+          "this node failed to reopen in its new role; it will take that role at its next start";
         this.#environment.trace.event("error", "server.standby", message, { error: String(error) });
         if (onFailure === undefined) throw error;
         onFailure(error);

@@ -62,7 +62,7 @@ export class TimingMonitor {
     const { syncMs, electionTimeoutMs } = this.timing;
     const why = describeCause(cause, (id) => roster.node(id)?.name ?? `node ${id}`);
     const message =
-      `this node ${hasResigned ? "steps down" : "starts an election"} because ${why}; ` +
+      `this node ${hasResigned ? "is stepping down" : "is starting an election"} because ${why}; ` +
       `its last sync took ${syncMs} ms, and the longest recent pause was ${longestPauseTicks * TICK_MS} ms`;
     const level = ROUTINE_CAUSES.has(cause.type) ? "info" : "warn";
     const fields = { cause: cause.type, term, electionTimeoutMs };
@@ -111,7 +111,7 @@ export class TimingMonitor {
     const { syncMs } = this.timing;
     const warning = `the disk is slow: a sync of the log takes ${syncMs} ms; check whether the volume is throttled or failing`;
     if (isSlow) trace.event("warn", "server.cluster", warning, { syncMs });
-    else trace.event("info", "server.cluster", "the disk no longer counts as slow");
+    else trace.event("info", "server.cluster", "the disk is no longer slow");
   }
 }
 
@@ -123,9 +123,9 @@ const ROUTINE_CAUSES: ReadonlySet<ElectionCause["type"]> = new Set([
 ]);
 
 const CAUSES = {
-  "no-leader": "it knows no leader",
-  "election-failed": "the previous election gave no leader in time",
-  "slow-disk": "its disk hangs, or is much slower than another voter's",
+  "no-leader": "it does not know of a leader",
+  "election-failed": "the previous election timed out without a leader",
+  "slow-disk": "its disk is hanging, or is much slower than another voter's",
   "no-quorum": "a majority of the voters did not respond in time",
   withdrawn: "its data must be repaired",
   removed: "it is no longer a voter",
@@ -138,6 +138,6 @@ function describeCause(cause: ElectionCause, nameOf: (id: NodeId) => string): st
     return `${leader} was silent for ${cause.silentTicks * TICK_MS} ms`;
   }
   return cause.type === "handed-over"
-    ? `${leader} handed over`
+    ? `${leader} transferred leadership`
     : `it lost its connection to ${leader}`;
 }

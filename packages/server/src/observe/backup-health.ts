@@ -78,27 +78,27 @@ function addBackupMetrics(registry: Metrics, clock: Clock, status: () => NodeBac
       help,
       () => read(reportBackup(status(), clock.wallMs())) ?? NaN,
     );
-  gauge("failing", "Whether the backup fails, lags or has a gap: 1 or 0.", ({ check }) =>
+  gauge("failing", "Whether the backup is failing, is lagging or has a gap: 1 or 0.", ({ check }) =>
     Number(check !== "ok"),
   );
   gauge(
     "held_bytes",
-    "Log that this node keeps for the target.",
+    "Size of the log that this node retains for upload to the backup target.",
     ({ health }) => health.held_bytes,
   );
   gauge(
     "lag_seconds",
-    "Age of the oldest commit that is not in the target; NaN unless this node leads.",
+    "Age of the oldest commit that is not yet in the backup target; NaN unless this node is the leader.",
     ({ health }) => health.lag_seconds,
   );
   gauge(
     "full_age_seconds",
-    "Age of the newest full backup; NaN without one, or unless this node leads.",
+    "Age of the newest full backup; NaN if there is none, or if this node is not the leader.",
     ({ health }) => health.full_backup_age_seconds,
   );
   gauge(
     "proof_age_seconds",
-    "Time since a restore last matched the source; NaN if none has, or unless this node leads.",
+    "Time since a test restore last matched the source; NaN if none has, or if this node is not the leader.",
     ({ health }) => health.proof_age_seconds,
   );
 }

@@ -74,14 +74,24 @@ function replicationOf(status: FollowerStatus): ReplicationStatus {
 function addFollowerMetrics(registry: Metrics, status: () => FollowerStatus): void {
   const gauge = (name: string, help: string, read: () => number): void =>
     registry.gauge(`kvs_follower_${name}`, help, read);
-  gauge("failing", "Whether this follower lags, or gets no commits: 1 or 0.", () =>
-    Number(replicationOf(status()) !== "healthy"),
+  gauge(
+    "failing",
+    "Whether this standby node or read replica is lagging or receives no commits: 1 or 0.",
+    () => Number(replicationOf(status()) !== "healthy"),
   );
   gauge(
     "lag_seconds",
-    "How old this follower's data may be; NaN while it has none.",
+    "Maximum staleness of the data on this standby node or read replica; NaN while it has no data.",
     () => (status().lagMs ?? NaN) / 1000,
   );
-  gauge("version", "The newest commit of this follower.", () => status().version);
-  gauge("source_version", "The newest commit of its source.", () => status().sourceVersion);
+  gauge(
+    "version",
+    "Version of the newest commit on this standby node or read replica.",
+    () => status().version,
+  );
+  gauge(
+    "source_version",
+    "Version of the newest commit on the source that this node replicates from.",
+    () => status().sourceVersion,
+  );
 }

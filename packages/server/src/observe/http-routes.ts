@@ -29,10 +29,11 @@ export async function answerHttp(
 ): Promise<HttpResponse> {
   const path = request.path.replace(/(?<=.)\/$/, "");
   const isKnown = ["/health", "/ready", "/cluster", "/metrics"].includes(path);
-  if (!isKnown) return text(404, "there is /health, /ready, /cluster and /metrics\n");
+  if (!isKnown)
+    return text(404, "not found; the available paths are /health, /ready, /cluster and /metrics\n");
   // The network leaves the body out of what it answers to a HEAD.
   if (request.method !== "GET" && request.method !== "HEAD") {
-    return text(405, "only GET and HEAD\n", { allow: "GET, HEAD" });
+    return text(405, "method not allowed; use GET or HEAD\n", { allow: "GET, HEAD" });
   }
   if (path === "/ready") {
     const why = await sources.notReady();
@@ -74,14 +75,14 @@ function json(status: number, value: unknown): HttpResponse {
 
 /** Status 403, for a client behind a proxy. Any other client only sees its socket close. */
 export function refuseAddress(): HttpResponse {
-  return text(403, "the settings network.allow and network.deny refuse this address\n");
+  return text(403, "this address is blocked by the setting network.allow or network.deny\n");
 }
 
 /** Status 403, for a web page that may not use the server. */
 export function refusePage(): HttpResponse {
   return text(
     403,
-    "a web page asks, and may not use this server; its address belongs into the setting allowed_origins\n",
+    "this web page is not allowed to use the server; add its origin to the setting allowed_origins\n",
   );
 }
 

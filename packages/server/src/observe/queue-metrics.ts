@@ -37,12 +37,12 @@ export function queueMetricsService(clock: Clock, node: Leader | undefined): Ser
   return {
     ...IDLE_SERVICE,
     addMetrics(registry) {
-      registry.gauges("kvs_queue_jobs", "Jobs of all queues, at the leader's last count.", () =>
+      registry.gauges("kvs_queue_jobs", "Jobs in all queues, as last counted by the leader.", () =>
         read().flatMap((stats) => STATES.map((state) => [{ state }, stats[state]] as const)),
       );
       registry.gauges(
         "kvs_queue_oldest_seconds",
-        "The longest wait of a ready job for a worker, at the leader's last count.",
+        "Longest time that a ready job has been waiting for a worker, as last measured by the leader.",
         () => read().map(({ oldestMs }) => [{}, oldestMs / 1000]),
       );
     },

@@ -53,20 +53,26 @@ export class ServerMetrics {
     this.connections = count("kvs_connections_total", "Connections accepted.");
     this.refusedConnections = count(
       "kvs_connections_failed_total",
-      "Connections that the server ended because of what they did, or did not do.",
+      "Connections that the server closed because of a client error or timeout.",
     );
     this.framesReceived = count("kvs_frames_received_total", "Frames read from clients.");
     this.framesSent = count("kvs_frames_sent_total", "Frames sent to clients.");
     this.bytesReceived = count("kvs_bytes_received_total", "Bytes of frames read from clients.");
     this.bytesSent = count("kvs_bytes_sent_total", "Bytes of frames sent to clients.");
-    this.pauses = count("kvs_pauses_total", "Times that a connection was not read on purpose.");
+    this.pauses = count(
+      "kvs_pauses_total",
+      "Times that the server paused reading from a connection.",
+    );
     this.framesAwaited = count(
       "kvs_memory_frames_awaited_total",
-      "Long frames that were not read before there was memory for them.",
+      "Large frames that had to wait for memory before they were read.",
     );
-    this.expiredCursors = count("kvs_cursors_expired_total", "Cursors closed because idle.");
+    this.expiredCursors = count(
+      "kvs_cursors_expired_total",
+      "Cursors closed because they were idle.",
+    );
     this.#requests = byCode(({ name }) =>
-      registry.counter("kvs_requests_total", "Requests begun.", { request: name }),
+      registry.counter("kvs_requests_total", "Requests started.", { request: name }),
     );
     this.#seconds = byCode((kind) =>
       CLUSTER_CODES.has(kind.code) ? undefined : this.#addSeconds(kind),
@@ -76,7 +82,7 @@ export class ServerMetrics {
   #addSeconds({ name }: RequestKind): Histogram {
     return this.registry.histogram({
       name: "kvs_request_duration_seconds",
-      help: "From the arrival of a request's frame to its answer.",
+      help: "Time from the arrival of a request's frame to its response.",
       bounds: SECONDS_BOUNDS,
       labels: { request: name },
     });
@@ -120,7 +126,7 @@ export function addClusterMetrics(registry: Metrics, cluster: NodeRole): void {
     "Members of the cluster.",
     () => cluster.status().members.length,
   );
-  registry.gauge("kvs_cluster_leader", "Whether this node leads: 1 or 0.", () =>
+  registry.gauge("kvs_cluster_leader", "Whether this node is the leader: 1 or 0.", () =>
     cluster.status().role === "leader" ? 1 : 0,
   );
   registry.gauge("kvs_cluster_leader_known", "Whether this node knows of a leader: 1 or 0.", () =>
@@ -128,22 +134,22 @@ export function addClusterMetrics(registry: Metrics, cluster: NodeRole): void {
   );
   registry.gauge(
     "kvs_cluster_term",
-    "The term of the cluster: how often a leader was elected, or tried to be.",
+    "Current Raft term, which increases with each election attempt.",
     () => cluster.status().term,
   );
   registry.gauge(
     "kvs_cluster_commit_index",
-    "The newest entry of the log that is known to be on a majority.",
+    "Index of the newest log entry that is known to be stored on a majority.",
     () => cluster.status().commitIndex,
   );
   registry.gauge(
     "kvs_cluster_applied_index",
-    "The newest entry of the log whose effect this node shows.",
+    "Index of the newest log entry that this node has applied.",
     () => cluster.status().appliedIndex,
   );
   registry.gauge(
     "kvs_cluster_lag_entries",
-    "Entries that the member furthest behind lacks, as the leader knows; 0 on other nodes.",
+    "Log entries by which the slowest member lags behind the leader; 0 on nodes other than the leader.",
     () => lagOf(cluster.status()),
   );
   addMemberMetrics(registry, () => cluster.status());
@@ -167,14 +173,14 @@ export function addDatabaseMetrics(registry: Metrics, databases: DatabaseProvide
 
 /** Only the leader knows how the members do, so only it has these series. */
 function addMemberMetrics(registry: Metrics, status: () => ClusterStatus): void {
-  registry.gauges("kvs_cluster_member_up", "Whether a member answers the leader: 1 or 0.", () =>
+  registry.gauges("kvs_cluster_member_up", "Whether a member responds to the leader: 1 or 0.", () =>
     status().members.flatMap(({ name, isActive }): Series[] =>
       isActive === undefined ? [] : [[{ member: name }, Number(isActive)]],
     ),
   );
   registry.gauges(
     "kvs_cluster_member_lag_entries",
-    "Committed entries that a member lacks.",
+    "Committed log entries that a member does not have yet.",
     () => {
       const { members, commitIndex } = status();
       return members.flatMap(({ name, matchIndex }): Series[] =>
@@ -194,7 +200,7 @@ function addRaftMetrics(registry: Metrics, cluster: NodeRole & { readonly type: 
   });
   registry.gauge(
     "kvs_cluster_proposals_waiting",
-    "Writes that wait for a majority.",
+    "Writes waiting for acknowledgment by a majority.",
     () => cluster.raftFigures().waitingProposals,
   );
   registry.gauge(
@@ -207,7 +213,7 @@ function addRaftMetrics(registry: Metrics, cluster: NodeRole & { readonly type: 
     "The effective election timeout, which grows with observed delays.",
     () => (cluster.status().timing?.electionTimeoutMs ?? 0) / 1000,
   );
-  registry.gauge("kvs_storage_disk_slow", "Whether the syncs of the log are slow: 1 or 0.", () =>
+  registry.gauge("kvs_storage_disk_slow", "Whether syncing the log to disk is slow: 1 or 0.", () =>
     Number(cluster.status().timing?.isDiskSlow === true),
   );
 }
@@ -221,7 +227,7 @@ export function lagOf({ members, commitIndex }: ClusterStatus): number {
 /** Adds the metric of search and vector indexes. */
 function addIndexMetrics(registry: Metrics, pendingDocuments: () => number): void {
   const help =
-    "Written documents that search and vector indexes have yet to pack; 0 on a node that does not lead.";
+    "Written documents waiting to be packed into search and vector indexes; 0 unless this node is the leader.";
   registry.gauge("kvs_index_pending_documents", help, pendingDocuments);
 }
 
@@ -229,12 +235,12 @@ function addLiveMetrics(registry: Metrics, figures: () => LiveFigures): void {
   registry.gauge("kvs_live_queries", "Distinct live queries.", () => figures().queries);
   registry.gauge(
     "kvs_live_readers_waiting",
-    "Readers of live queries that wait for a difference.",
+    "Live query subscribers waiting for a change.",
     () => figures().waitingReaders,
   );
   registry.gauge(
     "kvs_live_memory_bytes",
-    "Memory of the results of live queries.",
+    "Memory used by live query results.",
     () => figures().memoryBytes,
   );
   registry.total(
@@ -254,19 +260,19 @@ function addTransactionMetrics(registry: Metrics, figures: () => TransactionFigu
   );
   registry.gauge(
     "kvs_memory_transactions_bytes",
-    "Memory that the writes of open transactions take.",
+    "Memory used by the writes of open transactions.",
     () => figures().writeBytes ?? 0,
   );
   registry.gauge("kvs_locks", "Keys that are locked.", () => figures().locks);
-  registry.gauge("kvs_lock_waits", "Calls that wait for a lock.", () => figures().waits);
+  registry.gauge("kvs_lock_waits", "Calls waiting for a lock.", () => figures().waits);
   registry.gauge(
     "kvs_transactions_in_doubt",
-    "Prepared transactions that wait for a decision.",
+    "Prepared transactions waiting for a commit or rollback.",
     () => figures().inDoubt,
   );
   registry.gauge(
     "kvs_transaction_in_doubt_oldest_seconds",
-    "Time since the oldest of them was prepared; 0 if there is none.",
+    "Age of the oldest prepared transaction; 0 if there is none.",
     () => figures().inDoubtOldestMs / 1000,
   );
   const total = (name: string, help: string, read: (all: TransactionFigures) => number): void =>
@@ -279,8 +285,8 @@ function addTransactionMetrics(registry: Metrics, figures: () => TransactionFigu
   );
   total(
     "kvs_transaction_conflicts_total",
-    "Transactions that found something changed by another.",
+    "Transactions that conflicted with a change made by another transaction.",
     (all) => all.conflicts,
   );
-  total("kvs_deadlocks_total", "Deadlocks found, and ended.", (all) => all.deadlocks);
+  total("kvs_deadlocks_total", "Deadlocks detected and resolved.", (all) => all.deadlocks);
 }

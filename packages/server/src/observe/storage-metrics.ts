@@ -4,7 +4,7 @@ import { type LogFigures, type StorageFigures } from "../nodes/cluster-control.t
 
 /** The store's counters start anew when a snapshot from another node replaces it. Prometheus takes that for a restart. */
 export function addStorageMetrics(registry: Metrics, figures: () => StorageFigures): void {
-  registry.gauge("kvs_storage_size_bytes", "Length of the page file and the logs.", () => {
+  registry.gauge("kvs_storage_size_bytes", "Size of the page file and the logs.", () => {
     const { store, raftLog } = figures();
     return store.fileBytes + (raftLog?.fileBytes ?? 0);
   });
@@ -38,33 +38,45 @@ type Rows<T, V = number> = readonly (readonly [
 ])[];
 
 const STORE_GAUGES: Rows<StoreStats> = [
-  ["data_bytes", "Pages that hold data and indexes.", (store) => store.dataBytes],
+  ["data_bytes", "Size of the pages that hold data and indexes.", (store) => store.dataBytes],
   ["cache_bytes", "Page cache in use.", (store) => store.memoryBytes],
-  ["recovery_bytes", "Log since the latest checkpoint began.", (store) => store.logBytes],
-  ["snapshots", "Snapshots that keep old versions.", (store) => store.openSnapshots],
+  [
+    "recovery_bytes",
+    "Size of the log written since the latest checkpoint began.",
+    (store) => store.logBytes,
+  ],
+  ["snapshots", "Open snapshots, which retain old versions.", (store) => store.openSnapshots],
   ["damaged_pages", "Pages that failed their checksum.", ({ pager }) => pager.quarantinedPages],
 ];
 
 const HISTORY_GAUGES: Rows<NonNullable<StoreStats["history"]>, number | undefined> = [
-  ["bytes", "Old versions that history keeps, at their last count.", ({ bytes }) => bytes],
-  ["limit_bytes", "What history may take.", ({ maxBytes }) => maxBytes],
+  [
+    "bytes",
+    "Size of the old versions retained as history, as last measured.",
+    ({ bytes }) => bytes,
+  ],
+  ["limit_bytes", "Size limit for history.", ({ maxBytes }) => maxBytes],
   [
     "shortened",
-    "Whether that limit has shortened the window: 1 or 0.",
+    "Whether the size limit has shortened the history window: 1 or 0.",
     ({ isShortened }) => Number(isShortened),
   ],
 ];
 
 const STORE_COUNTERS: Rows<StoreStats> = [
   ["cache_hits", "Pages found in the cache.", ({ pager }) => pager.hits],
-  ["cache_misses", "Pages that a request had to wait for.", ({ pager }) => pager.misses],
-  ["cache_evictions", "Pages dropped from the cache.", ({ pager }) => pager.evictions],
-  ["pages_written", "Pages written to their file.", ({ pager }) => pager.pagesWritten],
+  [
+    "cache_misses",
+    "Page cache misses, for which a request had to wait.",
+    ({ pager }) => pager.misses,
+  ],
+  ["cache_evictions", "Pages evicted from the cache.", ({ pager }) => pager.evictions],
+  ["pages_written", "Pages written to the page file.", ({ pager }) => pager.pagesWritten],
   ["checkpoints", "Checkpoints finished.", (store) => store.checkpointCount],
 ];
 
 const LOG_COUNTERS: Rows<LogFigures> = [
-  ["syncs", "Durable writes of a log.", (log) => log.groupCount],
-  ["sync_seconds", "Time that the durable writes of a log took.", (log) => log.writingMs / 1000],
+  ["syncs", "Durable writes (syncs) to a log.", (log) => log.groupCount],
+  ["sync_seconds", "Time spent on durable writes (syncs) to a log.", (log) => log.writingMs / 1000],
   ["written_bytes", "Bytes written to a log.", (log) => log.writtenBytes],
 ];

@@ -15,10 +15,14 @@ export function addSurvivalMetrics(registry: Metrics, status: () => ClusterStatu
     });
   add(
     "survival_reduced",
-    "Whether the cluster survives less than its layout allows: 1 or 0.",
+    "Whether the cluster currently tolerates fewer failures than its layout allows: 1 or 0.",
     (survival) => [[{}, Number(checkSurvival(survival) === "warn")]],
   );
-  add("survives_nodes", "How many more nodes can fail.", ({ nodes }) => [[{}, nodes]]);
+  add(
+    "survives_nodes",
+    "Number of additional node failures that the cluster can tolerate.",
+    ({ nodes }) => [[{}, nodes]],
+  );
   add(
     "survives_zone",
     "Whether the cluster survives the loss of this zone: 1 or 0.",

@@ -90,7 +90,9 @@ function addVerifyMetrics(registry: Metrics, verifier: Verifier): void {
   registry.gauge("kvs_node_quarantined", "Whether this node is quarantined: 1 or 0.", () =>
     Number(verifier.isQuarantined),
   );
-  registry.gauge("kvs_node_damaged", "Whether this node has met damage in its store: 1 or 0.", () =>
-    Number(verifier.isDamaged),
+  registry.gauge(
+    "kvs_node_damaged",
+    "Whether this node has detected damage in its store: 1 or 0.",
+    () => Number(verifier.isDamaged),
   );
 }

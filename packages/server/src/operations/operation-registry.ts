@@ -141,7 +141,8 @@ export class OperationRegistry {
   endLateWaits(beganByMs: number): void {
     for (const [{ type, asker, beganMs }, blockage] of this.snapshot()) {
       if (type !== "request" || asker.origin?.protocol !== "http" || beganMs > beganByMs) continue;
-      const message = "the request has waited for a lock for as long as one over HTTP may take";
+      const message =
+        "the request reached the time limit for HTTP requests while waiting for a lock";
       blockage?.wait.end(protocolError("DEADLINE_EXCEEDED", message, { outcome: "none" }));
     }
   }
@@ -194,8 +195,8 @@ function firstId(text: string): number {
 
 function killedError({ id, type, transactionId }: Operation, by: Principal): KvsError {
   const who = by.name === "" ? "" : ` by ${JSON.stringify(by.name)}`;
-  const effect = transactionId === undefined ? "" : ", and its transaction is rolled back";
-  const what = type === "indexBuild" ? ", and its index is dropped" : effect;
-  const message = `operation ${id} was killed${who}${what}; find out why before you repeat it`;
+  const effect = transactionId === undefined ? "" : ", and its transaction was rolled back";
+  const what = type === "indexBuild" ? ", and its index was dropped" : effect;
+  const message = `operation ${id} was killed${who}${what}; find out why before you retry it`;
   return protocolError("OPERATION_KILLED", message, { details: { operation: id } });
 }

@@ -46,7 +46,7 @@ export class LeaderLink {
   /** As the leader last told it, and its `membersVersion`. */
   cluster: { readonly status: ClusterStatus; readonly version: number } | undefined;
   /** Why no leader answers; `undefined` while one does. */
-  problem: string | undefined = "no member has answered yet";
+  problem: string | undefined = "no member has responded yet";
   readonly #deps: LeaderLinkDependencies;
   #connection: Connection | undefined;
   /** Ends the wait for the open report. */
@@ -108,7 +108,10 @@ export class LeaderLink {
     });
     this.#unasked = [...new Set([...members, ...seeds, ...known])].filter(Boolean);
     if (this.#unasked.length > 0) return this.#unasked.shift()!;
-    throw protocolError("NOT_LEADER", "no member of the cluster is known");
+    throw protocolError(
+      "NOT_LEADER",
+      "this read replica does not know the address of any cluster member",
+    );
   }
 
   /** Reports to the hinted node, or else the next member, for as long as it leads. @returns The answer that ended this. */
@@ -145,7 +148,7 @@ export class LeaderLink {
       if (this.#connection === connection) this.#answered?.(answer);
     };
     connection.start({
-      frame: (bytes) => settle(readAnswer(bytes) ?? elsewhere("its answer cannot be read")),
+      frame: (bytes) => settle(readAnswer(bytes) ?? elsewhere("the node's response is malformed")),
       closed: () => {
         settle(CLOSED);
         if (this.#connection !== connection) return;
@@ -159,7 +162,7 @@ export class LeaderLink {
     if (this.#connection === undefined) return CLOSED;
     const { promise, resolve } = Promise.withResolvers<LeaderAnswer>();
     const { clock } = this.#deps.environment;
-    const timer = clock.schedule(ANSWER_MS, () => resolve(elsewhere("it does not answer")));
+    const timer = clock.schedule(ANSWER_MS, () => resolve(elsewhere("the node did not respond")));
     this.#answered = resolve;
     this.#isUrgent = false;
     this.#connection.send(encodeMessage(this.#deps.report()));
@@ -188,8 +191,8 @@ export class LeaderLink {
 type EndingAnswer = Exclude<LeaderAnswer, { readonly type: "registered" }>;
 
 const NOT_A_PRIMARY =
-  "it takes no read replicas: it is a standby, a replica, or of an older release";
-const CLOSED = elsewhere("it has closed the connection");
+  "the node does not accept read replicas: it is a standby node or read replica, or runs an older version";
+const CLOSED = elsewhere("the node closed the connection");
 
 function reasonOf(error: KvsError): string {
   const isRejected = error.code === "NET_REJECTED" && error.details["reason"] === undefined;

@@ -173,21 +173,27 @@ function checkRecord(record: ReplicaRecord, format: number): void {
     throw isKvsError(error) ? protocolError("BAD_OPTION", error.message) : error;
   }
   if (newestFormat >= format) return;
-  const message = `the program of ${name} is too old for the cluster's data; use the one of the other nodes`;
+  const message =
+    `${name} runs a version of KVS that is too old for the cluster's data; ` +
+    "upgrade it to the version of the other nodes";
   throw protocolError("CLUSTER_VERSION", message, { details: { format, newestFormat } });
 }
 
 export function nodeExists({ name, address }: Pick<ReplicaRecord, "name" | "address">): Error {
-  const message = `the cluster has a node ${name} at ${address}; each node needs its own --node-id, and its own --port or --node-address. To replace that node, remove it first`;
+  const message =
+    `the cluster already has a node ${name} at ${address}; each node needs its own --node-id, and ` +
+    "its own --port or --node-address. To replace that node, remove it first";
   return protocolError("NODE_EXISTS", message, { details: { name, address } });
 }
 
 function tooMany(): Error {
-  const message = `the cluster has ${REPLICAS_MAX} read replicas, as many as it may have; stop or remove one`;
+  const message = `the cluster has reached its limit of ${REPLICAS_MAX} read replicas; stop or remove one`;
   return protocolError("CLUSTER_FULL", message);
 }
 
 function tokenNeeded(name: string): Error {
-  const message = `the cluster does not know the read replica ${name}, or has removed it; make a token with: kvsctl cluster add`;
-  return protocolError("BAD_JOIN_TOKEN", `${message}, and say --join-token TOKEN`);
+  const message =
+    `the read replica ${name} is unknown to the cluster or was removed; ` +
+    "create a token with kvsctl cluster add";
+  return protocolError("BAD_JOIN_TOKEN", `${message}, and pass it as --join-token TOKEN`);
 }

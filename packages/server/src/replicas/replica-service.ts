@@ -460,7 +460,12 @@ export class ReplicaService {
     }
     for (const { name } of before.filter((entry) => !after.includes(entry))) {
       if (after.some((each) => each.name === name)) continue;
-      trace.event("info", "server.replicas", "a read replica has left the list", { name });
+      trace.event(
+        "info",
+        "server.replicas",
+        "a read replica was removed from the list of replicas",
+        { name },
+      );
     }
   }
 }

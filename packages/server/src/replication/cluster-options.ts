@@ -34,7 +34,7 @@ const NAME_LENGTH_MAX = 64;
 export function parseClusterNodes(text: string, nodeName: string | undefined): ClusterOptions {
   const entries = text.split(",").map((entry) => entry.trim());
   if (entries.length > NODES_MAX) {
-    throw badCluster(`${entries.length} nodes are more than the ${NODES_MAX} that a cluster has`);
+    throw badCluster(`a cluster can have at most ${NODES_MAX} nodes, but got ${entries.length}`);
   }
   const nodes = entries.map(parseNode);
   refuseTwice(nodes, "name", ({ name }) => name);
@@ -49,7 +49,9 @@ export function addressOf(host: string, port: number): string {
 
 function parseNode(entry: string): ClusterNode {
   if (entry === "") {
-    throw badCluster("a node is missing: write name=host:port, with a comma between nodes");
+    throw badCluster(
+      "the node list has an empty entry; use name=host:port, with a comma between nodes",
+    );
   }
   const at = entry.indexOf("=");
   const name = at === -1 ? entry : entry.slice(0, at).trim();
@@ -57,7 +59,7 @@ function parseNode(entry: string): ClusterNode {
   const { host, port } = parseAddress(address);
   if (at !== -1 && !isName(name)) {
     throw badCluster(
-      `"${name}" is no name of a node: 1 to ${NAME_LENGTH_MAX} letters, digits, "_", "-", "."`,
+      `invalid node name "${name}": it must have 1 to ${NAME_LENGTH_MAX} letters, digits, "_", "-" or "."`,
     );
   }
   return { name, host, port };
@@ -71,12 +73,12 @@ function parseNode(entry: string): ClusterNode {
 export function parseAddress(address: string): Omit<ClusterNode, "name"> {
   const match = /^(\[[0-9A-Fa-f:.]+\]|[^[\]:\s=]+):(\d+)$/.exec(address);
   if (match === null) {
-    throw badCluster(`"${address}" is no address: write host:port, such as 10.0.0.1:5000`);
+    throw badCluster(`invalid address "${address}": it must be host:port, such as 10.0.0.1:5000`);
   }
   const [, host = "", digits = ""] = match;
   const port = Number(digits);
   if (port < 1 || port > 65_535) {
-    throw badCluster(`${digits} is no port: those of nodes are 1 to 65535`);
+    throw badCluster(`invalid port ${digits}: a node's port must be from 1 to 65535`);
   }
   return { host: host.startsWith("[") ? host.slice(1, -1) : host, port };
 }
@@ -94,7 +96,7 @@ function refuseTwice(
   for (const node of nodes) {
     const value = of(node);
     if (seen.has(value)) {
-      throw badCluster(`two nodes have the ${what} ${value}: every node has one of its own`);
+      throw badCluster(`two nodes have the ${what} ${value}; each node must have its own`);
     }
     seen.add(value);
   }
@@ -104,12 +106,15 @@ function chooseName(nodes: readonly ClusterNode[], nodeName: string | undefined)
   const names = nodes.map(({ name }) => name);
   if (nodeName === undefined) {
     if (nodes.length === 1) return names[0]!;
-    throw badCluster(`which of the nodes is this one? Set --node-id to one of ${names.join(", ")}`);
+    throw badCluster(
+      `cannot tell which of the listed nodes this is; set --node-id to one of ${names.join(", ")}`,
+    );
   }
   if (names.includes(nodeName)) return nodeName;
   const closest = closestName(nodeName, names);
-  const hint = closest === undefined ? `the nodes are ${names.join(", ")}` : `is it ${closest}?`;
-  throw badCluster(`no node is called ${nodeName}: ${hint}`);
+  const hint =
+    closest === undefined ? `the nodes are ${names.join(", ")}` : `did you mean ${closest}?`;
+  throw badCluster(`unknown node ${nodeName}; ${hint}`);
 }
 
 function badCluster(message: string): Error {

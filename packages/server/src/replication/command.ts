@@ -86,7 +86,9 @@ export function decodeCommand(bytes: Uint8Array, from?: number, to?: number): Co
   const reader = new ByteReader(bytes, from, to);
   const format = reader.u8();
   if (format !== FORMAT && format !== FORMAT_NUMBERED) {
-    const message = `the cluster's log has a command of format ${format}; use the program of the other nodes`;
+    const message =
+      `the cluster's log has an entry in the unsupported format ${format}; ` +
+      "upgrade this node to the version of the other nodes";
     throw serverError("SERVER_UNKNOWN_COMMAND", message, { details: { format } });
   }
   const term = reader.varint();

@@ -111,6 +111,11 @@ export async function dropApplied(parts: {
   } catch (error) {
     if (!isKvsError(error)) throw error;
     const fields = { code: error.code };
-    environment.trace.event("warn", "server.cluster", "the log was not truncated", fields);
+    environment.trace.event(
+      "warn",
+      "server.cluster",
+      "could not truncate the replication log",
+      fields,
+    );
   }
 }

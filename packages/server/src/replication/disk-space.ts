@@ -199,7 +199,9 @@ export class DiskSpace extends ManyFields {
   #refusal(): KvsError {
     this.#noteFull();
     const { path } = this.#deps;
-    const message = `the disk with "${path}" is full: writes are refused, reads go on; free space there, or delete what is not needed`;
+    const message =
+      `the disk that holds "${path}" is full: writes are refused, but reads still work; ` +
+      "free some disk space, or delete data that you do not need";
     const options = { outcome: "none", retryable: true, details: { path } } as const;
     return new KvsError("DISK_FULL", message, options);
   }
@@ -247,7 +249,8 @@ export class DiskSpace extends ManyFields {
   #noteFull(): void {
     if (this.#isFull) return;
     this.#isFull = true;
-    const message = "the disk is full: writes are refused, reads go on; free space there";
+    const message =
+      "the disk is full: writes are refused, but reads still work; free some disk space";
     const fields = { path: this.#deps.path, freeBytes: this.#freeBytes };
     this.#deps.environment.trace.event("error", "server.cluster", message, fields);
   }
@@ -256,7 +259,7 @@ export class DiskSpace extends ManyFields {
     if (!this.#isFull) return;
     this.#isFull = false;
     const { environment, path } = this.#deps;
-    const message = "there is room on the disk again: writes go on";
+    const message = "the disk has free space again: writes are accepted";
     environment.trace.event("info", "server.cluster", message, { path });
   }
 
@@ -297,7 +300,12 @@ export class DiskSpace extends ManyFields {
       if (!this.#isClosed) await log.prune();
     } catch (error) {
       const fields = { error: String(error) };
-      environment.trace.event("debug", "server.cluster", "old log was not given back", fields);
+      environment.trace.event(
+        "debug",
+        "server.cluster",
+        "could not free the disk space of old log entries",
+        fields,
+      );
     }
   }
 }

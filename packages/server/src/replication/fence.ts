@@ -105,6 +105,7 @@ export class Fence {
 /** `NOT_LEADER` without a hint, so that a client tries its other hosts. */
 export function fenced(): Error {
   const message =
-    "this cluster is fenced, because its standby is or becomes the primary; see kvsctl standby status";
+    "this cluster is fenced and refuses writes, because its standby is being promoted " +
+    "or is now the primary; see kvsctl standby status";
   return protocolError("NOT_LEADER", message);
 }

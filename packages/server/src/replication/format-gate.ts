@@ -156,7 +156,7 @@ export class FormatGate {
       await change.setFormat(feature.format);
     });
     this.#enabled = Math.max(this.#enabled, feature.format);
-    environment.trace.event("info", "server.cluster", "a feature is on", { ...feature });
+    environment.trace.event("info", "server.cluster", "a feature was enabled", { ...feature });
   }
 
   /** On a follower, raises the data format to the leader's. It is called periodically. */
@@ -224,7 +224,12 @@ export class FormatGate {
     const error = refused(feature, missing);
     if (error.message !== this.#logged) {
       const fields = { ...feature, reason: (this.#logged = error.message) };
-      this.#deps.environment.trace.event("warn", "server.cluster", "a feature stays off", fields);
+      this.#deps.environment.trace.event(
+        "warn",
+        "server.cluster",
+        "a feature could not be enabled",
+        fields,
+      );
     }
     return error;
   }
@@ -300,7 +305,8 @@ function refused({ name: feature, format }: Feature, missing: readonly MissingMe
   const names = (old.length > 0 ? old : missing).map(({ name }) => name).join(", ");
   const message =
     old.length > 0
-      ? `the program of ${names} is too old for ${feature}; upgrade every node first`
-      : `${names} did not answer, and ${feature} need every node; start or remove it, and try again`;
+      ? `the version of KVS on ${names} is too old for ${feature}; upgrade every node first`
+      : `${names} did not answer, but every node must be up to enable ${feature}; ` +
+        "start or remove the unreachable nodes, and try again";
   return protocolError("CLUSTER_VERSION", message, { details: { nodes: names, format } });
 }

@@ -132,7 +132,7 @@ export class Leadership {
         }
         leading.engine = engine;
         leading.log = log;
-        environment.trace.event("info", "server.cluster", "this node leads", {
+        environment.trace.event("info", "server.cluster", "this node is now the leader", {
           term: leading.term,
         });
         for (const ready of this.#waiting.splice(0)) ready.resolve();
@@ -191,7 +191,7 @@ export class Leadership {
     const { engine, term } = this.#leading!;
     this.#leading = undefined;
     const { trace } = this.#deps.environment;
-    trace.event("info", "server.cluster", "this node leads no more", { term });
+    trace.event("info", "server.cluster", "this node is no longer the leader", { term });
     if (engine === undefined) return;
     this.#tell();
     const ended = engine.close(leadershipMoved()).catch(() => undefined);

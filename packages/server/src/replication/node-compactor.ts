@@ -133,7 +133,12 @@ export class NodeCompactor {
       if (!isKvsError(error)) throw error;
       if (this.#isClosed) return;
       const { trace } = this.#deps.environment;
-      trace.event("warn", "server.cluster", "space could not be given back", { code: error.code });
+      trace.event(
+        "warn",
+        "server.cluster",
+        "could not return unused disk space to the file system",
+        { code: error.code },
+      );
     }
   }
 

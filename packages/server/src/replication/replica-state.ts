@@ -249,7 +249,7 @@ export class ReplicaState {
   /** The new store is in use by now, and the next start removes what is left of the old one. */
   #warnOfOldStore(error: unknown): undefined {
     if (!isKvsError(error)) throw error;
-    const message = "the replaced store was not put away cleanly";
+    const message = "could not cleanly close or remove the replaced store";
     this.#deps.environment.trace.event("warn", "server.cluster", message, { error: error.message });
     return undefined;
   }
@@ -268,8 +268,8 @@ async function requireStoreOrWholeLog(environment: Environment, file: NodeFile):
   if ((await environment.disk.stat(path)) !== undefined) return;
   if (!(await new SessionFile(environment, file.pathOf("")).exists())) return;
   const message =
-    `${path} is missing, and the log may lack writes to build it again. Put the file back, or use an ` +
-    "empty directory: restore a backup into it, or let the node join its cluster again";
+    `${path} is missing, and the log may not have all the writes needed to rebuild it. ` +
+    "Put the file back, or use an empty directory and either restore a backup into it or rejoin the cluster";
   throw serverError("SERVER_LOST_DATA", message, { details: { path } });
 }
 
@@ -305,7 +305,7 @@ async function openStore(
  */
 async function waitForKeys({ trace, clock }: Environment, error: unknown): Promise<never> {
   if (!isKvsError(error, "KEY_UNAVAILABLE", "KEY_UNKNOWN_MASTER", "KEY_REFUSED")) throw error;
-  const message = "a snapshot from another node waits for its master key";
+  const message = "cannot install a snapshot from another node until its master key is available";
   trace.event("error", "server.cluster", message, { error: error.message });
   await sleep(clock, KEYS_RETRY_MS);
   throw new KvsError("KEY_UNAVAILABLE", message, {

@@ -240,7 +240,7 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
   createFirstAdministrator(name: string, verifier: ScramVerifier): Promise<void> {
     return this.change({ action: "createUser", name, verifier, grant: ["admin"] }, {}, () => {
       if (!this.hasAccounts) return;
-      const message = "there is an administrator already; log in as that user to create others";
+      const message = "an administrator already exists; log in as that user to create more users";
       throw protocolError("ACCOUNT_EXISTS", message);
     });
   }

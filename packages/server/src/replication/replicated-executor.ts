@@ -308,7 +308,7 @@ function afterEffect(error: unknown): unknown {
   const told = toClientError(error, undefined);
   if (!isKvsError(told) || told.retryable || told.outcome !== "none") return error;
   const { code, details } = told;
-  const text = `the write took effect, and its answer cannot be told: ${withoutCode(told)}`;
+  const text = `the write took effect, but its result cannot be returned: ${withoutCode(told)}`;
   return new KvsError(code, text, { outcome: "applied", details, cause: error });
 }
 
@@ -325,8 +325,7 @@ function idOf(document: object | Encoded): DocumentValue {
   if (walk?.find() === "found") return walk.exactValue();
   const id = walk === undefined ? givenId(document) : undefined;
   if (id !== undefined) return toExact(id);
-  const message =
-    "the documents are inserted, and the ids that they were given are not known any more";
+  const message = "the documents were inserted, but their generated ids are no longer known";
   throw serverError("SERVER_NO_ID", message, { outcome: "applied" });
 }
 

@@ -17,26 +17,28 @@ export function toClientError(error: unknown, leader: LeaderHint | undefined): u
   if (!isKvsError(error) || error.outcome !== "none") return error;
   if (ELSEWHERE.includes(error.code)) return notLeader(leader);
   if (STOPPED.includes(error.code)) {
-    const message = "this node's replica is not at work; another node of the cluster may be";
+    const message = "replication has stopped on this node; try another node of the cluster";
     return protocolError("SHUTTING_DOWN", message, { cause: error });
   }
   if (error.code !== "RAFT_OVERLOADED") return error;
   const message =
-    "more writes wait for the other nodes than memory is set aside for; try again later";
+    "too many writes are waiting for replication, and the memory reserved for them is full; try again later";
   return protocolError("OVERLOADED", message, { cause: error });
 }
 
 /** The error with which open transactions end when leadership moves. */
 export function leadershipMoved(): KvsError {
-  const message = "leadership of the cluster moved; the transaction is rolled back, begin it again";
+  const message =
+    "the cluster's leader changed, and the transaction was rolled back; retry the transaction";
   return new KvsError("NOT_LEADER", message, { outcome: "none", retryable: true });
 }
 
 /** The entries that this node has committed or acknowledged differ from the cluster's. */
 export function dataDiffer(path: string, cause?: unknown): Error {
   const message =
-    `the data in ${path} differ from those of the cluster: disks were lost, or replaced by older copies, and this node ` +
-    "holds writes that the others lack, or lacks some that it had acknowledged. Keep the directory if you want to look for " +
-    "them, and let the node join again with an empty one, --join and a token of: kvsctl cluster add";
+    `the data in ${path} differs from the cluster's data: disks were lost or replaced with older ` +
+    "copies, so this node has writes that the others lack, or lacks writes that it had acknowledged. " +
+    "Keep the directory if you want to look for those writes, and rejoin the node with an empty " +
+    "directory, --join and a token from kvsctl cluster add";
   return serverError("SERVER_DIFFERS", message, { details: { path }, cause });
 }

@@ -70,7 +70,7 @@ export class StoreCondition {
   /** The error that sends a client of any release to another node. */
   refusal(leader?: LeaderHint): KvsError {
     const cause = this.whyWithdrawn ?? "this node was out of service during the request";
-    const message = `${cause}; ask another node, and see: kvsctl cluster repair`;
+    const message = `${cause}; use another node, and see: kvsctl cluster repair`;
     return protocolError("NOT_LEADER", message, { details: notLeader(leader).details });
   }
 
@@ -111,7 +111,11 @@ export class StoreCondition {
     if (!this.note(error)) return false;
     if (this.isStalled) return true;
     this.isStalled = true;
-    this.#log("error", "this node waits for: kvsctl cluster repair", this.damage!.message);
+    this.#log(
+      "error",
+      "this node is out of service until it is repaired: run kvsctl cluster repair",
+      this.damage!.message,
+    );
     this.#changed();
     return true;
   }
@@ -136,8 +140,9 @@ export class StoreCondition {
     const damage = isKvsError(error, "WAL_DAMAGED") ? error : damageIn(error);
     if (damage === undefined || !this.#hasOtherCopies) return error;
     const message =
-      `${withoutCode(damage)}. This node cannot start, but other nodes have the data. Move its data directory aside, and ` +
-      "start it with an empty one. A member must be removed from its cluster, and join again with a token of: kvsctl cluster add";
+      `${withoutCode(damage)}. This node cannot start, but other nodes have the data. ` +
+      "Move its data directory aside, and start it with an empty one. " +
+      "If it is a cluster member, remove it from the cluster, and rejoin it with a token from kvsctl cluster add";
     return new KvsError(damage.code, message, {
       outcome: "none",
       details: damage.details,

@@ -333,7 +333,9 @@ export class StoreMachine
       this.#saved = point;
     } catch (error) {
       if (!isKvsError(error)) throw error; // else the log stays as it is, and the next call tries again
-      this.#trace.event("warn", "server.cluster", "sessions were not saved", { code: error.code });
+      this.#trace.event("warn", "server.cluster", "could not save the client sessions", {
+        code: error.code,
+      });
     } finally {
       this.#saving = undefined;
     }

@@ -99,7 +99,10 @@ export class AccountRequests {
   /** @throws {KvsError} `FORBIDDEN` for the password of another user; `RATE_LIMITED` during a guess, or soon after a wrong one. */
   #beginGuess({ name }: AccountChange, principal: Principal): void {
     if (principal.type !== "user" || principal.name !== name) {
-      throw protocolError("FORBIDDEN", "only a user with a password can change it; log in as one");
+      throw protocolError(
+        "FORBIDDEN",
+        "only a user's own password can be changed this way; log in as that user",
+      );
     }
     const nowMs = this.#clock.monotonicMs();
     for (const [user, untilMs] of this.#pausedUntilMs) {
@@ -108,7 +111,7 @@ export class AccountRequests {
     const untilMs = this.#pausedUntilMs.get(name);
     if (untilMs !== undefined) {
       const retryAfterMs = Math.ceil(untilMs - nowMs);
-      const message = `a password was tried just now; try again in ${retryAfterMs} ms`;
+      const message = `too many attempts to change the password; try again in ${retryAfterMs} ms`;
       throw protocolError("RATE_LIMITED", message, { details: { retryAfterMs } });
     }
     this.#pausedUntilMs.set(name, nowMs + GUESS_PAUSE_MS);
@@ -117,7 +120,8 @@ export class AccountRequests {
   #require(): Accounts {
     if (this.#accounts !== undefined) return this.#accounts;
     const message =
-      "this server keeps no accounts: it serves the databases of a program, and not those of kvs-server or a ReplicatedNode";
+      "this server does not support accounts, because it serves a program's own databases; " +
+      "accounts require kvs-server or a ReplicatedNode";
     throw protocolError("PROTOCOL_BAD_REQUEST", message);
   }
 }

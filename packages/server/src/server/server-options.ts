@@ -164,15 +164,17 @@ export function resolveOptions(given: ServerOptions, memory?: MemoryBudget): Ser
 /** @throws {KvsError} `SERVER_INSECURE` unless encryption is required and login is not optional. */
 function refuseExposure(host: string, { tls, login }: ServerOptions): void {
   if (login?.mode === "optional") {
-    const message = `${host} can be reached from other machines, and login is optional: whoever reaches the port can read and change everything. Listen on 127.0.0.1, or say --insecure`;
+    const message =
+      `${host} can be reached from other machines, and login is optional: ` +
+      "anyone who can reach the port can read and change everything. Listen on 127.0.0.1, or pass --insecure";
     throw serverError("SERVER_INSECURE", message, { details: { host } });
   }
   if (tls?.isRequired !== true) {
     throw serverError(
       "SERVER_INSECURE",
       `${host} can be reached from other machines, and encryption is not required: ` +
-        "anyone on the network path can read and change everything. Require TLS, listen on 127.0.0.1, or say " +
-        "--insecure (option `insecure`) if every machine of the network is trusted",
+        "anyone on the network path can read and change everything. Require TLS, listen on 127.0.0.1, " +
+        "or pass --insecure (option `insecure`) if every machine on the network is trusted",
       { details: { host } },
     );
   }

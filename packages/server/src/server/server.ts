@@ -485,9 +485,9 @@ export class Server extends ManyFields implements AsyncDisposable {
     if (isLoopback(this.#settings.host)) return [];
     const parts: string[] = [];
     if (this.#tlsListener?.serverTls.acceptsPlain !== false) {
-      parts.push("connections need no encryption, and nodes no certificate");
+      parts.push("encryption and node certificates are not required");
     }
-    if (!this.#logins.isNeeded) parts.push("clients need no login");
+    if (!this.#logins.isNeeded) parts.push("clients do not have to log in");
     return parts;
   }
 
@@ -530,7 +530,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     tls?.open(this.#listener);
     this.#scheduleSweep();
     const { trace } = this.#environment;
-    trace.event("info", "server", "the server listens", { host, port: this.port });
+    trace.event("info", "server", "the server is listening", { host, port: this.port });
     const open = this.#openParts().join("; ");
     if (open !== "") trace.event("warn", "server", "the server is insecure", { host, open });
   }
@@ -592,7 +592,8 @@ export class Server extends ManyFields implements AsyncDisposable {
     const page = originIn(headers) ?? headers.get("host") ?? "";
     if (this.#refusedPages.has(page) || this.#refusedPages.size >= REFUSED_PAGES_MAX) return;
     this.#refusedPages.add(page);
-    const message = "a web page was refused; allowed_origins names those that may use the server";
+    const message =
+      "a request from a web page was refused; to allow the page, add its origin to allowed_origins";
     this.#environment.trace.event("warn", "server", message, { page: page.slice(0, 200) });
   }
 
@@ -648,7 +649,9 @@ export class Server extends ManyFields implements AsyncDisposable {
   async #close(): Promise<void> {
     await Promise.resolve(); // so that `#closing` is set before anything looks at it
     const { trace, clock } = this.#environment;
-    trace.event("info", "server", "the server is closing", { connections: this.#clients.size });
+    trace.event("info", "server", "the server is shutting down", {
+      connections: this.#clients.size,
+    });
     for (const client of this.#clients.values()) client.drain();
     const gatewaysClosed = this.#gateways.close();
     const beganMs = clock.monotonicMs();
@@ -669,7 +672,9 @@ export class Server extends ManyFields implements AsyncDisposable {
     await this.#listener?.close();
     if (gatewaysClosed !== undefined) await gatewaysClosed;
     await this.#release();
-    trace.event("info", "server", "the server is closed", { abandoned: this.#admission.requests });
+    trace.event("info", "server", "the server has shut down", {
+      abandoned: this.#admission.requests,
+    });
   }
 
   /** Closes what the server holds, once it has no client any more. */
@@ -694,28 +699,32 @@ export class Server extends ManyFields implements AsyncDisposable {
 
   #addGauges(): void {
     const { registry } = this.#metrics;
-    registry.gauge("kvs_connections", "Connections that are open.", () => this.#clients.size);
+    registry.gauge("kvs_connections", "Open connections.", () => this.#clients.size);
     registry.total(
       "kvs_connections_silent_total",
-      "Connections that were closed since they asked for nothing, or did not say hello, in time.",
+      "Connections closed because they were idle, or did not complete the handshake in time.",
       () => (this.#listener?.silentCount ?? 0) + this.#metrics.silentConnections,
     );
-    registry.gauge("kvs_databases", "Databases that are open.", () => this.#databases.count);
+    registry.gauge("kvs_databases", "Open databases.", () => this.#databases.count);
     registry.gauge(
       "kvs_requests_waiting",
-      "Requests that wait for a database.",
+      "Requests waiting for a database.",
       () => this.#admission.requests,
     );
-    registry.gauge("kvs_requests_waiting_bytes", "Bytes of these.", () => this.#admission.bytes);
+    registry.gauge(
+      "kvs_requests_waiting_bytes",
+      "Size of the requests waiting for a database.",
+      () => this.#admission.bytes,
+    );
     const { memory } = this.#environment;
     if (memory !== undefined) {
       const gauge = (name: string, help: string, read: () => number): void =>
         registry.gauge(`kvs_memory_${name}`, help, read);
-      gauge("limit_bytes", "Memory that requests may take together.", () => memory.limitBytes);
-      gauge("used_bytes", "Memory that requests and answers take.", () => memory.usedBytes);
-      gauge("waiting", "Requests that wait for memory.", () => memory.waitingCount);
+      gauge("limit_bytes", "Limit on the total memory for requests.", () => memory.limitBytes);
+      gauge("used_bytes", "Memory used by requests and responses.", () => memory.usedBytes);
+      gauge("waiting", "Requests waiting for memory.", () => memory.waitingCount);
     }
-    registry.gauge("kvs_cursors", "Cursors that are open.", () => {
+    registry.gauge("kvs_cursors", "Open cursors.", () => {
       let count = 0;
       for (const client of this.#clients.values()) count += client.cursorCount;
       return count;

@@ -76,11 +76,11 @@ export class CatchUp {
     if (this.progress === undefined)
       return this.#failure && `this node did not catch up: ${this.#failure}`;
     const { state, source, error } = follower.status();
-    const goal = `this node catches up to version ${this.#fork.timestamp}`;
-    if (error !== undefined) return `${goal}, and waits: ${withoutCode(error)}`;
+    const goal = `this node is catching up to version ${this.#fork.timestamp}`;
+    if (error !== undefined) return `${goal}, but is blocked: ${withoutCode(error)}`;
     if (state === "following") return `${goal}, and has reached version ${follower.version}`;
     if (follower.copyProgress === undefined) return goal;
-    return `${goal}, and copies the data of ${source}: ${describeCopy(follower.copyProgress)}`;
+    return `${goal}, and is copying the data from ${source}: ${describeCopy(follower.copyProgress)}`;
   }
 
   async stop(): Promise<void> {
@@ -137,14 +137,18 @@ export class CatchUp {
     }
     if (environment.clock.monotonicMs() - this.#progressMs >= HUNG_MS) {
       this.#isHung = true;
-      this.#failure = `its copy has stood still for ${HUNG_MS / 60_000} minutes; check its disk and that of its source`;
+      this.#failure =
+        `copying has made no progress for ${HUNG_MS / 60_000} minutes; ` +
+        "check the disks of this node and its source";
       return this.#stop.cancel(refused(this.#failure));
     }
     this.#restartStallTimer();
     if (this.#isCopying) return;
     const { state, error } = follower.status();
     this.#hasDiverged ||= state === "diverged";
-    this.#fail(error === undefined ? "no node has sent it the commits" : withoutCode(error));
+    this.#fail(
+      error === undefined ? "no other node has sent the missing commits" : withoutCode(error),
+    );
   }
 
   #fail(cause: string): void {

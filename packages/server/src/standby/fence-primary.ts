@@ -53,7 +53,8 @@ export async function fencePrimary(order: FenceOrder): Promise<Timestamp | undef
   const { environment, other, isForced, signal } = order;
   const cannotFollow = whyNotFollowing(order);
   const obstacle =
-    cannotFollow ?? (other ? await catchUp(order, other) : "this node has no --standby-of");
+    cannotFollow ??
+    (other ? await catchUp(order, other) : "this node was started without --standby-of");
   try {
     if (obstacle === undefined) return await commitFence(order, other!);
     const fenceTs = cannotFollow === undefined ? earlierFence(order) : undefined;
@@ -62,7 +63,7 @@ export async function fencePrimary(order: FenceOrder): Promise<Timestamp | undef
   } catch (error) {
     if (!isForced || signal.aborted) throw error;
     const fields = { error: causeOf(error) };
-    environment.trace.event("warn", "server.standby", "the promotion is forced", fields);
+    environment.trace.event("warn", "server.standby", "forcing the promotion", fields);
     return undefined;
   }
 }
@@ -70,7 +71,7 @@ export async function fencePrimary(order: FenceOrder): Promise<Timestamp | undef
 function whyNotFollowing({ follower }: FenceOrder): string | undefined {
   const { state, error } = follower.status();
   if (error === undefined || (state !== "diverged" && state !== "outdated")) return undefined;
-  return `the standby cannot follow it: ${causeOf(error)}`;
+  return `the standby cannot replicate from it: ${causeOf(error)}`;
 }
 
 /**
@@ -99,8 +100,8 @@ function earlierFence({ follower, disks, peers }: FenceOrder): Timestamp | undef
  */
 async function catchUp(order: FenceOrder, other: OtherSiteClient): Promise<string | undefined> {
   const primary = await other.state(order.environment).catch(causeOf);
-  if (typeof primary === "string") return `it does not answer: ${primary}`;
-  if (primary.role === "standby") return `${other.name} is a standby, too`;
+  if (typeof primary === "string") return `it is unreachable: ${primary}`;
+  if (primary.role === "standby") return `${other.name} is also a standby`;
   const mayLose = timestampToMs(primary.version) <= order.mayLoseUpToMs;
   if (!(await applies(order, primary.version))) {
     const cannotFollow = whyNotFollowing(order);
@@ -108,7 +109,7 @@ async function catchUp(order: FenceOrder, other: OtherSiteClient): Promise<strin
     if (!mayLose) throw tooFarBehind(order, "this node");
   }
   if (other.isTarget)
-    return "the log in the backup target has no fence; name the primary with --primary URL";
+    return "the log in the backup target does not contain a fence; specify the primary with --primary URL";
   if (primary.role === "primary" && !mayLose) await requireMajorityAt(order, primary);
   return undefined;
 }
@@ -134,11 +135,11 @@ async function requireMajorityAt(
 
 /** @param names The nodes that lag. */
 function tooFarBehind({ isForced }: FenceOrder, names: string): KvsError {
-  const cause = `the standby is too far behind for a short switch, on ${names}`;
+  const cause = `the standby is too far behind for a quick switchover (lagging: ${names})`;
   if (!isForced) return refused(`${cause}; try again later`);
   return refused(
-    `the primary has taken writes since this command began, and ${cause}. It stays the primary; ` +
-      "to give up those writes, stop it and repeat the command",
+    `the primary has accepted writes since this command started, and ${cause}. ` +
+      "The primary keeps its role; to give up those writes, stop the primary and run the command again",
   );
 }
 
@@ -153,14 +154,16 @@ async function commitFence(order: FenceOrder, other: OtherSiteClient): Promise<T
       if (!isKvsError(error)) throw error;
       if (!error.retryable && error.outcome === "none") throw wouldLose(order, causeOf(error));
       if (left === 1) {
-        const advice = "--standby-of must name its leader, or all its nodes";
-        throw unfinished(`the primary has not confirmed its fence: ${causeOf(error)}; ${advice}`);
+        const advice = "--standby-of must list the primary's leader, or all its nodes";
+        throw unfinished(
+          `the primary has not confirmed that it is fenced: ${causeOf(error)}; ${advice}`,
+        );
       }
       await sleep(environment.clock, FENCE_TRIES.pauseMs, signal);
     }
   }
   if (await applies(order, fenceTs)) return fenceTs;
-  throw unfinished("the primary is fenced, and its last commits have not arrived");
+  throw unfinished("the primary is fenced, but its last commits have not reached the standby");
 }
 
 /** Whether the stream reader reaches a commit in time. */
@@ -186,7 +189,8 @@ async function applies(
 
 function wouldLose({ environment, follower }: FenceOrder, obstacle: string): KvsError {
   const { timestamp } = follower.position;
-  if (timestamp === 0) return refused("the standby has no data yet; wait for its first copy");
+  if (timestamp === 0)
+    return refused("the standby has no data yet; wait for its initial copy to finish");
   const seconds = Math.max(0, environment.clock.wallMs() - timestampToMs(timestamp)) / 1000;
   return refused(
     `the primary cannot be fenced, because ${obstacle}. The standby's newest commit is version ${timestamp}, ` +

@@ -44,7 +44,7 @@ export class Laggards {
       .map(([name, { copy }]) => (copy === undefined ? name : `${name} (${describeCopy(copy)})`))
       .toSorted()
       .join(", ");
-    return this.areAwaited ? `the promotion waits for ${names} to catch up` : undefined;
+    return this.areAwaited ? `the promotion is waiting for ${names} to catch up` : undefined;
   }
 
   /** @param up The nodes that have just told their state. */

@@ -71,7 +71,10 @@ export class OtherSiteClient {
 
   /** Asks all addresses at once, so that one which hangs costs no time. @throws {KvsError} if none succeeds. */
   ask<R extends StandbyRequest>(request: R): Promise<AnswerTo<R>> {
-    if (this.isTarget) return Promise.reject(refused("a backup target cannot be asked"));
+    if (this.isTarget)
+      return Promise.reject(
+        refused("the other site is a backup target, which cannot handle requests"),
+      );
     return firstOf(this.sources.map((source) => source.ask!(request, CHANGE_MS)));
   }
 
@@ -80,7 +83,9 @@ export class OtherSiteClient {
    * leader.
    */
   async askInTurn<R extends StandbyRequest>(request: R): Promise<AnswerTo<R>> {
-    let failure: KvsError = refused("a backup target cannot be asked");
+    let failure: KvsError = refused(
+      "the other site is a backup target, which cannot handle requests",
+    );
     for (const source of this.sources) {
       try {
         if (source.ask !== undefined) return await source.ask(request, CHANGE_MS);

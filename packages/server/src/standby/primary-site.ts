@@ -105,16 +105,17 @@ export class PrimarySite implements SiteRole {
     return this.#changing.run(async () => {
       const engine = this.#requireLeading();
       if (timelines.history.at(-1)?.id !== timeline) {
-        throw refused("the standby has not followed the newest timeline of this cluster");
+        throw refused("the standby has not replicated the newest timeline of this cluster");
       }
       if (!fence.isRaised) await this.#commitFence(engine, { disks });
       else if (fence.row?.disks.some((disk) => disks.includes(disk)) !== true) {
-        throw refused("this cluster is fenced already, and not for that standby");
+        throw refused("this cluster is already fenced for a different standby");
       }
       // This node may have been deposed while it proposed the fence. It may then apply the fence in one run with its
       // successor's promotion back. `version` would name a later commit, which the standby's cancellation does not
       // cover, and the standby would be promoted beside a primary that takes writes.
-      if (fence.row?.timeline !== timeline) throw refused("this cluster has called the switch off");
+      if (fence.row?.timeline !== timeline)
+        throw refused("this cluster has canceled the switchover");
       const fenceTs = replica.version;
       // Upload the last commits at once, because the new primary will end the backup target's timeline.
       await backup?.catchUp();
@@ -130,7 +131,8 @@ export class PrimarySite implements SiteRole {
         return this.#promoteBack(isForced);
       }
       const { history } = timelines;
-      if (history.length < 2) throw refused("this is the primary; ask a node of its standby");
+      if (history.length < 2)
+        throw refused("this cluster is the primary; send the command to a node of its standby");
       const { id: timeline, forkTs: forkVersion } = history.at(-1)!;
       const promotion = file.site?.promotion;
       const isPlanned = promotion?.forkTs === forkVersion && promotion.isPlanned;
@@ -139,7 +141,7 @@ export class PrimarySite implements SiteRole {
   }
 
   cancelPromotion(): Promise<void> {
-    return Promise.reject(refused("it is no standby, or has been promoted"));
+    return Promise.reject(refused("the cluster is not a standby, or has already been promoted"));
   }
 
   async discardDiverged(): Promise<boolean> {
@@ -148,14 +150,16 @@ export class PrimarySite implements SiteRole {
     const { leader } = node;
     if (leader !== undefined && leader !== roster.self) throw notLeader(roster.hint(leader));
     if (this.#other === undefined) {
-      throw refused("this node knows no primary to follow; start each node with --standby-of URL");
+      throw refused(
+        "this node has no primary to replicate from; start each node with --standby-of URL",
+      );
     }
     await this.#askOther();
     return this.#changing.run(async () => {
       if (!fence.isRaised) return false;
       if (this.#otherFailure !== undefined || this.#sharedTs() === undefined) {
         const why = this.#otherFailure ?? "it has not been promoted";
-        throw refused(`nothing is discarded until ${this.#other!.name} is the primary: ${why}`);
+        throw refused(`cannot discard commits until ${this.#other!.name} is the primary: ${why}`);
       }
       await this.#depart(true);
       return true;
@@ -177,16 +181,19 @@ export class PrimarySite implements SiteRole {
     const { history } = this.#deps.timelines;
     const other = this.#otherState;
     if (this.#otherFailure !== undefined) {
-      return { state: "active", cause: `the other site cannot be asked: ${this.#otherFailure}` };
+      return {
+        state: "active",
+        cause: `cannot get the status of the other site: ${this.#otherFailure}`,
+      };
     }
     if (other?.role !== "primary" || this.#other!.isTarget) return { state: "active" };
     const isRelated = forkOf(history, other.history) !== undefined;
     const advice = !isRelated
-      ? "its data are unrelated; correct --standby-of, or start the standby with an empty directory"
+      ? "its data is unrelated to this cluster's; correct --standby-of, or start the standby with an empty directory"
       : covers(history, other.history)
         ? "restart it with --standby-of, so that it fences itself"
-        : "stop one of them, and start it with an empty directory";
-    return { state: "conflict", cause: `the other site takes writes, too: ${advice}` };
+        : "stop one of the two sites, and start it with an empty directory";
+    return { state: "conflict", cause: `the other site also accepts writes: ${advice}` };
   }
 
   #fencedState(): Pick<StandbyStatus, "state" | "cause" | "forkVersion"> {
@@ -199,13 +206,13 @@ export class PrimarySite implements SiteRole {
     }
     const cause =
       this.#other === undefined
-        ? "to follow the new primary, start each node with --standby-of URL"
+        ? "to replicate from the new primary, start each node with --standby-of URL"
         : this.#otherFailure === undefined
-          ? "the standby is not promoted yet"
-          : `the other site cannot be asked: ${this.#otherFailure}`;
+          ? "the standby has not been promoted yet"
+          : `cannot get the status of the other site: ${this.#otherFailure}`;
     return {
       state: "waiting",
-      cause: `${cause}; kvsctl standby promote here calls the switch off`,
+      cause: `${cause}; to cancel the switchover, run kvsctl standby promote on this cluster`,
     };
   }
 
@@ -295,7 +302,12 @@ export class PrimarySite implements SiteRole {
       await database.transaction((tx) => tx.put(FENCE_KEY, row), { attempts: 1 });
     });
     const fields = { version: replica.version, fork: reason.forkTs };
-    environment.trace.event("warn", "server.standby", "the cluster is fenced", fields);
+    environment.trace.event(
+      "warn",
+      "server.standby",
+      "this cluster is now fenced and refuses writes",
+      fields,
+    );
     this.#loops[0]?.hurry();
   }
 
@@ -307,8 +319,8 @@ export class PrimarySite implements SiteRole {
     const obstacle = await this.#cancelSwitch().then(() => undefined, causeOf);
     if (obstacle !== undefined && !isForced) {
       throw refused(
-        `the other site may be the primary: ${obstacle}. With --force this cluster takes writes anyway, ` +
-          "without those that the other site has taken",
+        `the other site may be the primary: ${obstacle}. With --force, this cluster accepts writes ` +
+          "anyway, but will lack the writes that the other site has accepted",
       );
     }
     if (obstacle !== undefined) await this.#fenceOther().catch(causeOf);
@@ -322,7 +334,12 @@ export class PrimarySite implements SiteRole {
       },
       { attempts: 1 },
     );
-    environment.trace.event("warn", "server.standby", "the fence is lifted", { isForced });
+    environment.trace.event(
+      "warn",
+      "server.standby",
+      "the fence was lifted; this cluster accepts writes again",
+      { isForced },
+    );
     const isPlanned = obstacle === undefined;
     return { timeline: history.at(-1)!.id, forkVersion: position.timestamp, isPlanned };
   }
@@ -330,8 +347,9 @@ export class PrimarySite implements SiteRole {
   async #cancelSwitch(): Promise<void> {
     const { fence, replica } = this.#deps;
     const disks = fence.row?.disks ?? [];
-    if (disks.length === 0) throw refused("it has been promoted");
-    if (this.#other === undefined) throw refused("this node has no --standby-of to ask it by");
+    if (disks.length === 0) throw refused("the standby has already been promoted");
+    if (this.#other === undefined)
+      throw refused("this node cannot contact it without --standby-of");
     await this.#other.askInTurn({ type: "cancelPromotion", fenceVersion: replica.version, disks });
   }
 
@@ -392,7 +410,7 @@ export class PrimarySite implements SiteRole {
     const disks = file.founders ?? [];
     const record = asStandby(site, { mayDiscard, discardsFor, primaryHistory, disks });
     await file.setNextRole({ clusterId, nodeId, members, site: record });
-    environment.trace.event("info", "server.standby", "this node becomes a standby");
+    environment.trace.event("info", "server.standby", "this node is becoming a standby node");
     void this.#peers.ask({ type: "state" });
     reopen();
   }

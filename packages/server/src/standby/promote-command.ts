@@ -69,7 +69,7 @@ export class PromoteCommand {
     this.#hasWaited = true;
     this.#dismissLateCallers();
     if (!this.#hasCaller && !this.#mayReturn())
-      throw unfinished("the command was interrupted while nodes caught up", false);
+      throw unfinished("the command was interrupted while nodes were catching up", false);
   }
 
   /**
@@ -93,7 +93,7 @@ export class PromoteCommand {
    */
   #dismissLateCallers(): void {
     for (const { reject } of this.#callers.filter(isLate))
-      reject(unfinished("the promotion takes longer than this request may", false));
+      reject(unfinished("the request timed out before the promotion finished", false));
     this.#callers = this.#callers.filter((each) => !isLate(each));
   }
 

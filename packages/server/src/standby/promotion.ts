@@ -68,8 +68,9 @@ import {
 import { type Promotion, type StandbyRecord } from "../timelines/site-record.ts";
 
 export const ALL_WITHDRAWN: string =
-  "every node of the standby that is up is quarantined or damaged; start or repair another one. To promote " +
-  "quarantined data all the same, stop the node, remove the file quarantine from its data directory, and start it";
+  "every running node of the standby is quarantined or damaged; " +
+  "start or repair another node. To promote quarantined data anyway, stop the node, " +
+  'delete the file "quarantine" from its data directory, and start it again';
 
 /** What a ballot is to decide, unless an earlier ballot may have decided a promotion. */
 export type Intent =
@@ -168,8 +169,9 @@ export function refused(message: string): KvsError {
 
 /** @param isFenced Whether the command has fenced the primary, or may have. */
 export function unfinished(why: string, isFenced = true): KvsError {
-  const callOff = ", or call the switch off with kvsctl standby promote on the fenced cluster";
-  const message = `${why}. Repeat the command${isFenced ? callOff : ""}`;
+  const callOff =
+    ", or cancel the switchover by running kvsctl standby promote on the fenced cluster";
+  const message = `${why}. Run the command again${isFenced ? callOff : ""}`;
   return serverError("PROMOTION_UNFINISHED", message, { outcome: "unknown" });
 }
 
@@ -270,13 +272,17 @@ function propose(
   const { fenceTs, isForced } = intent;
   if (promises.every(({ isWithdrawn }) => isWithdrawn)) return ALL_WITHDRAWN;
   const newest = chooseFork(promises, fenceTs);
-  if (newest.timestamp === 0) return "the standby has no data yet; wait for its first copy";
+  if (newest.timestamp === 0)
+    return "the standby has no data yet; wait for its initial copy to finish";
   if (newest.timestamp < (fenceTs ?? 0) && promises.some(({ isWithdrawn }) => isWithdrawn))
-    return "the primary is fenced, but no sound node has its last commits yet; repeat the command on a node that is neither quarantined nor damaged";
+    return (
+      "the primary is fenced, but no healthy node has its last commits yet; " +
+      "run the command again on a node that is neither quarantined nor damaged"
+    );
   const isCanceled = promises.some(({ role }) => role.site.standby!.canceledTs >= newest.timestamp);
   const isPlanned = newest.timestamp === fenceTs && !isCanceled;
   if (!isPlanned && !isForced) {
-    return "the primary has called this switch off; finish kvsctl standby promote there, and try again";
+    return "the primary has canceled this switchover; let kvsctl standby promote finish on the primary, and try again";
   }
   const known = promises.flatMap(({ position, role }) => [
     position!.history,

@@ -68,7 +68,7 @@ export async function answerStandby(
   signal: CancelSignal | undefined,
 ): Promise<AnswerTo<StandbyRequest> | void> {
   if (site === undefined) {
-    throw protocolError("BAD_OPTION", "this server cannot be a primary or a standby of another");
+    throw protocolError("BAD_OPTION", "this server does not support the primary and standby roles");
   }
   if (request.type === "standbyStatus") return site.status();
   if (request.type === "promote") return site.promote({ ...request, signal });

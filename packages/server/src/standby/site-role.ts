@@ -70,7 +70,12 @@ export class Repeating {
     const pauseMs = await this.#step().catch((error: unknown) => {
       if (!isKvsError(error)) throw error;
       const fields = { error: error.message };
-      this.#environment.trace.event("debug", "server.standby", "a look was broken off", fields);
+      this.#environment.trace.event(
+        "debug",
+        "server.standby",
+        "a periodic status check was aborted",
+        fields,
+      );
       return 1000;
     });
     this.#running = undefined;

@@ -144,7 +144,7 @@ export class StandbySite implements SiteRole {
     signal,
   }: Parameters<SiteRole["promote"]>[0]): Promise<PromotionResult> {
     if (isBack) {
-      const message = "this cluster has just become a standby; look at its status again";
+      const message = "this cluster has just become a standby; check its status again";
       return Promise.reject(refused(message));
     }
     // A caller whose request times out repeats it. During a long catch-up the repeated request joins the running
@@ -196,7 +196,8 @@ export class StandbySite implements SiteRole {
     const wrong = this.#deps.wrongNode();
     if (wrong !== undefined && !isForced)
       throw refused(
-        `the data of ${wrong} differ from the primary's; send "kvsctl cluster repair ${wrong}" to the primary. --force promotes the wrong data, and also accepts the loss of commits that the standby lacks`,
+        `the data on ${wrong} differs from the primary's; run "kvsctl cluster repair ${wrong}" on the primary. ` +
+          "--force promotes the wrong data, and also accepts the loss of commits that the standby lacks",
       );
     const blocked = blockedFork(up, members.length);
     if (blocked !== undefined) throw twoBranches(up, blocked);
@@ -245,7 +246,7 @@ export class StandbySite implements SiteRole {
   }
 
   fence(): Promise<Timestamp> {
-    return Promise.reject(refused("it is a standby, too"));
+    return Promise.reject(refused("the other site is also a standby"));
   }
 
   cancelPromotion(fenceTs: Timestamp, disks: readonly string[]): Promise<void> {
@@ -254,11 +255,11 @@ export class StandbySite implements SiteRole {
       if (this.#promotion === undefined) {
         this.#requireMajority(up);
         if (!up.some(({ diskId }) => disks.includes(diskId!))) {
-          throw refused("the fence is for another standby");
+          throw refused("the primary was fenced for a different standby");
         }
         if ((await this.#decide(up, { type: "cancel", fenceTs })) === undefined) return;
       }
-      throw refused("it has been promoted");
+      throw refused("the standby has already been promoted");
     });
   }
 
@@ -272,7 +273,7 @@ export class StandbySite implements SiteRole {
   }
 
   async close(): Promise<void> {
-    this.#closing.cancel(unfinished("the node has closed"));
+    this.#closing.cancel(unfinished("the node has shut down"));
     const stopped = this.#loop.close();
     await this.#other?.close();
     await stopped;
@@ -300,8 +301,9 @@ export class StandbySite implements SiteRole {
     }
     if (this.#leftOut !== undefined) {
       const cause =
-        "the other nodes are a primary that does not know this data directory; mount the node's disk, or let it join " +
-        "as a new node with an empty directory, --join and a token of: kvsctl cluster add";
+        "the other nodes have become a primary that does not recognize this data directory; " +
+        "mount the node's disk, or join it as a new node with an empty directory, --join and a token from kvsctl " +
+        "cluster add";
       return { state: "conflict", cause };
     }
     const inBallot = this.#ballotCondition();
@@ -313,7 +315,8 @@ export class StandbySite implements SiteRole {
     }
     if (this.#other === undefined && state !== "following") {
       const cause =
-        "this standby has no --standby-of; give it, or run kvsctl standby promote --force";
+        "this standby was started without --standby-of; " +
+        "restart it with that option, or run kvsctl standby promote --force";
       return { state, cause };
     }
     return { state, cause: error && withoutCode(error) };
@@ -479,7 +482,7 @@ export class StandbySite implements SiteRole {
     const missing = members.filter(({ name }) => up.every((state) => state.name !== name));
     throw refused(
       `a majority of the standby's nodes must be up; start ${missing.map(({ name }) => name).join(" or ")}. ` +
-        "If they are lost, stop this node and make it a standby of its own with kvsctl cluster recover",
+        "If they are lost, stop this node and make it a single-node standby with kvsctl cluster recover",
     );
   }
 
@@ -581,10 +584,10 @@ export class StandbySite implements SiteRole {
     const others = this.#deps.members.filter(({ name }) => !granted.includes(name));
     const causes = others.map(({ name }) => {
       const state = up.find((each) => each.name === name);
-      if (state === undefined) return `${name} does not answer`;
-      return `${name}: ${state.obstacle ?? "another command has overtaken this one, or see the node's log"}`;
+      if (state === undefined) return `${name} is unreachable`;
+      return `${name}: ${state.obstacle ?? "another command may have superseded this one; see the node's log"}`;
     });
-    const why = `only ${granted.join(", ") || "no node"} of the standby agreed; ${causes.join("; ")}`;
+    const why = `too few nodes of the standby agreed (${granted.join(", ") || "none"}); ${causes.join("; ")}`;
     return unfinished(why, intent.type === "promote" && intent.fenceTs !== undefined);
   }
 
@@ -611,7 +614,12 @@ export class StandbySite implements SiteRole {
     return this.#acting.run(async () => {
       const isGranted = await this.#grant(request, from).catch((error: unknown) => {
         const fields = { request: request.type, error: causeOf(error) };
-        this.#deps.environment.trace.event("warn", "server.standby", "a vote has failed", fields);
+        this.#deps.environment.trace.event(
+          "warn",
+          "server.standby",
+          "could not vote on a promotion request",
+          fields,
+        );
         return false;
       });
       return { ...this.#state(), isGranted };
@@ -637,7 +645,7 @@ export class StandbySite implements SiteRole {
     this.#acceptor.missedFork = undefined;
     await this.#acceptor.save({ mayDiscard: true, discardsFor });
     const fields = { version: follower.position.timestamp };
-    environment.trace.event("warn", "server.standby", "diverged commits are discarded", fields);
+    environment.trace.event("warn", "server.standby", "discarding diverged commits", fields);
     if (this.#leftOut === undefined) follower.discardDiverged(discardsFor);
     else await this.#join(this.#leftOut.role);
     return true;
@@ -701,7 +709,12 @@ export class StandbySite implements SiteRole {
     await file.setNextRole(role);
     const { forkTs: fork, isPlanned: planned } = role.site.promotion ?? {};
     if (fork !== undefined) {
-      environment.trace.event("info", "server.standby", "this node is promoted", { fork, planned });
+      environment.trace.event(
+        "info",
+        "server.standby",
+        "this node was promoted and is now part of the primary",
+        { fork, planned },
+      );
     }
     void this.#peers.ask({ type: "state" });
     reopen();
@@ -711,8 +724,8 @@ export class StandbySite implements SiteRole {
 function beyondFork(position: Position, fork: Position): Condition {
   const forkVersion = sharedVersion(position, fork);
   const cause =
-    "this node has commits beyond the fork of the promotion, which needs its vote; start the nodes that are down, " +
-    `or ${discardAdvice(forkVersion)}`;
+    "the promotion needs this node's vote, but this node has commits after the promotion's " +
+    `fork; start the nodes that are down, or ${discardAdvice(forkVersion)}`;
   return { state: "diverged", cause, forkVersion };
 }
 
@@ -731,14 +744,16 @@ function twoBranches(up: readonly PeerState[], fork: Position): KvsError {
   );
   if (diverged.every(({ isWithdrawn, position }) => isWithdrawn && leadsTo(fork, position!))) {
     return refused(
-      `the quarantined or damaged data of ${names} are ahead of ${newest}, so no majority can begin with sound data. Start the nodes ` +
-        `that are down, or stop ${holders[0]!.name}, make it a standby of its own with kvsctl cluster recover, and start it. Then repeat the command`,
+      `the quarantined or damaged data on ${names} is ahead of ${newest}, so no majority can start from healthy ` +
+        `data. Start the nodes that are down, or stop ${holders[0]!.name}, make it a single-node standby with ` +
+        "kvsctl cluster recover, and start it. Then run the command again",
     );
   }
   const forkVersion = Math.min(...diverged.map(({ position }) => sharedVersion(position!, fork)));
   return refused(
-    `the newest data, version ${fork.timestamp} on ${newest}, lack commits of ${names}. To promote the newest data without ` +
-      `those commits, ${discardAdvice(forkVersion)}. To promote those commits instead, stop ${newest}. Then repeat the command`,
+    `the newest data (version ${fork.timestamp} on ${newest}) lacks commits that exist on ${names}. ` +
+      `To promote the newest data without those commits, ${discardAdvice(forkVersion)}. ` +
+      `To promote those commits instead, stop ${newest}. Then run the command again`,
   );
 }
 
@@ -756,7 +771,7 @@ function sharedVersion({ history, timestamp }: Position, fork: Position): Timest
  * no new primary to ask yet.
  */
 function discardAdvice(forkVersion: Timestamp | undefined): string {
-  return `save them with kvsctl standby export --after ${forkVersion ?? 0}, then run kvsctl standby discard`;
+  return `save the commits with kvsctl standby export --after ${forkVersion ?? 0}, then run kvsctl standby discard`;
 }
 
 /**

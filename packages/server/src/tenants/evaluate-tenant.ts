@@ -49,7 +49,9 @@ export function evaluateCreate(
   }
   requireRoom(rows, name);
   if (storageBytes > 0 && change.adopt !== true) {
-    const message = `the database ${quote(name)} has data, which the tenant could read; choose another name, or adopt the database`;
+    const message =
+      `the database ${quote(name)} already has data, which the tenant would be ` +
+      "able to read; choose another name, or adopt the database";
     throw protocolError("TENANT_EXISTS", message);
   }
   const createdAtMs = Math.floor(environment.clock.wallMs());
@@ -136,7 +138,9 @@ function isHandedOver(tenant: TenantRecord): boolean {
 /** Only its move or restore lets such a tenant write, or it would see a part of its data, or two clusters would take its writes. */
 function refuseIfHandedOver({ name, move, movedTo: address = "" }: TenantRecord): void {
   if (move?.phase === "arriving") {
-    const message = `the tenant ${quote(name)} is being moved here; repeat the move to finish it, or drop the tenant`;
+    const message =
+      `the tenant ${quote(name)} is being moved to this cluster; ` +
+      "run the move again to finish it, or drop the tenant";
     throw protocolError("TENANT_SUSPENDED", message);
   }
   if (move?.phase === "restoring") throw beingRestored(name);
@@ -167,15 +171,17 @@ export function evaluateDrop({ tenants, users, keys }: Rows, name: string): Batc
 export function requireRoom({ tenants, users }: Rows, name: string): void {
   if (users.size === 0) {
     const message =
-      "tenants need a server with logins; create the first administrator with kvsctl setup";
+      "tenants require a server with accounts; create the first administrator with kvsctl setup";
     throw protocolError("ACCOUNT_NEEDED", message);
   }
   if (users.has(name)) {
-    const message = `there is a user called ${quote(name)}, and a tenant needs that name for its own; choose another name`;
+    const message =
+      `a user named ${quote(name)} already exists, and the tenant needs ` +
+      "that name for its own user; choose another name";
     throw protocolError("ACCOUNT_EXISTS", message);
   }
   if (tenants.size < TENANTS_MAX) return;
-  const message = `there are ${TENANTS_MAX} tenants, as many as there may be; drop some, or use another cluster`;
+  const message = `the limit of ${TENANTS_MAX} tenants has been reached; drop some, or use another cluster`;
   throw protocolError("TOO_MANY_ACCOUNTS", message, { details: { most: TENANTS_MAX } });
 }
 
@@ -188,17 +194,21 @@ function withQuotas(before: TenantQuotas, changed: TenantQuotas | undefined): Te
 /** It has the salt, which every login is told too, so that a client can show that it knows the password. */
 function tenantExists(name: string, scram: UserAccount["scram"]): KvsError {
   if (scram === undefined) return beingDropped("TENANT_EXISTS", name);
-  const message = `there is a tenant called ${quote(name)}; choose another name, or give it a new password`;
+  const message =
+    `a tenant named ${quote(name)} already exists; ` +
+    "choose another name, or set a new password for the existing tenant";
   const details = { salt: encodeBase64(scram.salt), iterations: scram.iterations };
   return protocolError("TENANT_EXISTS", message, { details });
 }
 
 export function beingRestored(name: string): KvsError {
-  const message = `the tenant ${quote(name)} is being restored, and may have only a part of its data; if the restore was interrupted, repeat it`;
+  const message =
+    `the tenant ${quote(name)} is being restored, and its data may be incomplete; ` +
+    "if the restore was interrupted, run it again";
   return protocolError("TENANT_SUSPENDED", message);
 }
 
 function beingDropped(code: "TENANT_EXISTS" | "TENANT_UNKNOWN", name: string): KvsError {
-  const message = `the tenant ${quote(name)} is being dropped; drop it again to wait for the end of that`;
+  const message = `the tenant ${quote(name)} is being dropped; drop it again to wait until that has finished`;
   return protocolError(code, message);
 }

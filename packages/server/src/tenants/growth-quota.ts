@@ -86,6 +86,8 @@ export function quotaExceeded(
   max: number,
   outcome: "none" | "unknown",
 ): KvsError {
-  const message = `the tenant ${quote(name)} stores ${storageBytes} bytes, and its quota is ${max}; delete data, or ask for a larger quota`;
+  const message =
+    `the tenant ${quote(name)} stores ${storageBytes} bytes, and its quota is ` +
+    `${max} bytes; delete data, or ask for a larger quota`;
   return protocolError("QUOTA_EXCEEDED", message, { outcome, details: { storageBytes, max } });
 }

@@ -63,7 +63,9 @@ export class TenantGuard implements DatabaseExecutor {
       meter.transactions.size + meter.beginningCount >= TRANSACTIONS_MAX;
     if (isFull()) meter.forgetEndedTransactions();
     if (isFull()) {
-      const message = `this tenant has ${TRANSACTIONS_MAX} open transactions, as many as it may; end some`;
+      const message =
+        `this tenant has reached its limit of ${TRANSACTIONS_MAX} open transactions; ` +
+        "commit or roll back some of them";
       throw protocolError("TOO_MANY_TRANSACTIONS", message);
     }
     meter.beginningCount++;
@@ -217,7 +219,7 @@ function ownStats(stats: DatabaseStats, storageBytes: number): DatabaseStats {
 }
 
 function beforeTenant({ name, afterVersion, createdAtMs }: TenantRecord): KvsError {
-  const message = `the tenant ${quote(name)} did not exist at that moment; read a later one`;
+  const message = `the tenant ${quote(name)} did not exist at the requested time; read at a later time`;
   const details = { oldestVersion: afterVersion + 1, oldestMs: createdAtMs };
   return protocolError("MOMENT_TOO_OLD", message, { details });
 }

@@ -122,7 +122,7 @@ function begin(tenant: TenantRecord, { version }: FoundDatabase): TenantRecord {
 /** @throws {KvsError} unless the tenant has its data in this cluster, or had them before a restore. */
 function requireHere({ name, state, move, movedTo: address = "" }: TenantRecord): void {
   if (move?.phase === "arriving") {
-    const message = `the tenant ${quote(name)} has not arrived here yet; repeat the move that brings it`;
+    const message = `the tenant ${quote(name)} has not finished moving to this cluster; run the move again`;
     throw protocolError("TENANT_UNKNOWN", message);
   }
   if (state !== "moved") return;
@@ -136,7 +136,8 @@ function afterStep(tenant: TenantRecord, { action, attempt, movedTo }: MoveStep)
   if (action === "takeBack") return takeBack(tenant);
   if (action === "unpause") return phase === "paused" ? inPhase(tenant, "copying") : tenant;
   if (action === "leave") return leave(tenant, phase, movedTo);
-  if (action !== "pause") throw badArgument("action", `${quote(action)} is no step of a move`);
+  if (action !== "pause")
+    throw badArgument("action", `unknown action ${quote(action)} for a tenant move`);
   if (phase === "copying" && tenant.state !== "moved") return inPhase(tenant, "paused");
   if (phase === "paused") return tenant;
   throw overtaken(tenant.name);
@@ -161,7 +162,10 @@ function leave(
 
 function takeBack({ move, movedTo: _movedTo, ...tenant }: TenantRecord): TenantRecord {
   if (move?.phase === "left") return { ...tenant, state: move.state! };
-  throw badArgument("name", `no move has taken the tenant ${quote(tenant.name)} away`);
+  throw badArgument(
+    "name",
+    `the tenant ${quote(tenant.name)} has not been moved to another cluster`,
+  );
 }
 
 function receive(
@@ -179,13 +183,17 @@ function receive(
   let created: BatchOperation[] = [];
   if (before === undefined) {
     if (parcel.move.phase !== "copying") {
-      const message = `the copy of the tenant ${quote(name)} was dropped in the new cluster; this move has ended`;
+      const message =
+        "the move was aborted " +
+        `because the copy of the tenant ${quote(name)} was dropped in the destination cluster`;
       throw protocolError("TENANT_UNKNOWN", message);
     }
     if (rows.users.has(writer)) throw taken("a user", writer);
     created = evaluateCreate(environment, rows, { ...change, state: "suspended" }, found);
   } else if (!isArriving(before, origin)) {
-    const message = `the new cluster has a tenant called ${quote(name)} already; if that is an old copy, drop it there`;
+    const message =
+      `the destination cluster already has a tenant named ${quote(name)}; ` +
+      "if that is an old copy, drop it there";
     throw protocolError("TENANT_EXISTS", message);
   } else if (before.move!.attempt > attempt) throw overtaken(name);
   const record = before ?? (created[0] as { readonly value: TenantRecord }).value;
@@ -225,7 +233,7 @@ function activate(
   const { phase, attempt, origin, state } = parcel.move;
   if (phase !== "left" || state === undefined) throw overtaken(name);
   if (move?.origin !== origin || move.attempt !== attempt) {
-    const message = `the tenant ${quote(name)} of this cluster is not the one that has moved`;
+    const message = `the tenant ${quote(name)} in this cluster is not the tenant that was moved`;
     throw protocolError("TENANT_UNKNOWN", message);
   }
   if (move.phase === "arrived") return [];
@@ -249,7 +257,7 @@ function beginRestore(
   requireHere(tenant);
   const isRepeated = tenant.move?.phase === "restoring";
   if (!isRepeated && rows.users.has(copyingUser(name))) {
-    const message = `a restore needs the name of the user ${quote(copyingUser(name))}; remove that user`;
+    const message = `the restore needs the user name ${quote(copyingUser(name))}, which is in use; delete that user`;
     throw protocolError("ACCOUNT_EXISTS", message);
   }
   const state = isRepeated ? tenant.move.state : (tenant.state as TenantMove["state"]);
@@ -289,7 +297,7 @@ function replaceAccounts(rows: Rows, { name, users, keys, roles }: Parcel): Batc
     if (own === undefined)
       operations.push({ type: "put", key: accountKey("roles", role), value: grants });
     else if (textOf(own) !== textOf(grants)) {
-      const message = `the two clusters define the role ${role} differently; make the definitions equal`;
+      const message = `the two clusters define the role ${role} differently; make the definitions identical`;
       throw protocolError("ACCOUNT_EXISTS", message);
     }
   }
@@ -319,7 +327,7 @@ function readParcel({ name, parcel: bytes }: MoveStep): Parcel {
     tenant === name && roles.every((held) => splitHeldRole(held).database === name);
   const hasFirstUser = data?.users.some((user) => user.name === name) === true;
   if (data?.name !== name || !hasFirstUser || ![...data.users, ...data.keys].every(isBound))
-    throw badArgument("parcel", `this is not the parcel of the tenant ${quote(name)}`);
+    throw badArgument("parcel", `"parcel" does not hold valid data for the tenant ${quote(name)}`);
   checkTenantChange({ action: "change", name, quotas: data.quotas });
   return data;
 }
@@ -341,11 +349,15 @@ function putTenant(value: TenantRecord): BatchOperation {
 }
 
 function taken(what: string, name: string): KvsError {
-  const message = `the new cluster has ${what} called ${quote(name)}, and the move needs that name; remove it there`;
+  const message =
+    `the destination cluster already has ${what} named ${quote(name)}, ` +
+    "and the move needs that name; delete it there";
   return protocolError("ACCOUNT_EXISTS", message);
 }
 
 function overtaken(name: string): KvsError {
-  const message = `another move or restore of the tenant ${quote(name)} has begun, or its state was set meanwhile; this one has ended`;
+  const message =
+    `this move or restore of the tenant ${quote(name)} was aborted, because another ` +
+    "one has started or the tenant's state was changed";
   return protocolError("VERSION_MISMATCH", message);
 }

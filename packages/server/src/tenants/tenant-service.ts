@@ -308,6 +308,8 @@ export function isAboutTenants(
 }
 
 function stillWriting(name: string): Error {
-  const message = `the tenant ${quote(name)} takes no new writes, but an earlier one may still run; repeat the call`;
+  const message =
+    `the tenant ${quote(name)} no longer accepts writes, but an earlier ` +
+    "write may still be running; retry the call";
   return protocolError("DEADLINE_EXCEEDED", message, { outcome: "applied" });
 }

@@ -453,7 +453,8 @@ const NO_TRANSACTIONS: TransactionFigures = {
 };
 
 function withoutTransactions(): Error {
-  const message = "this database, made for tests, has no transactions; use one of @kvs/query";
+  const message =
+    "this test database does not support transactions; use a database from @kvs/query";
   return new KvsError("BAD_OPTION", message, { outcome: "none" });
 }
 
@@ -581,7 +582,7 @@ class MemoryCollection<T extends object> {
 
 /** `VERSION_MISMATCH`, for keys and documents. */
 function versionMismatch(expected: number, found: number): Error {
-  const message = `the version is ${found}, not ${expected}; read again, and decide`;
+  const message = `expected version ${expected}, but found ${found}; read the current value before you retry`;
   return protocolError("VERSION_MISMATCH", message, { details: { expected, found } });
 }
 
@@ -628,10 +629,10 @@ class MemoryCursor<T> {
 function checkQuery({ filter, skip, limit }: FindQuery): void {
   for (const count of [skip, limit]) {
     if (count === undefined || (Number.isSafeInteger(count) && count >= 0)) continue;
-    throw protocolError("BAD_OPTION", "skip and limit are integers of at least 0");
+    throw protocolError("BAD_OPTION", '"skip" and "limit" must be non-negative integers');
   }
   if (filter === undefined || Object.getPrototypeOf(filter) === Object.prototype) return;
-  throw protocolError("BAD_OPTION", "a filter is an object");
+  throw protocolError("BAD_OPTION", "a filter must be a plain object");
 }
 
 function matches(document: DocumentObject, filter: object): boolean {
@@ -662,7 +663,10 @@ function test(operator: string, value: DocumentValue, operand: DocumentValue): b
     case "$in":
       return Array.isArray(operand) && operand.some((each) => compareValues(value, each) === 0);
     default:
-      throw protocolError("BAD_OPTION", `${operator} is no operator of this database in memory`);
+      throw protocolError(
+        "BAD_OPTION",
+        `this in-memory database does not support the operator ${operator}`,
+      );
   }
 }
 
@@ -691,11 +695,14 @@ function project(
 }
 
 function duplicateId(): Error {
-  return protocolError("DUPLICATE_ID", "there is a document with this _id; nothing was inserted");
+  return protocolError(
+    "DUPLICATE_ID",
+    "a document with this _id already exists; nothing was inserted",
+  );
 }
 
 function badId(): Error {
-  return protocolError("QUERY_BAD_ID", "an _id is a text of 1 to 512 bytes");
+  return protocolError("QUERY_BAD_ID", "an _id must be a string of 1 to 512 bytes");
 }
 
 interface MemoryRow {
@@ -753,12 +760,15 @@ class MemoryTable {
 
 /** `TXN_UNKNOWN_PREPARED`, as an engine has it: where nothing is ever prepared each id is unknown. */
 function unknownPrepared(globalId: string): KvsError {
-  const message = `nothing is known here of the id ${JSON.stringify(globalId)}`;
+  const message = `no prepared transaction has the id ${JSON.stringify(globalId)}`;
   return new KvsError("TXN_UNKNOWN_PREPARED", message, { outcome: "none", details: { globalId } });
 }
 
 function notModeled(call: string): KvsError {
-  return protocolError("BAD_OPTION", `MemoryDatabases have no ${call}; use EngineDatabases`);
+  return protocolError(
+    "BAD_OPTION",
+    `MemoryDatabases does not support ${call}; use EngineDatabases`,
+  );
 }
 
 /** A base class that refuses every method of a real class, so that a method which is added there needs no line here. */

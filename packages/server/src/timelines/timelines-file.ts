@@ -63,7 +63,9 @@ export async function readTimelinesFile(
   const text = line.slice(line.indexOf(" ") + 1, -1);
   const note = line === lineOf(text) ? NOTE.safeParse(JSON.parse(text)).data : undefined;
   if (note !== undefined) return note;
-  const message = `${path} is damaged, so it is unknown which history the data belong to; copy it from another node, or use an empty directory`;
+  const message =
+    `${path} is damaged, so it is unknown which timeline the data belongs to; ` +
+    "copy the file from another node, or use an empty directory";
   throw serverError("SERVER_DAMAGED_NODE", message, { details: { path } });
 }
 

@@ -72,11 +72,12 @@ export class NetworkTls {
   constructor(environment: Environment, options: NetworkTlsOptions) {
     const { encryption, credentials, needsClientCertificate = false } = OPTIONS.read(options);
     if (encryption !== "optional" && encryption !== "required") {
-      throw badArgument("encryption", "encryption is optional or required");
+      throw badArgument("encryption", '"encryption" must be "optional" or "required"');
     }
     this.isRequired = encryption === "required";
     if (needsClientCertificate && (!this.isRequired || credentials.authority === undefined)) {
-      const message = "needsClientCertificate needs an authority, and encryption that is required";
+      const message =
+        '"needsClientCertificate" requires a certificate authority, and "encryption" set to "required"';
       throw badArgument("needsClientCertificate", message);
     }
     this.needsClientCertificate = needsClientCertificate;
@@ -102,7 +103,7 @@ export class NetworkTls {
   /** Logs and counts new credentials that were unusable. */
   notRenewed(reason: string): void {
     this.#listener?.({ type: "not-renewed", reason });
-    const message = "a TLS file was not reloaded, and its earlier content stays in use";
+    const message = "could not reload a TLS file; its previous content stays in use";
     this.#environment.trace.event("error", "server.tls", message, { reason });
   }
 
@@ -125,7 +126,8 @@ export class NetworkTls {
   nodeProblemOf(identity: PeerIdentity): string | undefined {
     const isNode = nodeNameOf(identity) !== undefined;
     return (
-      this.problemOf(identity) ?? (isNode ? undefined : "is not a node's (URI:kvs://node/NAME)")
+      this.problemOf(identity) ??
+      (isNode ? undefined : "is not a node certificate (URI:kvs://node/NAME)")
     );
   }
 
@@ -142,11 +144,13 @@ export class NetworkTls {
     const { identity, authority, peerProblem } = this.#credentials;
     const named = nodeNameOf(identity);
     let problem = peerProblem ?? prefixed("it", this.problemOf(identity));
-    if (named === undefined) problem = "it lacks the alternative name URI:kvs://node/NAME";
-    else if (named !== name) problem = `it is that of node ${quote(named)}`;
-    if (authority === undefined) problem = "no authority is set to verify nodes with";
+    if (named === undefined) problem = "it lacks the subject alternative name URI:kvs://node/NAME";
+    else if (named !== name) problem = `it was issued for node ${quote(named)}`;
+    if (authority === undefined) problem = "no certificate authority is configured to verify nodes";
     if (problem === undefined) return;
-    const message = `the certificate does not serve node ${quote(name)}: ${problem}; see: kvsctl certificates node --help`;
+    const message =
+      `the certificate is not valid for node ${quote(name)}: ${problem}; ` +
+      "see: kvsctl certificate create-node --help";
     throw serverError("SERVER_BAD_CERTIFICATE", message);
   }
 
@@ -174,13 +178,13 @@ export class NetworkTls {
   }
 
   #whyNoMember({ isEncrypted, identity }: PeerEnd, name: string | undefined): string | undefined {
-    if (isEncrypted !== true) return this.isRequired ? "it speaks no TLS" : undefined;
-    if (identity === undefined) return "it has no certificate";
+    if (isEncrypted !== true) return this.isRequired ? "the peer does not use TLS" : undefined;
+    if (identity === undefined) return "the peer has no certificate";
     const problem = prefixed("the certificate", this.nodeProblemOf(identity));
     const named = nodeNameOf(identity)!;
     if (problem !== undefined || named === name) return problem;
-    const member = name === undefined ? "a member that this node knows" : `member ${quote(name)}`;
-    return `the certificate is that of node ${quote(named)}, not of ${member}`;
+    const member = name === undefined ? "a known member" : `member ${quote(name)}`;
+    return `the certificate was issued for node ${quote(named)}, not for ${member}`;
   }
 }
 

@@ -42,10 +42,14 @@ async function dial<T>(
     if (!isKvsError(error)) throw error;
     const { reason, isPlainPort } = error.details;
     if (isPlainPort === true && !tls.isRequired) {
-      tls.warn("a node speaks no TLS, and is reached without encryption", { address });
+      tls.warn("a node does not use TLS; connecting to it without encryption", { address });
       return open(url, {});
     }
-    if (reason !== undefined) tls.warn("no TLS with a node", { address, reason: String(reason) });
+    if (reason !== undefined)
+      tls.warn("could not establish a TLS connection to a node", {
+        address,
+        reason: String(reason),
+      });
     throw error;
   }
 }

@@ -118,7 +118,7 @@ export class TlsListener {
       if (reason === undefined) continue;
       this.#clients.delete(id);
       tls.refuse({ host: remote.host, identity, reason });
-      end(serverError("CERTIFICATE_REFUSED", `${reason}; connect with another one`));
+      end(serverError("CERTIFICATE_REFUSED", `${reason}; reconnect with another certificate`));
     }
     this.#logOwnProblem(nowMs);
   }
@@ -134,7 +134,7 @@ export class TlsListener {
         isOfPeers ? tls.nodeProblemOf(identity) : tls.problemOf(identity),
       );
     }
-    if (isOfPeers) return "a node's certificate is required";
+    if (isOfPeers) return "a node certificate is required";
     const isProbe = type === "request" && PROBE_PATH.test(path);
     return tls.needsClientCertificate && !isProbe ? "a client certificate is required" : undefined;
   }
@@ -186,7 +186,7 @@ export class TlsListener {
     );
     registry.gauge(
       "kvs_tls_plain_connections",
-      "Open connections of clients without TLS.",
+      "Open client connections without TLS.",
       () =>
         [...this.#clients.values()].filter(({ connection }) => connection.isEncrypted !== true)
           .length,
@@ -194,12 +194,12 @@ export class TlsListener {
     registry.total("kvs_tls_reloads_total", "Reloads of the TLS files.", () => counts.renewed);
     registry.total(
       "kvs_tls_reload_failures_total",
-      "Reloads that found an unusable file.",
+      "TLS reloads that failed because a file was unusable.",
       () => counts["not-renewed"],
     );
     registry.total(
       "kvs_tls_refusals_total",
-      "Peers that were refused or cut off for their certificate.",
+      "Peers that were refused or disconnected because of their certificate.",
       () => counts.refused,
     );
   }

@@ -115,7 +115,7 @@ export class Coordinator {
     const names = known.map((each) => each.name).join(", ");
     throw protocolError(
       "BAD_OPTION",
-      `no node with data is called ${name.slice(0, 100)}; there are ${names}`,
+      `no node that holds data is named ${name.slice(0, 100)}; the nodes with data are ${names}`,
     );
   }
 
@@ -176,7 +176,7 @@ export class Coordinator {
         if (run?.repair !== undefined)
           throw protocolError(
             "CLUSTER_CHANGING",
-            "another node is being repaired; wait for that with: kvsctl cluster verify",
+            "another node is being repaired; wait for that repair with: kvsctl cluster verify",
           );
         const repair = { id: repaired, secret: this.#draw(16) };
         await this.#begin({
@@ -216,7 +216,7 @@ export class Coordinator {
     await this.#save({ verifyRun: run });
     this.#run = run;
     this.#open?.abandon();
-    this.#log("info", "a verification begins", { run: run.id, scheduled: run.isScheduled });
+    this.#log("info", "a verification has started", { run: run.id, scheduled: run.isScheduled });
   }
 
   #work(): Promise<void> {
@@ -311,7 +311,7 @@ export class Coordinator {
     if (isAlone && !this.#isClosed) worker.takeAlone(step);
     if (!isAction(task)) return;
     const nodes = copies.map(({ name }) => name).join();
-    this.#log(task.type === "release" ? "info" : "warn", `a ${task.type} is ordered`, {
+    this.#log(task.type === "release" ? "info" : "warn", `a node ${task.type} was requested`, {
       run: run.id,
       nodes,
     });
@@ -342,9 +342,12 @@ export class Coordinator {
       .map(({ name, state }) => `${name}: ${state}`)
       .join(", ");
     for (const name of run.wrongLeaders)
-      this.#log("error", "a node led while its data were wrong", { run: run.id, nodes: name });
+      this.#log("error", "a node was the leader while its data was wrong", {
+        run: run.id,
+        nodes: name,
+      });
     for (const name of run.doubted ?? [])
-      this.#log("warn", "a node differed in a row that could not be named", {
+      this.#log("warn", "a node's data differed in a row that could not be identified", {
         run: run.id,
         nodes: name,
       });
@@ -360,7 +363,8 @@ export class Coordinator {
       if (others.length >= SITES_MAX || nodeCount > STANDBY_NODES_MAX)
         throw protocolError(
           "BAD_OPTION",
-          `a primary verifies at most ${SITES_MAX} standbys with ${STANDBY_NODES_MAX} nodes in all; forget one with: kvsctl cluster remove`,
+          `a primary can verify at most ${SITES_MAX} standbys with ${STANDBY_NODES_MAX} ` +
+            "nodes in total; remove a standby with: kvsctl cluster remove",
         );
       if (!listsSite(this.#sites, site)) await this.#commit({ verifySites: [...others, site] });
     });

@@ -16,7 +16,8 @@ const UNKNOWN_STANDBY: RunCopy = {
   pagesRead: 0,
   state: "not-compared",
   reason:
-    "none of its nodes has ever reported: they are down, still copying, or of a release that cannot verify",
+    "none of the standby's nodes has ever reported: " +
+    "they are down, are still copying, or run a version without verification",
 };
 
 export interface ReportFacts {
@@ -84,7 +85,7 @@ export function finalReport(
 
 /** The report without keys, and without the names of databases, collections and indexes. */
 export function withoutNames(report: VerifyReport): VerifyReport {
-  const description = "a row that kvsctl cluster verify names";
+  const description = "a row (run kvsctl cluster verify to see which)";
   const aboutIndexes = new Set(report.indexFindings.map(indexAdvice));
   return {
     ...report,
@@ -95,7 +96,7 @@ export function withoutNames(report: VerifyReport): VerifyReport {
       }),
     })),
     indexFindings: report.indexFindings.map(() => ({
-      problem: "an index disagrees with its documents; kvsctl cluster verify names it",
+      problem: "an index does not match its documents; run kvsctl cluster verify to see which",
     })),
     advice: report.advice.filter((sentence) => !aboutIndexes.has(sentence)),
   };
@@ -141,14 +142,18 @@ function adviceOn(
   advice.push(...wrongLeaders.map(wrongLeaderAdvice));
   for (const name of doubted) {
     advice.push(
-      `${name} differed from other copies in a row that could not be named, and may have served wrong data. Check its memory and disk, and verify again when there are fewer writes.`,
+      `${name} differed from other copies in a row that could not be identified, and may have served wrong ` +
+        "data. Check its memory and disk, and verify again when there are fewer writes.",
     );
   }
   return [...new Set([...advice, ...pass.indexFindings.map(indexAdvice)])];
 }
 
 function wrongLeaderAdvice(name: string): string {
-  return `${name} led while its data were wrong. The writes that it evaluated are on every node, and a repair does not undo them. Check the data that depend on the row that differed.`;
+  return (
+    `${name} was the leader while its data was wrong. The writes that it evaluated are on every node, and ` +
+    "a repair does not undo them. Check the data that depends on the row that differed."
+  );
 }
 
 /** The wrong leaders of a report that do not agree yet. The next report replaces this one, so it repeats the warning. */
@@ -166,11 +171,14 @@ function adviceOnCopy(copy: RunCopy, pass: Pass): string | undefined {
     return "Start or upgrade the standby, and verify again. If it is gone for good, start the primary's nodes without --standby-of.";
   if (state === "undecided") return undecidedAdvice(pass);
   if (state === "not-compared") {
-    if (!copy.isAbsent) return "Verify again when all nodes are at work.";
+    if (!copy.isAbsent) return "Verify again when all nodes are up.";
     return `Start or upgrade ${name}, and verify again. If ${kind === "standby" ? "its whole standby" : "it"} is gone for good, run: kvsctl cluster remove ${name}`;
   }
   if (voters.every((voter) => isWrong(voter) || voter.isQuarantined))
-    return "No voter has a copy that is known to be sound. Check the disks, and restore a backup with kvsctl restore, or promote a sound standby.";
+    return (
+      "No voter has a copy that is known to be correct. " +
+      "Check the disks, and restore a backup with kvsctl restore, or promote a healthy standby."
+    );
   if (state === "damaged") return damageAdvice(name, pass);
   return `${name} ${copy.isQuarantined ? "is quarantined" : "still serves its wrong data"}. Run: kvsctl cluster repair ${name}`;
 }

@@ -121,7 +121,10 @@ export class Verifier {
     if (principal?.type === "node" && claim === undefined) throw unproven();
     const report = readNodeReport(message);
     if (report === undefined)
-      throw protocolError("BAD_OPTION", "the report is malformed; only nodes send this request");
+      throw protocolError(
+        "BAD_OPTION",
+        "the verification report is malformed; only cluster nodes should send this request",
+      );
     // A standby contacts only its configured addresses, and the leader may not be among them.
     if (report.site !== undefined && claim === undefined)
       return encodeJson(await this.#send(report));
@@ -171,7 +174,8 @@ export class Verifier {
     if (role.type === "read-replica") return notLeader(role.leader());
     const message = role.sources.some((source) => source.ask !== undefined)
       ? "this is a standby; send the command to its primary, which verifies and repairs the standby's nodes too"
-      : "this standby follows a backup target or nothing, so it cannot be compared with its primary; name the primary's nodes in --standby-of, or stop a node and verify its folder";
+      : "this standby replicates from a backup target or has no source, so it cannot be compared with its primary; " +
+        "list the primary's nodes in --standby-of, or stop a node and verify its folder";
     return protocolError("BAD_OPTION", message);
   }
 
@@ -213,7 +217,7 @@ export class Verifier {
     if (reply === undefined)
       throw protocolError(
         "BAD_OPTION",
-        "the leader's answer to a report is malformed; upgrade this node",
+        "the leader's response to a verification report is malformed; upgrade this node",
       );
     return reply;
   }
@@ -250,6 +254,6 @@ export class Verifier {
 function unproven(): Error {
   return protocolError(
     "FORBIDDEN",
-    "the caller has not proven that it is this node of the cluster; check its certificate",
+    "the caller has not proven that it is the cluster node that it claims to be; check its certificate",
   );
 }

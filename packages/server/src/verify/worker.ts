@@ -206,7 +206,7 @@ export class Worker extends ManyFields {
 
   #drop(): void {
     this.#stopListening();
-    this.#job?.stop.cancel(protocolError("SHUTTING_DOWN", "the step is over"));
+    this.#job?.stop.cancel(protocolError("SHUTTING_DOWN", "the verification step has ended"));
     this.#job = undefined;
   }
 

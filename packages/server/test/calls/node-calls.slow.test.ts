@@ -145,7 +145,9 @@ const CHECKS: Record<keyof typeof NODE_CALLS, Check> = {
         expect(believed(["URI:kvs://node/n9"])).toBeUndefined();
         expect(believed([])).toBeUndefined();
         expect(believed(undefined)).toBeUndefined();
-        expect(() => believed(["URI:kvs://node/n2"], { name: 1 })).toThrow(/names no caller/);
+        expect(() => believed(["URI:kvs://node/n2"], { name: 1 })).toThrow(
+          /does not identify a caller/,
+        );
       }),
   },
   site: {

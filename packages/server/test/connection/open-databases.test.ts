@@ -38,7 +38,7 @@ test("an owner has only its share of the databases in use, and may join those of
   const [first] = [await databases.acquire("a", "loud"), await databases.acquire("b", "loud")];
 
   await expect(databases.acquire("c", "loud")).rejects.toThrow(
-    "loud uses its share of 2 databases",
+    "loud has reached its share of 2 open databases",
   );
   const quiet = await databases.acquire("q", "quiet");
   (await databases.acquire("q", "loud")).release();

@@ -31,7 +31,7 @@ export const mutants = [
     id: "server.follow-no-checksum",
     breaks: "a follower applies a damaged batch",
     file: `${FOLLOW}/stream-messages.ts`,
-    find: 'throw damaged("a checksum is wrong");',
+    find: 'throw damaged("a checksum does not match");',
     replace: "void 0;",
     tests: { [PULLER]: "over a link that damages and loses frames" },
   },

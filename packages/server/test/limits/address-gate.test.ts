@@ -112,7 +112,7 @@ test("a list that refuses another node is refused at the start", () => {
     gateOf({ rules: { allow: ["10.0.0.0/24"] } }, { n2: "10.0.0.2:5000", n3: "10.0.1.3:5000" });
 
   expect(start).toThrow(
-    /BAD_OPTION: node "n3" of this cluster, at 10.0.1.3, could not connect: the list network.allow/,
+    /BAD_OPTION: node "n3" of this cluster, at 10.0.1.3, would be unable to connect: its address is not listed in network.allow/,
   );
 });
 

@@ -166,7 +166,7 @@ test("a file in PEM that is replaced counts within ten seconds", async () => {
 });
 
 test.each([
-  [OLD!.pem + NEW!.pem.slice(0, 80), "cut short"],
+  [OLD!.pem + NEW!.pem.slice(0, 80), "truncated"],
   [OLD!.pem + NEW!.pem.replace(/\n.*\n/, "\n"), "key 2 is damaged"],
 ])("a damaged file in PEM keeps the server from starting (%#)", async (file, words) => {
   await expect(newWorld().open(inFile(file))).rejects.toThrow(words);

@@ -69,8 +69,12 @@ test("a removed replica gets no more data, and returns only with a new token", (
     expect(await names(world)).toEqual([]);
     expect(await (await world.replicated("r1")).kv.get("a", LOCAL)).toBe(1);
     expect(world.replica("r1").whyNotReady()).toBe("the cluster has removed this read replica");
-    await expect(world.start("r1")).rejects.toThrow("does not know the read replica r1");
-    await expect(world.start("r1", { token })).rejects.toThrow("the cluster no longer knows r1");
+    await expect(world.start("r1")).rejects.toThrow(
+      "the read replica r1 is unknown to the cluster",
+    );
+    await expect(world.start("r1", { token })).rejects.toThrow(
+      "used by r1, which is no longer in the cluster",
+    );
     await world.start("r1", { token: await world.token() });
     await world.untilListed({ r1: "n1" });
     expect([await (await world.replicated("r1")).kv.get("a"), world.copies("r1")]).toEqual([2, 1]);
@@ -105,8 +109,8 @@ test("a replica serves its data after a restart although no leader answers", () 
     await world.start("r1");
 
     expect(await (await world.replicated("r1")).kv.get("a", LOCAL)).toBe(1);
-    expect(world.replica("r1").whyNotReady()).toMatch(/^no leader answers/);
-    await expect(world.start("r2", { token: "" })).rejects.toThrow("no leader has answered");
+    expect(world.replica("r1").whyNotReady()).toMatch(/^the leader is unreachable/);
+    await expect(world.start("r2", { token: "" })).rejects.toThrow("cannot reach a leader");
   }));
 
 test("a replica looks its seeds up again until they resolve, and says so if they never do", () =>
@@ -150,12 +154,12 @@ test("a replica is refused with a bad token, or the name or address of a node at
       [{ token: "" }, "BAD_JOIN_TOKEN"],
       [{ token: "00" }, "BAD_JOIN_TOKEN"],
       [{ token: used }, "JOIN_TOKEN_USED"],
-      [{ token: named.token }, "the token is for other"],
+      [{ token: named.token }, "the join token was issued for other"],
       [{ token, name: "r1" }, "NODE_EXISTS"],
       [{ token, name: "n1" }, "NODE_EXISTS"],
       [{ token, address: "r1:5000" }, "NODE_EXISTS"],
       [{ token, address: "n1:5000" }, /NODE_EXISTS.* its own --port/],
-      [{ token, address: "nowhere" }, "is no address"],
+      [{ token, address: "nowhere" }, "invalid address"],
     ] as const) {
       await expect(world.start("r2", setup)).rejects.toThrow(cause);
     }
@@ -175,7 +179,9 @@ test("a replica of an older release keeps a feature off while it runs, and not o
     await world.start("r1");
     await world.untilListed({ r1: "n1" });
 
-    await expect(world.node("n1").enable(feature)).rejects.toThrow("the program of r1 is too old");
+    await expect(world.node("n1").enable(feature)).rejects.toThrow(
+      "the version of KVS on r1 is too old",
+    );
     world.simulation.host("r1").kill();
     await world.sleep(4000);
     await world.node("n1").enable(feature);
@@ -207,7 +213,7 @@ test("a member's directory does not open as a replica's, nor the other way round
 
     await expect(
       ReadReplica.open(environment, { ...joining, store: { path: "m" } }),
-    ).rejects.toThrow("are not those of a read replica");
+    ).rejects.toThrow("does not belong to a read replica");
     await expect(
       ReplicatedNode.open(environment, { cluster, store: { path: "r" } }),
     ).rejects.toThrow("start it with --read-replica");

@@ -19,15 +19,19 @@ async function logOf(body: (world: ClusterWorld, leader: string) => Promise<unkn
 }
 
 const FAULTS: Record<string, (world: ClusterWorld, leader: string) => unknown> = {
-  "starts an election because it lost its connection to the leader n\\d": (world, leader) =>
+  "is starting an election because it lost its connection to the leader n\\d": (world, leader) =>
     world.kill(leader),
-  "starts an election because the leader n\\d was silent for \\d{3} ms": ({ simulation }, leader) =>
-    simulation.host(leader).pause(5000),
-  "starts an election because the leader n\\d handed over": ({ node }, leader) =>
+  "is starting an election because the leader n\\d was silent for \\d{3} ms": (
+    { simulation },
+    leader,
+  ) => simulation.host(leader).pause(5000),
+  "is starting an election because the leader n\\d transferred leadership": ({ node }, leader) =>
     node(leader).transferLeadership(undefined),
-  "steps down because a majority of the voters did not respond in time": ({ simulation }, leader) =>
-    simulation.network.partition([[leader], NAMES.filter((name) => name !== leader)]),
-  "steps down because its disk hangs, or is much slower than another voter's": async (
+  "is stepping down because a majority of the voters did not respond in time": (
+    { simulation },
+    leader,
+  ) => simulation.network.partition([[leader], NAMES.filter((name) => name !== leader)]),
+  "is stepping down because its disk is hanging, or is much slower than another voter's": async (
     { simulation, app },
     leader,
   ) => {
@@ -72,7 +76,7 @@ test("slow disks show in the log, the status and the health until they recover",
 
   expect(lines.map((line) => line.split(";")[0])).toEqual([
     ...NAMES.map(() => "the disk is slow: a sync of the log takes 400 ms"),
-    ...NAMES.map(() => "the disk no longer counts as slow"),
+    ...NAMES.map(() => "the disk is no longer slow"),
   ]);
 });
 

@@ -202,7 +202,7 @@ test.each(["fence", "ballot"])(
       await sites.node("b1")!.integrity.quarantine(REASON);
 
       expect(await promoting).toContain(
-        moment === "fence" ? "send the command to b2" : "no sound node has",
+        moment === "fence" ? "send the command to b2" : "no healthy node has",
       );
       for (const each of [b2!, b3!]) await each.resume();
       await sites.promote("b2");
@@ -243,7 +243,7 @@ test.each([true, false])(
       await world.recover("n1", isDryRun);
     });
 
-    await expect(run).rejects.toThrow("remove the file quarantine");
+    await expect(run).rejects.toThrow('delete the file "quarantine"');
   },
 );
 

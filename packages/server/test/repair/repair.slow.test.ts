@@ -86,10 +86,10 @@ describe("a member", () => {
       const secret = String(world.node(odd).status().clusterId);
 
       await expect(world.node(odd).integrity.repair({ sources, secret })).rejects.toThrow(
-        "may not follow",
+        "is not allowed to replicate",
       );
       await expect(world.node(other).integrity.repair({ sources, secret: SECRET })).rejects.toThrow(
-        "may not follow",
+        "is not allowed to replicate",
       );
     }));
 
@@ -319,7 +319,7 @@ describe("a damaged page", () => {
       await world.restart(odd);
     });
 
-    await expect(run).rejects.toThrow("join again");
+    await expect(run).rejects.toThrow("rejoin it with a token");
   });
 });
 

@@ -26,29 +26,29 @@ test("the only node need not be named", () => {
 });
 
 test.each<[string, string, string | undefined, string]>([
-  ["nothing", "", "a", "a node is missing: write name=host:port"],
-  ["a comma too many", "a=h:1,", "a", "a node is missing"],
-  ["no port", "a=h", "a", '"h" is no address: write host:port'],
-  ["no host", "a=:5000", "a", '":5000" is no address'],
-  ["no address", "a=", "a", '"" is no address'],
-  ["no name", "=h:1", "a", '"" is no name of a node'],
-  ["spaces in a name", "a b=h:1", "a b", '"a b" is no name of a node'],
-  ["a name that is too long", `${"x".repeat(65)}=h:1`, "a", "is no name of a node"],
-  ["two equal signs", "a=b=h:1", "a", '"b=h:1" is no address'],
-  ["IPv6 without brackets", "a=::1:5000", "a", '"::1:5000" is no address'],
-  ["a URL", "kvs://h:1", "a", "is no address"],
-  ["port 0", "a=h:0", "a", "0 is no port: those of nodes are 1 to 65535"],
-  ["a port that is too large", "a=h:65536", "a", "65536 is no port"],
+  ["nothing", "", "a", "the node list has an empty entry; use name=host:port"],
+  ["a comma too many", "a=h:1,", "a", "the node list has an empty entry"],
+  ["no port", "a=h", "a", 'invalid address "h": it must be host:port'],
+  ["no host", "a=:5000", "a", 'invalid address ":5000"'],
+  ["no address", "a=", "a", 'invalid address ""'],
+  ["no name", "=h:1", "a", 'invalid node name ""'],
+  ["spaces in a name", "a b=h:1", "a b", 'invalid node name "a b"'],
+  ["a name that is too long", `${"x".repeat(65)}=h:1`, "a", "invalid node name"],
+  ["two equal signs", "a=b=h:1", "a", 'invalid address "b=h:1"'],
+  ["IPv6 without brackets", "a=::1:5000", "a", 'invalid address "::1:5000"'],
+  ["a URL", "kvs://h:1", "a", "invalid address"],
+  ["port 0", "a=h:0", "a", "invalid port 0: a node's port must be from 1 to 65535"],
+  ["a port that is too large", "a=h:65536", "a", "invalid port 65536"],
   ["one name twice", "a=h:1,a=h:2", "a", "two nodes have the name a"],
   ["one address twice", "a=h:1,b=H:1", "a", "two nodes have the address h:1"],
   [
     "no own name",
     "a=h:1,b=h:2",
     undefined,
-    "which of the nodes is this one? Set --node-id to one of a, b",
+    "cannot tell which of the listed nodes this is; set --node-id to one of a, b",
   ],
-  ["an unknown own name", "a=h:1,b=h:2", "zebra", "no node is called zebra: the nodes are a, b"],
-  ["a misspelt own name", "node1=h:1,other=h:2", "nod1", "no node is called nod1: is it node1?"],
+  ["an unknown own name", "a=h:1,b=h:2", "zebra", "unknown node zebra; the nodes are a, b"],
+  ["a misspelt own name", "node1=h:1,other=h:2", "nod1", "unknown node nod1; did you mean node1?"],
 ])("a list with %s is refused", (_what, text, nodeName, message) => {
   expect(() => parseClusterNodes(text, nodeName)).toThrow(message);
 });
@@ -56,9 +56,7 @@ test.each<[string, string, string | undefined, string]>([
 test("a list of very many nodes is refused", () => {
   const nodes = Array.from({ length: 101 }, (_, at) => `h:${at + 1}`);
 
-  expect(() => parseClusterNodes(nodes.join(","), "h:1")).toThrow(
-    "101 nodes are more than the 100",
-  );
+  expect(() => parseClusterNodes(nodes.join(","), "h:1")).toThrow("at most 100 nodes, but got 101");
   expect(parseClusterNodes(nodes.slice(1).join(","), "h:2").nodes).toHaveLength(100);
 });
 

@@ -33,8 +33,8 @@ test("GET /health tells how the node is", async () => {
       cluster_size: 1,
       replication_status: "single",
       insecure: [
-        "connections need no encryption, and nodes no certificate",
-        "clients need no login",
+        "encryption and node certificates are not required",
+        "clients do not have to log in",
       ],
       checks: { storage: "ok", memory: "ok", disk_space: "ok", network: "ok" },
     });

@@ -126,7 +126,7 @@ test("sites that know only the target switch by a fence in its log, and the old 
     return { name: target.url, sources: () => [archiveSource(environment, { target })] };
   };
   await withSites({ ...options, standbyOf }, async (sites) => {
-    await expect(sites.promote("b1")).rejects.toThrow(/has no fence/);
+    await expect(sites.promote("b1")).rejects.toThrow(/does not contain a fence/);
     await sites.write("a");
     const { history, disks } = sites.status("b1")!;
 

@@ -78,9 +78,9 @@ test("while nodes catch up, the status has their progress, and further commands 
     expect({ state, version: catchUp?.version }).toEqual({ state: "promoting", version });
     expect(catchUp!.copiedBytes).toBeGreaterThan(0);
     expect(catchUp!.totalBytes).toBeGreaterThan(0);
-    expect(cause).toMatch(/copies the data of b3:5000: [\d.]+ of about [\d.]+ MB/);
+    expect(cause).toMatch(/copying the data from b3:5000: [\d.]+ of about [\d.]+ MB/);
     expect(sites.status("b3")!.cause).toMatch(
-      /^the promotion waits for b1 \([\d.]+ of about [\d.]+ MB\), b2 \(.* MB\) to catch up$/,
+      /^the promotion is waiting for b1 \([\d.]+ of about [\d.]+ MB\), b2 \(.* MB\) to catch up$/,
     );
     const results = await Promise.all([first, ...STANDBY.map((host) => sites.promote(host, true))]);
     expect(new Set(results.map(({ timeline }) => timeline)).size).toBe(1);
@@ -130,7 +130,7 @@ test("a promotion whose copies fail ends with their cause, and succeeds once tha
     const failure = await sites.promote("b3", true).then(String, String);
 
     expect(failure).toMatch(
-      /b1 does not answer; b2: this node did not catch up: .*no space is left/,
+      /b1 is unreachable; b2: this node did not catch up: .*no space is left/,
     );
     expect(failure).not.toMatch(/fenced/);
     sites.onDiskCall = undefined;
@@ -144,7 +144,7 @@ test("a promotion ends with the cause if the disk of its own node hangs during t
     onCopies(sites, "hung");
 
     await expect(sites.promote("b2", true)).rejects.toThrow(
-      /b2: this node did not catch up: its copy has stood still/,
+      /b2: this node did not catch up: copying has made no progress/,
     );
   }));
 
@@ -201,7 +201,7 @@ test("--force does not give up writes that a primary has taken while the command
     await sites.sleep(8000);
 
     await expect(sites.promote("b3", true)).rejects.toThrow(
-      /has taken writes since this command began/,
+      /has accepted writes since this command started/,
     );
     expect(sites.status("a1")).toMatchObject({ role: "primary" });
   }));
@@ -264,7 +264,7 @@ test("a planned switch does not fence the primary while most nodes take a copy",
     await sites.until(() => copies.length === 2);
 
     await expect(sites.promote("b1")).rejects.toThrow(
-      /too far behind for a short switch, on b2, b3/,
+      /too far behind for a quick switchover \(lagging: b2, b3\)/,
     );
 
     await sites.expectPrimary("a", "b");
@@ -287,7 +287,7 @@ test("a switch can be called off while nodes catch up", () =>
 
     await sites.site("b1").cancelPromotion(fenceTs, disks!);
 
-    expect(await promoting).toMatch(/called this switch off/);
+    expect(await promoting).toMatch(/canceled this switchover/);
   }));
 
 test("nodes that may discard their diverged commits catch up with the one that has done so", () =>

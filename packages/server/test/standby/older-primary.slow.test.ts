@@ -123,7 +123,7 @@ test("most nodes are not promoted at an older timeline than one of them has, unt
       ["b3", false],
     ] as const) {
       await expect(sites.promote(host, isForced)).rejects.toThrow(
-        /on b3, lack commits of b1, b2.*--after [1-9].*standby discard.*stop b3/,
+        /on b3\) lacks commits that exist on b1, b2.*--after [1-9].*standby discard.*stop b3/,
       );
       expect(sites.status("a1")).toMatchObject({ role: "primary" });
     }

@@ -140,7 +140,7 @@ test("a fence that was called off promotes no standby, even one that has not see
     sites.crash("b2");
     await sites.restart("b2");
 
-    await expect(sites.promote("b2")).rejects.toThrow(/called this switch off/);
+    await expect(sites.promote("b2")).rejects.toThrow(/canceled this switchover/);
   });
 });
 
@@ -188,8 +188,8 @@ test("a fence is for one standby", async () => {
     );
     await sites.site("a1").fence({ timeline, disks: ["of a third site"] });
 
-    await expect(sites.promote("b1")).rejects.toThrow(/not for that standby/);
-    await expect(sites.promote("a1")).rejects.toThrow(/for another standby/);
+    await expect(sites.promote("b1")).rejects.toThrow(/already fenced for a different standby/);
+    await expect(sites.promote("a1")).rejects.toThrow(/was fenced for a different standby/);
     sites.cut();
     await expect(sites.promote("b1")).rejects.toMatchObject(REFUSED);
   });

@@ -48,7 +48,9 @@ async function expectFoundAndRepaired(
 
   const repaired = await run({ repair: name });
   expect(summary(repaired)).toEqual(["ok"]);
-  expect(repaired.advice).toEqual(found.advice.filter((each) => each.includes("led while")));
+  expect(repaired.advice).toEqual(
+    found.advice.filter((each) => each.includes("was the leader while")),
+  );
   expect(repaired.copies.find((copy) => copy.name === name)!.oldFilesPath).toContain("evidence-");
   expect(node.integrity.isQuarantined).toBe(false);
   return found;

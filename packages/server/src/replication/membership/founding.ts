@@ -154,7 +154,7 @@ export class Founding {
   async #end(founders: readonly Founder[] | undefined): Promise<void> {
     const { environment, file, founded } = this.#deps;
     await file.setFounders(founders);
-    environment.trace.event("info", "server.cluster", "the cluster has begun");
+    environment.trace.event("info", "server.cluster", "the cluster was formed");
     founded();
   }
 
@@ -167,18 +167,22 @@ export class Founding {
     const missing = roster.members.flatMap(({ id, name, address }) => {
       if (id === nodeId || this.#known.some((each) => each.id === id)) return [];
       const answer = answers.get(id);
-      if (answer === undefined) return [`${name} does not answer at ${address}`];
+      if (answer === undefined) return [`${name} is unreachable at ${address}`];
       if (answer.clusterId !== clusterId)
-        return [`a node of another cluster answers at ${address}`];
+        return [`a node of another cluster responds at ${address}`];
       const isHere = idOf(answer) === id;
-      return [isHere ? `${name} has no leader` : `${answer.nodeName} answers at ${address}`];
+      return [
+        isHere
+          ? `${name} has no leader`
+          : `${answer.nodeName} responds at ${address} instead of ${name}`,
+      ];
     });
     const awaited = missing.join("; ");
     if (awaited === this.#told) return;
     this.#told = awaited;
     const message =
-      "this node holds no data and waits for the other founders: a new cluster begins when all of them are up; " +
-      "one that has begun tells whether this node lost its disk";
+      "this node has no data and is waiting for the other initial nodes: a new cluster forms when all of them are " +
+      "up; if the cluster already exists, they will report whether this node has lost its data";
     trace.event("warn", "server.cluster", message, { awaited });
   }
 }
@@ -285,9 +289,9 @@ function areEqual(left: readonly Founder[], right: readonly Founder[]): boolean 
 
 function lostData(path: string): Error {
   const message =
-    `${path} holds no data, but the cluster has begun with this node: it cannot go on as the member that it was. ` +
-    "If its disk is not mounted, mount it. If the data are lost, let the node join as a new one, with an empty " +
-    "directory, --join and a token of: kvsctl cluster add";
+    `${path} has no data, but this node is one of the cluster's initial nodes, and cannot resume as that ` +
+    "member without its data. If its disk is not mounted, mount it. If the data is lost, join it as a new " +
+    "node, with an empty directory, --join and a token from kvsctl cluster add";
   return serverError("SERVER_LOST_DATA", message, { details: { path } });
 }
 

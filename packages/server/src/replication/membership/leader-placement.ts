@@ -40,7 +40,7 @@ export async function moveLeader(
     steady.restart(id);
     return;
   }
-  const message = "leadership moves to the preferred region";
+  const message = "transferring leadership to the preferred region";
   environment.trace.event("info", "server.members", message, { name, region });
   steady.noteSetback(id);
   await transfer(id);

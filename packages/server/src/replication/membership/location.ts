@@ -41,7 +41,7 @@ export function checkLocation(given: NodeLocation = {}): NodeLocation {
   const location = locationOf(given);
   for (const name of Object.values<string>({ ...location })) {
     if (isLocationName(name)) continue;
-    const message = `"${name}" is no name of a region or zone: 1 to 64 letters, digits, "_", "-", "."`;
+    const message = `invalid region or zone name "${name}": it must have 1 to 64 letters, digits, "_", "-" or "."`;
     throw serverError("SERVER_BAD_CLUSTER", message);
   }
   return location;

@@ -127,7 +127,12 @@ export class MembershipReconciler {
   #noteFailure(error: unknown): void {
     if (!isKvsError(error)) throw error;
     const fields = { error: error.message };
-    this.#deps.environment.trace.event("debug", "server.members", "a look was broken off", fields);
+    this.#deps.environment.trace.event(
+      "debug",
+      "server.members",
+      "a membership check was aborted",
+      fields,
+    );
   }
 
   /** A removed node gets no more messages, not even about its removal. So a node that has no leader for a while asks. */
@@ -144,7 +149,7 @@ export class MembershipReconciler {
       .map(({ address }) => address);
     const reason = await whyStranger(environment, roster, seeds);
     if (reason === undefined) return;
-    const message = "this node belongs to no cluster any more; stop it";
+    const message = "this node no longer belongs to a cluster; stop it";
     environment.trace.event("error", "server.members", message, { reason });
   }
 
@@ -232,7 +237,7 @@ export class MembershipReconciler {
       operations.push({ type: "remove", node: before.id });
     }
     await this.#deps.node.changeMembership(operations, { allowLagging: witness !== undefined });
-    for (const member of taken) this.#tell("a node joins", member);
+    for (const member of taken) this.#tell("a node is joining the cluster", member);
     return true;
   }
 
@@ -272,9 +277,9 @@ export class MembershipReconciler {
       const former = placement.members.find(({ id }) => id === demoted);
       if (former?.state === "silent") {
         this.#deps.steady.noteSetback(former.id);
-        this.#tell("a silent node votes no more", byId(demoted)!);
+        this.#tell("an unreachable node is no longer a voter", byId(demoted)!);
       } else if (former !== undefined) {
-        this.#tell("a node votes no more, so that the voters are spread better", byId(demoted)!);
+        this.#tell("a node is no longer a voter, to spread the voters more evenly", byId(demoted)!);
       }
       return true;
     }
@@ -313,7 +318,7 @@ export class MembershipReconciler {
       if (isKvsError(error, "RAFT_LEARNER_BEHIND")) return false;
       throw error;
     }
-    if (promoted !== undefined) this.#tell("a node votes from now on", promoted);
+    if (promoted !== undefined) this.#tell("a node was promoted to voter", promoted);
     return true;
   }
 
@@ -325,7 +330,7 @@ export class MembershipReconciler {
     if (settings.removeAfterMs === 0 || lost === undefined) return;
     if (quorum.whyNeeded(lost, members.length) !== undefined) return;
     await book.changeMembers((now) => changeMember(now, lost.id, { isLeaving: true }));
-    this.#tell("a node was silent for too long, and is taken out", lost);
+    this.#tell("a node was unreachable for too long, and is being removed from the cluster", lost);
   }
 
   #tell(what: string, { id, name, address }: MemberEntry): void {

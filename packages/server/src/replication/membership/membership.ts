@@ -66,12 +66,17 @@ export class Membership {
   async addNode({ name = "", ttlMs = TOKEN_MS }: AddNodeOptions): Promise<JoinToken> {
     if (name !== "") checkNodeName(name);
     if (!Number.isSafeInteger(ttlMs) || ttlMs < 1 || ttlMs > TOKEN_MS_MAX) {
-      throw protocolError("BAD_OPTION", `a token lives for 1 to ${TOKEN_MS_MAX} ms, not ${ttlMs}`);
+      throw protocolError(
+        "BAD_OPTION",
+        `a join token's lifetime must be from 1 to ${TOKEN_MS_MAX} ms, but got ${ttlMs}`,
+      );
     }
     const { environment, book, roster } = this.#deps;
     const own = roster.node(roster.self)?.address ?? "";
     if (/^(?:0\.0\.0\.0|\[::\]):/.test(own)) {
-      const message = `this node listens at ${own}, where no other finds it; start it with --node-address host:port`;
+      const message =
+        `this node's address is ${own}, which other nodes cannot connect to; ` +
+        "start it with --node-address host:port";
       throw protocolError("BAD_OPTION", message);
     }
     const token = drawToken(environment);
@@ -152,7 +157,9 @@ export class Membership {
   #checkFormat({ name, newestFormat = FIRST_FORMAT }: JoinRequest): void {
     const { format } = this.#deps.file;
     if (newestFormat >= format) return;
-    const message = `the program of ${name} is too old for the cluster's data; use the one of the other nodes`;
+    const message =
+      `${name} runs a version of KVS that is too old for the cluster's data; ` +
+      "upgrade it to the version of the other nodes";
     throw protocolError("CLUSTER_VERSION", message, { details: { format, newestFormat } });
   }
 
@@ -214,14 +221,16 @@ export async function spendToken(
 ): Promise<void> {
   const { proof, token } = await findToken(environment, change, text);
   if (token.attempt === attempt) {
-    const message = `the cluster no longer knows ${name}, which has used this token; make another one: kvsctl cluster add`;
+    const message =
+      `this join token was used by ${name}, which is no longer in the cluster; ` +
+      "create a new token with: kvsctl cluster add";
     throw protocolError("JOIN_TOKEN_USED", message);
   }
   checkToken(token, environment.clock.wallMs());
   if (token.name !== "" && token.name !== name) {
     throw protocolError(
       "BAD_OPTION",
-      `the token is for ${token.name}; say --node-id ${token.name}`,
+      `the join token was issued for ${token.name}; pass --node-id ${token.name}`,
     );
   }
   await change.setToken(proof, { ...token, attempt });
@@ -242,17 +251,19 @@ export async function findToken(
 function checkToken(token: TokenRecord, nowMs: number): void {
   if (token.attempt !== "") {
     const message =
-      "another node has joined with this token; make one for each: kvsctl cluster add";
+      "another node has already used this join token; create a token for each node with: kvsctl cluster add";
     throw protocolError("JOIN_TOKEN_USED", message);
   }
   if (nowMs <= token.expiresAtMs) return;
-  const message = "the token was not used in time; make another one: kvsctl cluster add";
+  const message = "the join token has expired; create a new token with: kvsctl cluster add";
   throw protocolError("JOIN_TOKEN_EXPIRED", message);
 }
 
 function checkRequest({ name, address, attempt, version }: JoinRequest): void {
   if (version !== CLUSTER_VERSION) {
-    const message = `the node speaks version ${version} of the nodes' language, the cluster ${CLUSTER_VERSION}; use the same program for all`;
+    const message =
+      `the node uses version ${version} of the cluster protocol, but the cluster uses version ` +
+      `${CLUSTER_VERSION}; run the same version of KVS on all nodes`;
     throw protocolError("CLUSTER_VERSION", message, { details: { version } });
   }
   checkNodeName(name);
@@ -263,38 +274,43 @@ function checkRequest({ name, address, attempt, version }: JoinRequest): void {
     throw protocolError("BAD_OPTION", error.message);
   }
   if (attempt === "" || attempt.length > ATTEMPT_LENGTH_MAX) {
-    throw protocolError("BAD_OPTION", `an attempt has 1 to ${ATTEMPT_LENGTH_MAX} characters`);
+    throw protocolError("BAD_OPTION", `"attempt" must have 1 to ${ATTEMPT_LENGTH_MAX} characters`);
   }
 }
 
 function badToken(): Error {
-  const message = "this cluster did not give out the token; make one with: kvsctl cluster add";
+  const message =
+    "the join token was not issued by this cluster; create a token with: kvsctl cluster add";
   return protocolError("BAD_JOIN_TOKEN", message);
 }
 
 function nodeExists({ id, name, address }: MemberEntry): Error {
-  const message = `${name} at ${address} is a member and at work; choose another name and address, or remove it first`;
+  const message =
+    `${name} at ${address} is already an active member; ` +
+    "choose another name and address, or remove that member first";
   return protocolError("NODE_EXISTS", message, { details: { id, name, address } });
 }
 
 function full({ maxClusterSize }: MembershipSettings): Error {
-  const message = `the cluster has ${maxClusterSize} nodes, as many as it may have; remove one, or raise cluster.max_cluster_size`;
+  const message =
+    `the cluster has reached its limit of ${maxClusterSize} nodes; ` +
+    "remove one, or raise cluster.max_cluster_size";
   return protocolError("CLUSTER_FULL", message, { details: { maxClusterSize } });
 }
 
 function needed(name: string, reason: string): Error {
-  const message = `${name} cannot go: ${reason}; bring others to work, or add some, first`;
+  const message = `${name} cannot be removed: ${reason}; first bring other nodes back up, or add nodes`;
   return protocolError("NODE_NEEDED", message, { details: { name } });
 }
 
 function changing({ name }: MemberEntry): Error {
-  const message = `${name} is being removed; ask again when it is gone`;
+  const message = `${name} is being removed; try again when the removal is complete`;
   return protocolError("CLUSTER_CHANGING", message, { details: { name } });
 }
 
 function unknownNode(name: string, { members }: MemberList): Error {
   const names = members.map((each) => each.name).join(", ");
-  return protocolError("BAD_OPTION", `no node is called ${name}; the nodes are ${names}`);
+  return protocolError("BAD_OPTION", `unknown node ${name}; the nodes are ${names}`);
 }
 
 const NOTHING = new Uint8Array(0);

@@ -449,7 +449,7 @@ function parse(bytes: Uint8Array, path: string, newest: number): Content {
       if (issue !== undefined) throw damaged(path, issue.path.join("."));
       return content; // keeps fields that a later release added, so the next save writes them too
     }
-    const message = `${path} was written by a program of another version; use that program`;
+    const message = `${path} was written by a different version of KVS; use that version to open it`;
     throw serverError("SERVER_DAMAGED_NODE", message, { details: { format } });
   } catch (error) {
     throw isKvsError(error, "SERVER_DAMAGED_NODE") ? error : damaged(path);
@@ -459,7 +459,9 @@ function parse(bytes: Uint8Array, path: string, newest: number): Content {
 /** @param member The field of the file that is missing or wrong. */
 function damaged(path: string, member?: string): Error {
   const place = member === undefined ? "" : ` at "${member}"`;
-  const message = `${path} is damaged${place}, so it is unknown which node the data belong to; restore it from a copy`;
+  const message =
+    `${path} is damaged${place}, so it is unknown which node the data belongs to; ` +
+    "restore the file from a copy";
   return serverError("SERVER_DAMAGED_NODE", message, { details: { path } });
 }
 

@@ -100,9 +100,10 @@ export class PeerFinder {
     if (status === undefined || status.clusterId === roster.clusterId || member === undefined)
       return;
     const message =
-      `the cluster of ${status.nodeName} at ${address} takes this node for its member ${member.name}, and this node is alone: ` +
-      "what is written here does not reach that cluster. If the data were lost, or the disk is not mounted, stop this node; " +
-      "then mount the disk, or let the node join with an empty directory, --join and a token of: kvsctl cluster add";
+      `this node is running alone, but another cluster lists it as a member (${member.name}, according ` +
+      `to ${status.nodeName} at ${address}): writes to this node do not reach that cluster. ` +
+      "If the data was lost or the disk is not mounted, stop this node; " +
+      "then mount the disk, or rejoin with an empty directory, --join and a token from kvsctl cluster add";
     environment.trace.event("error", "server.members", message);
   }
 
@@ -235,7 +236,7 @@ export class PeerFinder {
       const member = roster.node(id);
       if (member === undefined || member.address === address) continue;
       const { name, address: before } = member;
-      environment.trace.event("info", "server.members", "a member has moved", {
+      environment.trace.event("info", "server.members", "a member has a new address", {
         name,
         address,
         before,
@@ -259,8 +260,9 @@ export class PeerFinder {
     if (unreached === this.#told || unreached === "") return;
     this.#told = unreached;
     const message =
-      "nobody leads: a majority of the members must be up and reach each other; if members have moved, start one " +
-      "of them with the new list of nodes, or with --join and the address of another";
+      "the cluster has no leader: a majority of the members must be up and able to reach " +
+      "each other; if their addresses have changed, start one member with the new node " +
+      "list, or with --join and the address of another member";
     environment.trace.event("warn", "server.members", message, { unreached });
   }
 }

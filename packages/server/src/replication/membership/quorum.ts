@@ -119,18 +119,18 @@ export class Quorum {
     const { incoming, witnesses } = this.#node.configuration;
     const { minimumNodes } = this.#settings;
     if (memberCount - 1 < minimumNodes) {
-      return `the cluster is to have ${minimumNodes} nodes at least (cluster.minimum_nodes)`;
+      return `the cluster must have at least ${minimumNodes} nodes (cluster.minimum_nodes)`;
     }
     if (!incoming.includes(id)) return undefined;
     const others = incoming.filter((each) => each !== id);
     if (others.every((each) => witnesses.includes(each) || this.isWithdrawn(each))) {
-      return `${name} is the only node that votes and holds the data`;
+      return `${name} is the only voter that holds the data`;
     }
     const active = others.filter(
       (each) => this.isActive(each) && hasAnswered(this.#node.core, each),
     ).length;
     const majority = Math.floor(others.length / 2) + 1;
     if (active >= majority) return undefined;
-    return `without ${name} only ${active} of ${others.length} voting nodes answer, and ${majority} must`;
+    return `without ${name}, only ${active} of ${others.length} voters would be up, but a majority requires ${majority}`;
   }
 }

@@ -87,18 +87,21 @@ function membersOf(
 }
 
 function noData(path: string): Error {
-  const message = `${path} is none of a node that holds data: there is nothing to recover a cluster from`;
+  const message = `cannot recover a cluster from ${path}: it is not the directory of a node that holds data`;
   return serverError("SERVER_OTHER_NODE", message, { details: { path } });
 }
 
 function quarantined(path: string): Error {
   const message =
-    `the node in ${path} is quarantined, so its data may be wrong; recover from another node, or restore a backup. ` +
-    "To use these data all the same, remove the file quarantine from that directory, and repeat the command";
+    `the node in ${path} is quarantined, so its data may be wrong; ` +
+    "recover from another node, or restore a backup. To use this data anyway, delete " +
+    'the file "quarantine" from that directory, and run the command again';
   return serverError("SERVER_DAMAGED_NODE", message, { details: { path } });
 }
 
 function damagedLog(path: string): Error {
-  const message = `the log in ${path} is damaged, and only other nodes have what is missing; recover from another node`;
+  const message =
+    `the log in ${path} is damaged, and only other nodes have the missing entries; ` +
+    "recover from another node";
   return serverError("SERVER_DAMAGED_NODE", message, { details: { path } });
 }

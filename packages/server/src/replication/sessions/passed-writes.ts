@@ -254,6 +254,7 @@ function countBefore(sorted: readonly Passed[], sequence: number): number {
 
 /** Clients repeat the writes that get this code in the order of their calls. */
 function refusedBehindOther(): Error {
-  const message = "an earlier write of the same key was refused, and has to come first; try again";
+  const message =
+    "an earlier write to the same key was refused, and must be retried first; try again";
   return protocolError("OVERLOADED", message);
 }

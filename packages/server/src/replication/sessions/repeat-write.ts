@@ -93,7 +93,7 @@ export async function outcomeOf(log: NumberingLog, write: NumberedWrite): Promis
   const version = log.claims.find(write);
   if (version !== undefined) return version;
   const message =
-    "the cluster forgot the session of this write meanwhile; read before you repeat it";
+    "the session of this write has expired; check whether the write took effect before you retry it";
   throw protocolError("SESSION_EXPIRED", message, { outcome: "unknown" });
 }
 
@@ -117,9 +117,11 @@ async function fateOf(log: NumberingLog, write: NumberedWrite): Promise<Timestam
 /** @param outcome `unknown` if an earlier answer was lost. */
 function overtaken(outcome: "none" | "unknown"): Error {
   const first =
-    outcome === "none" ? "the write was refused at first" : "the answer of the write was lost";
+    outcome === "none"
+      ? "the first attempt of the write was refused"
+      : "the response to the write was lost";
   const message =
-    `${first}, and another try could take effect behind later writes of this client, so none is made; ` +
-    "read the data before you repeat it";
+    `${first}, and the write was not retried because it could take effect after later ` +
+    "writes of this client; read the data before you retry it";
   return protocolError("WRITE_OVERTAKEN", message, { outcome });
 }

@@ -285,7 +285,9 @@ export class SessionFile {
   }
 
   #damaged(): Error {
-    const message = `${this.#path} is damaged: the node cannot tell which writes were done; remove its data, and let it join again`;
+    const message =
+      `${this.#path} is damaged, so the node cannot tell which writes were applied; ` +
+      "remove the node's data, and rejoin it to the cluster";
     return serverError("SERVER_DAMAGED_NODE", message, { details: { path: this.#path } });
   }
 }

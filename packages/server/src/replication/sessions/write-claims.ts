@@ -144,23 +144,26 @@ export class WriteClaims {
 /** The session is unknown. A write that was sent only once certainly had no effect. */
 function sessionExpired({ session, isRepeated }: NumberedWrite): Error {
   const message = isRepeated
-    ? "the cluster has forgotten the session of this write, so it is unknown whether it happened; read before you repeat it"
-    : "the cluster does not know the session of this write; nothing happened, begin another session";
+    ? "the session of this write has expired, so it is unknown whether the " +
+      "write took effect; read the data before you retry it"
+    : "the session of this write is unknown to the cluster, and nothing was changed; start a new session";
   const outcome = isRepeated ? "unknown" : "none";
   return protocolError("SESSION_EXPIRED", message, { outcome, details: { session } });
 }
 
 export function answeredBefore({ session, sequence }: NumberedWrite): Error {
-  const message = `write ${sequence} of the session was answered before; it is not executed again`;
+  const message = `write ${sequence} of the session has already received a response, and is not executed again`;
   return protocolError("SESSION_EXPIRED", message, { outcome: "unknown", details: { session } });
 }
 
 export function writeKnown({ session, sequence }: NumberedWrite): Error {
-  const message = `another copy of write ${sequence} of the session came first; its answer counts`;
+  const message = `write ${sequence} of the session is a duplicate; the result of the first request applies`;
   return serverError("SERVER_WRITE_KNOWN", message, { details: { session, sequence } });
 }
 
 function tooManyRecords(): Error {
-  const message = `${RECORDS_MAX} writes of the session wait for one that is not answered; try again later`;
+  const message =
+    `${RECORDS_MAX} writes of this session are held up by an earlier ` +
+    "write that has no response yet; try again later";
   return protocolError("OVERLOADED", message);
 }

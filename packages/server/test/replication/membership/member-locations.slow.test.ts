@@ -62,6 +62,6 @@ test("the preferred region is the one that most members name, whoever leads", ()
 });
 
 test("a name with other characters is refused, and an empty one is none", () => {
-  expect(() => checkLocation({ zone: "eu/a" })).toThrow('"eu/a" is no name of a region or zone');
+  expect(() => checkLocation({ zone: "eu/a" })).toThrow('invalid region or zone name "eu/a"');
   expect(checkLocation({ region: "", zone: "us-east-1a" })).toEqual({ zone: "us-east-1a" });
 });

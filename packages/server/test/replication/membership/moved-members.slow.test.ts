@@ -118,7 +118,7 @@ test("a member that is told one address of another one finds all", async () => {
 test("a member that was founded alone, and begins anew without its disk, is told that it is missed", async () => {
   const told: string[] = [];
   const onTrace = ({ message }: { message: string }): void => {
-    if (message.includes("takes this node for its member n1")) told.push(message);
+    if (message.includes("lists it as a member (n1,")) told.push(message);
   };
   const options = { names: ["n1"], spares: ["n2", "n3"], onTrace };
   await withNodes(options, async (world) => {

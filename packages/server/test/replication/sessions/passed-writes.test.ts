@@ -19,7 +19,7 @@ test("refused writes of one key are admitted again in order, without each visiti
   for (const at of writes.keys()) passed.pass(writes[(at * 77) % writes.length]!, ["hot"], true);
   passed.pass(writes[250]!, ["hot"], true);
 
-  expect(() => passed.admit(writes[1]!, ["hot"])).toThrow("has to come first");
+  expect(() => passed.admit(writes[1]!, ["hot"])).toThrow("must be retried first");
   for (const write of writes) {
     passed.admit(write, ["hot"]);
     passed.overtake(write, ["hot"]);

@@ -62,7 +62,7 @@ test("claims and records below the floor are dropped, and those from the floor o
   expect([9, 10].map((sequence) => claims.isClaimed(write(sequence)))).toEqual([false, true]);
   expect(table.get(SESSION)!.recordCount).toBe(291);
   expect(claims.find(write(10))).toBe(SESSION + 10);
-  expect(() => claim(9)).toThrow("answered before");
+  expect(() => claim(9)).toThrow("has already received a response");
 });
 
 test("a session that was idle for an hour makes no more writes", () => {
