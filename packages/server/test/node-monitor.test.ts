@@ -16,6 +16,7 @@ function makeNode(startMs = 1_000_000) {
     usage: {} as ResourceUsage & { cacheHits?: number; cacheMisses?: number },
     nowMs: startMs,
     logged: [] as string[],
+    lines: [] as Parameters<Trace["event"]>[],
   };
   cluster.status = (): ClusterStatus => node.status;
   const metrics = new ServerMetrics();
@@ -23,7 +24,13 @@ function makeNode(startMs = 1_000_000) {
   metrics.registry.total("kvs_storage_cache_misses_total", "", () => node.usage.cacheMisses ?? 0);
   const monitor = new NodeMonitor({
     clock: { wallMs: () => node.nowMs } as Clock,
-    trace: { event: (_level, _area, message) => void node.logged.push(message) } as Trace,
+    trace: {
+      isEnabled: () => true,
+      event(...line) {
+        node.logged.push(line[2]);
+        node.lines.push(line);
+      },
+    },
     registry: metrics.registry,
     cluster: roleOf(cluster),
     health: () => Promise.reject(new Error("nobody asks")),
@@ -123,7 +130,29 @@ test("members that come, change, fall silent and go are events, and a short sile
     "a node was added to the cluster",
     "a node has a new role",
     "a node has stopped responding",
-    "a node responds again",
+    "a node is responding again",
     "a node has left the cluster",
+  ]);
+});
+
+test("a member logs the loss and election of other leaders, even if a failover is faster than a sweep", () => {
+  const node = makeNode();
+  const showLeader = (leaderName: string | undefined, term: number): void => {
+    node.status = { ...node.status, role: "follower", leaderName, term };
+    node.pass(1000);
+  };
+
+  showLeader("n2", 1);
+  showLeader(undefined, 1);
+  showLeader("n3", 2);
+  showLeader("n2", 3);
+  showLeader("n1", 4);
+  showLeader(undefined, 4);
+
+  expect(node.lines.map(([level, , message, fields]) => [level, message, fields])).toEqual([
+    ["info", "a leader was elected", { member: "n2", term: 1 }],
+    ["warn", "the leader is unreachable or has stepped down", { member: "n2", term: 1 }],
+    ["info", "a leader was elected", { member: "n3", term: 2 }],
+    ["info", "a leader was elected", { member: "n2", previousLeader: "n3", term: 3 }],
   ]);
 });

@@ -14,6 +14,11 @@ export class ClusterEvents {
   /** For how many looks each member has not answered this leader. */
   readonly #silences = new Map<string, number>();
 
+  /** The leader in the last status. */
+  get leaderName(): string | undefined {
+    return this.#before?.leaderName;
+  }
+
   /** The events between the last call and this status. */
   since(status: ClusterStatus, atMs: number): NodeEvent[] {
     const before = this.#before;
@@ -67,20 +72,40 @@ export class ClusterEvents {
   }
 }
 
-/** Logs the events that concern members. The node that starts an election logs that itself, with the cause. */
-export function logEvent(trace: Trace, { type, member, role, term }: NodeEvent): void {
+/**
+ * Logs the events that concern members and the leader. This node's own elections and leadership are
+ * left out, because `TimingMonitor` and `Leadership` log them.
+ *
+ * @param previousLeader The leader in the status before the event. A failover that is faster than a
+ *   sweep has no `leaderLost` event, so the line about the new leader names the previous leader.
+ */
+export function logEvent(
+  trace: Trace,
+  { type, member, role, term }: NodeEvent,
+  nodeName: string,
+  previousLeader: string | undefined,
+): void {
   const message = MESSAGES[type];
   if (message === undefined) return;
-  const fields = { member, ...(role !== undefined && { role }), term };
-  trace.event(type === "memberSilent" ? "warn" : "info", "server.members", message, fields);
+  if ((type === "leaderElected" || type === "leaderLost") && member === nodeName) return;
+  const fields = {
+    member,
+    ...(role !== undefined && { role }),
+    ...(type === "leaderElected" && previousLeader !== undefined && { previousLeader }),
+    term,
+  };
+  const level = type === "memberSilent" || type === "leaderLost" ? "warn" : "info";
+  trace.event(level, "server.members", message, fields);
 }
 
 const MESSAGES: Partial<Record<NodeEvent["type"], string>> = {
+  leaderElected: "a leader was elected",
+  leaderLost: "the leader is unreachable or has stepped down",
   memberAdded: "a node was added to the cluster",
   memberChanged: "a node has a new role",
   memberRemoved: "a node has left the cluster",
   memberSilent: "a node has stopped responding",
-  memberAnswers: "a node responds again",
+  memberAnswers: "a node is responding again",
 };
 
 function ofMembers(before: ClusterStatus, status: ClusterStatus): Change[] {

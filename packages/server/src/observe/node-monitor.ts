@@ -59,9 +59,10 @@ export class NodeMonitor {
     const { clock, registry, cluster, resourceUsage } = this.#deps;
     const status = cluster.status();
     const wallMs = Math.floor(clock.wallMs());
+    const previousLeader = this.#clusterEvents.leaderName;
     for (const event of this.#clusterEvents.since(status, wallMs)) {
       this.#events.add(event);
-      logEvent(this.#deps.trace, event);
+      logEvent(this.#deps.trace, event, status.nodeName, previousLeader);
     }
     const atMs = wallMs - (wallMs % INTERVAL_MS);
     const last = this.#last;

@@ -40,7 +40,7 @@ describe.each([
       await expect((await sites.app(leader)).kv.put("late", 1)).rejects.toMatchObject({
         code: "NOT_LEADER",
       });
-      await expect(sites.site(leader).discardDiverged()).rejects.toThrow(/nothing is discarded/);
+      await expect(sites.site(leader).discardDiverged()).rejects.toThrow(/cannot discard commits/);
       expect(await sites.server(leader).health()).toMatchObject({
         status: "degraded",
         standby: { role: "fenced", state: "diverged", fork_version: forkVersion },
@@ -215,7 +215,7 @@ test("a standby's directory is not opened as a cluster of its own", async () => 
       ReplicatedNode.open(environment, { cluster, store: { path: "data" } }),
     );
 
-    await expect(opening).rejects.toThrow(/those of a standby/);
+    await expect(opening).rejects.toThrow(/belongs to a standby/);
   });
 });
 

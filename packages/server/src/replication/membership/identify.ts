@@ -63,9 +63,9 @@ function refuseFollower(file: NodeFile, path: string): void {
   if (file.follower === undefined) return;
   const what =
     file.follower === "standby"
-      ? "a standby; start kvs-server on them, and promote it with: kvsctl standby promote"
+      ? "a standby; start kvs-server on that directory, and promote it with: kvsctl standby promote"
       : "a read replica; start it with --read-replica, or use an empty directory";
-  const message = `the data in ${path} are those of ${what}`;
+  const message = `the data in ${path} belongs to ${what}`;
   throw serverError("SERVER_OTHER_NODE", message, { details: { path } });
 }
 
@@ -119,7 +119,7 @@ export function drawClusterId({ random }: Environment): number {
  * @throws {KvsError} `SERVER_HAS_DATA`: the directory already holds data; what `join.ask` throws.
  */
 async function invited(
-  { disk, hooks }: Environment,
+  { disk, hooks, trace }: Environment,
   {
     file,
     join,
@@ -132,6 +132,7 @@ async function invited(
   await file.raiseFormat(format);
   const found = { identity: { clusterId, nodeId, isWitness }, members };
   await file.join(found.identity, members);
+  trace.event("info", "server.members", "this node has joined the cluster", { id: nodeId });
   return found;
 }
 
@@ -149,7 +150,7 @@ async function refuseStranger(
   const reason = await whyStranger(environment, { clusterId, self }, options.seeds);
   if (reason === undefined) return;
   const { path } = options;
-  const message = `the data in ${path} ${reason}; to join with a new node, use an empty directory and a new token`;
+  const message = `the data in ${path} ${reason}; to join as a new node, use an empty directory and a new token`;
   throw serverError("SERVER_OTHER_NODE", message, { details: { path } });
 }
 
@@ -162,13 +163,13 @@ export async function whyStranger(
   const answers = await askAll(environment, seeds);
   const own = answers.filter(({ clusterId }) => clusterId === node.clusterId);
   if (answers.length > 0 && own.length === 0)
-    return "belong to another cluster than the one to join";
+    return "belongs to a different cluster than the one being joined";
   const isOut = own.some(({ role, members, nextId }) => {
     // The node may have joined after the leader last read the member list.
     const isNewer = node.self >= nextId;
     return role === "leader" && !isNewer && members.every(({ id }) => id !== node.self);
   });
-  return isOut ? "are those of a node that was removed from the cluster" : undefined;
+  return isOut ? "belongs to a node that was removed from the cluster" : undefined;
 }
 
 async function askAll(
@@ -182,8 +183,8 @@ async function askAll(
 /** `SERVER_HAS_DATA`: a new node cannot start with existing data; use an empty directory. */
 export function hasData(path: string): Error {
   const message =
-    `${path} holds data of its own, which the cluster's would replace; export them and import them into the cluster, ` +
-    "and begin with an empty directory";
+    `${path} already holds data, which joining the cluster would overwrite; ` +
+    "export the data, import it into the cluster, and start this node with an empty directory";
   return serverError("SERVER_HAS_DATA", message, { details: { path } });
 }
 
@@ -200,9 +201,12 @@ function refuseOther(found: Identified, { nodeName, nodes }: ClusterOptions, pat
   const isSameCluster = isListed || isKnown;
   if (isSameCluster && self?.name === nodeName) return;
   const what = isSameCluster
-    ? `are those of node ${self?.name ?? identity.nodeId}, and this is to be ${nodeName}`
-    : "belong to a cluster of other nodes; members are changed with kvsctl cluster add and remove";
-  const message = `the data in ${path} ${what}; start it as what it was, which needs no list, or use an empty directory`;
+    ? `belongs to node ${self?.name ?? identity.nodeId}, but this node was started as ${nodeName}`
+    : "belongs to a cluster with a different node list; " +
+      "change members with kvsctl cluster add and kvsctl cluster remove";
+  const message =
+    `the data in ${path} ${what}; start the node under its original name, ` +
+    "which needs no node list, or use an empty directory";
   throw serverError("SERVER_OTHER_NODE", message, { details: { path } });
 }
 

@@ -102,3 +102,18 @@ test("a node that was taken out, or is of another cluster, is told so when it wa
     await expect(joining).rejects.toMatchObject({ code: "SERVER_OTHER_NODE" });
   });
 });
+
+test("a node logs that it has joined the cluster, and does not log it again after a restart", async () => {
+  const hosts: string[] = [];
+  const onTrace = ({ host, message }: { host: string; message: string }): void => {
+    if (message === "this node has joined the cluster") hosts.push(host);
+  };
+
+  await withNodes({ names: ["n1"], spares: ["n2"], onTrace }, async (world) => {
+    await grow(world, "n2");
+    world.kill("n2");
+    await world.restart("n2");
+  });
+
+  expect(hosts).toEqual(["n2"]);
+});
