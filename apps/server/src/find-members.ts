@@ -33,7 +33,7 @@ export async function findMembers(list: string, resolver: Resolver = SYSTEM): Pr
   if (members.length > 0) return [...new Set(members)].slice(0, MEMBERS_MAX);
   for (const each of found)
     if (each.status === "rejected" && each.reason instanceof KvsError) throw each.reason;
-  const message = `no member is found by ${list}: write host:port, or a name that has SRV records`;
+  const message = `no cluster members found for ${list}; use host:port, or a name that has SRV records`;
   const details = { members: list };
   throw new KvsError("NET_UNREACHABLE", message, { outcome: "none", retryable: true, details });
 }

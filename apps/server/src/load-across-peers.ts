@@ -35,7 +35,7 @@ export async function loadAcrossPeers(
 }
 
 function parseLine(line: string, number: number): ConnectionTarget {
-  let why = "the user needs a password: kvs://user:password@host:port";
+  let why = "the URL has a user but no password; use kvs://user:password@host:port";
   try {
     const url = parseConnectionUrl(line);
     if (url.hosts[0]!.prefix !== undefined) why = NO_PROXY;

@@ -65,7 +65,7 @@ export function warnOfMissingTarget({ trace }: Environment, node: ReplicatedNode
   const look = async (): Promise<void> => {
     if (!node.isLeading || !(await node.wasBackedUp())) return;
     const message =
-      "the cluster has had a continuous backup, and has none while this node leads without --backup-to";
+      "continuous backup has stopped because this node is the leader and was started without --backup-to";
     trace.event("warn", "server.backup", message);
   };
   node.onLeadership(() => void look());

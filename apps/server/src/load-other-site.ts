@@ -14,7 +14,8 @@ import { type ServerConfig } from "./settings/settings.ts";
 import { STANDBY_SETTINGS, isClusterUrl } from "./settings/standby-settings.ts";
 import { type SettingFiles, mistake } from "./settings/setting-files.ts";
 
-export const NO_PROXY = "nodes connect to each other directly, so the URL takes no prefix";
+export const NO_PROXY =
+  "the URL must not have a path prefix, because nodes connect to each other directly";
 
 export interface LoadedSite extends OtherSite {
   /** Closes the connections to a backup target. Call it after the node has closed. */
@@ -67,7 +68,10 @@ async function loadCluster(
   const addresses = hosts.map(({ host, port }) => addressOf(host, port));
   const shared = addresses.find((address) => ownAddresses(config).includes(address));
   if (shared !== undefined) {
-    throw mistake("standbyOf", `${shared} belongs to this site; name the nodes of the other one`);
+    throw mistake(
+      "standbyOf",
+      `${shared} belongs to this site; list the nodes of the other site instead`,
+    );
   }
   const text = await files.read("standbySecretFile");
   const parse = (secret: string | undefined): SourceLogin | undefined =>
@@ -109,10 +113,13 @@ function loginOf(
   secret: string | undefined,
 ): SourceLogin | undefined {
   if (password !== undefined && secret !== undefined) {
-    throw mistake("standbySecretFile", "the URL has a password, too; give it in one place");
+    throw mistake(
+      "standbySecretFile",
+      "the URL already contains a password; give the password in the URL or in this file, not both",
+    );
   }
   if (user === undefined) return secret === undefined ? undefined : { apiKey: secret };
   if ((password ?? secret) !== undefined) return { user, password: (password ?? secret)! };
   const { path } = STANDBY_SETTINGS.standbySecretFile;
-  throw mistake("standbyOf", `the user ${user} needs a password; put it into the file ${path}`);
+  throw mistake("standbyOf", `the user ${user} needs a password; put it in a file and set ${path}`);
 }

@@ -132,7 +132,7 @@ export function makeMemoryBudget(config: ServerConfig, trace: Trace): MemoryBudg
   const limits = readLimits();
   const { totalBytes, cacheBytes, indexCachesBytes, requestBytes, ownBytes, hasNetworkThread } =
     splitMemory(config, limits);
-  trace.event("info", "server.memory", "memory for the page cache and for requests", {
+  trace.event("info", "server.memory", "memory limits for the page cache and requests", {
     page_cache_bytes: cacheBytes,
     index_caches_bytes: indexCachesBytes,
     request_bytes: requestBytes,
@@ -146,7 +146,7 @@ export function makeMemoryBudget(config: ServerConfig, trace: Trace): MemoryBudg
   const hasBytes = limits.groupBytes ?? limits.machineBytes;
   if (neededBytes > hasBytes) {
     const message =
-      "under load the server may need more memory than there is; give it more, or lower its settings";
+      "the server may run out of memory under load; give it more memory, or lower its memory settings";
     trace.event("warn", "server.memory", message, {
       needed_bytes: neededBytes,
       limit_bytes: hasBytes,

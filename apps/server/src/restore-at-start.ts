@@ -20,15 +20,15 @@ export async function restoreAtStart(
   if (restoreFrom === "") return;
   if (await hasData(environment, path)) {
     const message =
-      "the directory has data, so nothing is restored; remove --restore-from, or after the loss of its disk this node " +
-      "begins a second cluster with old data";
+      "skipping the restore because the data directory is not empty; remove --restore-from, or this node " +
+      "will start a second cluster with old data if its disk is ever lost";
     trace.event("warn", "server.backup", message);
     return;
   }
   const { openTarget, restoreBackup } = await import("@kvs/archive");
   try {
     const target = openTarget(restoreFrom);
-    trace.event("info", "server.backup", "the data are being restored", { target: target.url });
+    trace.event("info", "server.backup", "restoring from the backup", { target: target.url });
     const { version, timeline, problems } = await restoreBackup(environment, {
       target,
       path,
@@ -37,9 +37,14 @@ export async function restoreAtStart(
       store: { memoryBytes: config.memory, ...encryptionOf(config) },
     }).finally(() => target.close());
     for (const { message: problem } of problems) {
-      trace.event("warn", "server.backup", "the restore did without an object", { problem });
+      trace.event(
+        "warn",
+        "server.backup",
+        "the restore succeeded despite a missing or damaged backup object",
+        { problem },
+      );
     }
-    trace.event("info", "server.backup", "the data are restored", { version, timeline });
+    trace.event("info", "server.backup", "restore complete", { version, timeline });
   } catch (error) {
     if (!isKvsError(error, "TARGET_INVALID")) throw error;
     throw invalid([`${RESTORE_SETTINGS.restoreFrom.path}: ${withoutCode(error)}`]);

@@ -217,7 +217,7 @@ async function serveNode(
     ...limitOptions(config),
     resourceUsage,
     systemMetrics: async () => [
-      counter("kvs_slow_queries_total", "Queries that were slow.", environment.slowQueries.count),
+      counter("kvs_slow_queries_total", "Slow queries.", environment.slowQueries.count),
       ...(await readSystemMetrics(config.dataDir)),
     ],
     diagnostics: () => describeProgram(config, config.version, environment.trace),
@@ -300,14 +300,14 @@ export function explainStart(
   if (isKvsError(error, "DISK_LOCKED")) {
     const { owner } = error.details;
     const who = owner === undefined ? "another process" : `process ${owner}`;
-    return `${who} has the data in ${config.dataDir} open; stop it, or use another --data-dir`;
+    return `the data directory ${config.dataDir} is in use by ${who}; stop that process, or use another --data-dir`;
   }
   if (isKvsError(error, "DISK_READ_ONLY")) {
     return `the folder ${config.dataDir} is on a read-only file system; choose another --data-dir, or mount a volume there`;
   }
   if (isKvsError(error, "DISK_DENIED")) return explainDenied(error, config);
   if (isKvsError(error, "DISK_NOT_FOUND", "DISK_EXISTS")) {
-    return `the folder ${config.dataDir} cannot be made, for there is a file of that name on its way; choose another --data-dir`;
+    return `cannot create the folder ${config.dataDir} because part of its path is a file; choose another --data-dir`;
   }
   if (isKvsError(error, "BAD_JOIN_TOKEN")) return explainToken(error, config);
   if (isKvsError(error)) return withoutCode(error);
@@ -316,7 +316,7 @@ export function explainStart(
 
 function explainToken(error: KvsError, { joinSecretFile, joinToken }: ServerConfig): string {
   if (!joinSecretFile || joinToken !== "") return withoutCode(error);
-  return `the cluster's leader does not have the secret of ${joinSecretFile}; start all nodes with the same --join-secret-file`;
+  return `the secret in ${joinSecretFile} does not match the leader's; start all nodes with the same --join-secret-file`;
 }
 
 /** A volume that another user owns is the usual case in containers. */
@@ -324,12 +324,15 @@ function explainDenied({ details }: KvsError, { dataDir }: ServerConfig): string
   const refused = String(details["path"] ?? dataDir);
   const user = process.geteuid?.();
   const owner = ownerOf(refused);
-  const advice = "choose another --data-dir, or change its rights";
+  const advice = "choose another --data-dir, or change its permissions";
   if (owner === undefined || user === undefined || owner.uid === user) {
-    return `${refused} cannot be written; ${advice}`;
+    return `cannot write to ${refused}; ${advice}`;
   }
-  const who = `user ${user} may not write ${refused}`;
-  return `${who}: ${owner.path} belongs to user ${owner.uid}; run as that user, or: chown -R ${user} ${dataDir}`;
+  const who = `user ${user} has no permission to write to ${refused}`;
+  return (
+    `${who}: ${owner.path} belongs to user ${owner.uid}; ` +
+    `start the server as that user, or run: chown -R ${user} ${dataDir}`
+  );
 }
 
 /** Who owns a path, or the folder above it that there is. */
@@ -357,15 +360,15 @@ function explainListening(
     const other = config.port < 65_535 ? config.port + 1 : 5000;
     const advice =
       platform === "darwin" && config.port === AIRPLAY_PORT
-        ? "on macOS that is usually AirPlay Receiver; turn it off in the system's settings"
+        ? "on macOS that is usually AirPlay Receiver; turn it off in System Settings"
         : "stop the other program";
     return `port ${config.port} is in use; ${advice}, or choose another port: --port ${other}`;
   }
   if (isKvsError(error, "NET_DENIED")) {
-    return `the system does not let this process listen on port ${config.port}; choose one above 1023: --port 5000`;
+    return `no permission to listen on port ${config.port}; choose a port above 1023, such as --port 5000`;
   }
   if (isKvsError(error, "NET_UNREACHABLE") && error.details["members"] === undefined) {
-    return `${config.host} is no address of this machine; choose another --host, such as 127.0.0.1`;
+    return `${config.host} is not an address of this machine; choose another --host, such as 127.0.0.1`;
   }
   return undefined;
 }
@@ -384,7 +387,10 @@ async function startReadReplica(
   serve: (replica: ReadReplica) => Promise<Server>,
 ): Promise<{ close(): Promise<void> }> {
   if (port === 0 && nodeAddress === "") {
-    throw protocolError("BAD_OPTION", "a read replica has a port that others know: say --port");
+    throw protocolError(
+      "BAD_OPTION",
+      "a read replica needs a fixed port; set --port to a value other than 0",
+    );
   }
   const address = nodeAddress === "" ? addressOf(host, port) : nodeAddress;
   const seeds = (): Promise<readonly string[]> => findMembers(join);

@@ -60,7 +60,7 @@ export async function serve(
     stop: () =>
       void (isServing ? started.promise.then((it) => stop(it, telemetry, log)) : stopEarly(log)),
     force: () => process.exit(EXIT_FAILED),
-    hungUp: () => log.event("info", "server", "the terminal was closed, the server goes on"),
+    hungUp: () => log.event("info", "server", "the terminal was closed; the server keeps running"),
     reload: config.networkEncryption === "none" ? undefined : () => void server?.reload?.(),
   });
   warnOfTwoNames(config, log);
@@ -135,7 +135,7 @@ function readFile(path: string): { path: string; text: string } {
     return { path, text: bytes.toString(isUtf16 ? "utf16le" : "utf8") };
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    return leave(EXIT_USAGE, `the configuration file ${path} cannot be read (${code})`);
+    return leave(EXIT_USAGE, `cannot read the configuration file ${path} (${code})`);
   }
 }
 
@@ -149,7 +149,7 @@ function openLog(
     const { code } = error as NodeJS.ErrnoException;
     return leave(
       EXIT_FAILED,
-      `no log can be written in ${folder} (${code}); choose another --log-dir, or change its rights`,
+      `cannot write the log to ${folder} (${code}); choose another --log-dir, or change its permissions`,
     );
   }
 }
@@ -163,14 +163,16 @@ async function start(
     return await runServer(environment, config, readVersion(), beforeServing);
   } catch (error) {
     if (isKvsError(error, "CONFIG_INVALID")) return leave(EXIT_USAGE, withoutCode(error));
-    environment.trace.event("error", "server", "cannot start", { error: String(error) });
+    environment.trace.event("error", "server", "the server failed to start", {
+      error: String(error),
+    });
     return leave(EXIT_FAILED, explainStart(error, config));
   }
 }
 
 /** Nobody was served yet, and the next start recovers from whatever this one did: as from a crash. */
 function stopEarly(log: Trace): never {
-  log.event("info", "server", "stopped before it was ready");
+  log.event("info", "server", "the server was stopped during startup");
   process.exit(0);
 }
 
@@ -186,7 +188,7 @@ async function stop(
   try {
     await server.close();
   } catch (error) {
-    log.event("error", "server", "did not stop cleanly", { error: String(error) });
+    log.event("error", "server", "the server did not shut down cleanly", { error: String(error) });
     process.exit(EXIT_FAILED);
   }
   await telemetry?.close();
@@ -201,11 +203,16 @@ async function stop(
  */
 function leaveBroken(error: Error, log: Trace): never {
   if (isKvsError(error, "SERVER_LOST_DATA", "SERVER_DIFFERS")) {
-    log.event("error", "server", "cannot go on", { error: String(error) });
+    log.event("error", "server", "exiting after a fatal error", { error: String(error) });
     leave(EXIT_FAILED, withoutCode(error));
   }
   const fields = { error: String(error), stack: error.stack };
-  log.event("error", "server", "stopped by a bug; please report it", fields);
+  log.event(
+    "error",
+    "server",
+    "exiting because of an internal error; please report this bug",
+    fields,
+  );
   process.exit(EXIT_FAILED);
 }
 
@@ -234,7 +241,7 @@ In another terminal:
 ${shellPathLine()}${urlLine}${lines}${examples}
   kvsctl --help
 ${advice}
-Ctrl-C stops it. Its process ID is ${process.pid}.
+Press Ctrl-C to stop the server. Its process ID is ${process.pid}.
 
 `);
 }
@@ -255,7 +262,7 @@ function loginHelp(
   return {
     lines: variableLine({ KVS_USER: firstAdmin || "NAME" }),
     advice: firstAdmin
-      ? `The commands ask for a password. The initial one is in ${firstAdminPasswordFile}.\n`
+      ? `The commands ask for a password. The initial password is in ${firstAdminPasswordFile}.\n`
       : "Replace NAME with your user name. The commands ask for your password.\n",
   };
 }

@@ -109,13 +109,13 @@ async function locationOf(
   const setting = SETTINGS.zoneFile.path;
   const text = await readFile(zoneFile, "utf8").catch(({ code }: NodeJS.ErrnoException) => {
     if (code === "ENOENT") return "";
-    throw badArgument(setting, `${setting}: ${zoneFile} cannot be read (${code})`);
+    throw badArgument(setting, `${setting}: cannot read ${zoneFile} (${code})`);
   });
   const parse = (content: string): string => {
     const name = content.trim();
     if (name === "" || isLocationName(name)) return name;
-    const rule = '1 to 64 letters, digits, "_", "-", "."';
-    throw badArgument(setting, `${setting}: ${zoneFile} has no name of a zone: ${rule}`);
+    const rule = '1 to 64 letters, digits, "_", "-" and "."';
+    throw badArgument(setting, `${setting}: ${zoneFile} must contain a zone name of ${rule}`);
   };
   return { location, currentZone: files.follow("zoneFile", { text, parse, mayComeLater: true }) };
 }
@@ -146,7 +146,12 @@ async function joinOf(
     seeds = await findMembers(join);
   } catch (error) {
     if (!isKvsError(error, "NET_UNREACHABLE")) throw error;
-    environment.trace.event("warn", "server.members", "no member to join is found", { join });
+    environment.trace.event(
+      "warn",
+      "server.members",
+      "could not find any member of the cluster to join",
+      { join },
+    );
   }
   return {
     seeds,
@@ -174,7 +179,9 @@ async function patiently<T>({ clock, trace }: Environment, ask: () => Promise<T>
       const mayPass =
         error.retryable || error.outcome === "unknown" || error.code === "NODE_EXISTS";
       if (!mayPass || clock.monotonicMs() >= endMs) throw error;
-      trace.event("warn", "server.members", "this node has not joined yet", { code: error.code });
+      trace.event("warn", "server.members", "could not join the cluster yet; retrying", {
+        code: error.code,
+      });
     }
     await sleep(clock, JOIN_PAUSE_MS);
   }
@@ -207,11 +214,14 @@ async function askToJoin(
 ): Promise<Invitation> {
   const { joinToken: token, host, port, nodeId, nodeAddress } = config;
   if (token === "") {
-    const message = "a new node needs a token; make one with: kvsctl cluster add";
-    throw protocolError("BAD_JOIN_TOKEN", `${message}, and say --join-token TOKEN`);
+    const message = "a new node needs a join token; create one with kvsctl cluster add";
+    throw protocolError("BAD_JOIN_TOKEN", `${message}, and pass it with --join-token TOKEN`);
   }
   if (port === 0 && nodeAddress === "") {
-    throw protocolError("BAD_OPTION", "a node that joins has a port that others know: say --port");
+    throw protocolError(
+      "BAD_OPTION",
+      "a joining node needs a fixed port; set --port to a value other than 0",
+    );
   }
   const address = nodeAddress === "" ? addressOf(host, port) : nodeAddress;
   await using database = await connectWith(environment, `kvs://${seeds.join()}/default`, {
@@ -237,7 +247,7 @@ async function followSharedToken(
   if (path === "") return undefined;
   const setting = SETTINGS.joinSecretFile.path;
   const text = await readFile(path, "utf8").catch(({ code }: NodeJS.ErrnoException) => {
-    throw badArgument(setting, `${setting}: ${path} cannot be read (${code})`);
+    throw badArgument(setting, `${setting}: cannot read ${path} (${code})`);
   });
   return files.follow("joinSecretFile", { text, parse: (content) => tokenOf(content, path) });
 }
@@ -246,7 +256,7 @@ function tokenOf(content: string, path: string): string {
   const setting = SETTINGS.joinSecretFile.path;
   const secret = content.trim();
   if (secret.length < SECRET_CHARACTERS_MIN) {
-    const message = `${path} needs at least ${SECRET_CHARACTERS_MIN} characters; fill it with: openssl rand -hex 32`;
+    const message = `${path} must contain at least ${SECRET_CHARACTERS_MIN} characters; generate a secret with: openssl rand -hex 32`;
     throw badArgument(setting, `${setting}: ${message}`);
   }
   return createHash("sha256").update(secret).digest("hex");

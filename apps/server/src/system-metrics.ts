@@ -94,9 +94,9 @@ function readProcessor(): MetricFamily[] {
   const { user, system } = process.cpuUsage();
   const { active } = performance.eventLoopUtilization();
   return [
-    counter("process_cpu_seconds_total", "Processor time of all threads.", (user + system) / 1e6),
-    counter("process_cpu_user_seconds_total", "Processor time in the program.", user / 1e6),
-    counter("process_cpu_system_seconds_total", "Processor time in the kernel.", system / 1e6),
+    counter("process_cpu_seconds_total", "CPU time of all threads.", (user + system) / 1e6),
+    counter("process_cpu_user_seconds_total", "CPU time spent in user mode.", user / 1e6),
+    counter("process_cpu_system_seconds_total", "CPU time spent in the kernel.", system / 1e6),
     counter(
       "nodejs_eventloop_active_seconds_total",
       "Time that the main thread was busy.",
@@ -147,7 +147,11 @@ async function readFileSystem(dataDir: string): Promise<MetricFamily[]> {
   const { bsize, blocks, bavail } = space;
   return [
     gauge("kvs_filesystem_size_bytes", "Size of the data directory's file system.", blocks * bsize),
-    gauge("kvs_filesystem_avail_bytes", "Space there that the server may use.", bavail * bsize),
+    gauge(
+      "kvs_filesystem_avail_bytes",
+      "Space available to the server on the data directory's file system.",
+      bavail * bsize,
+    ),
   ];
 }
 

@@ -25,8 +25,8 @@ test("each node of each line is a peer", async () => {
 });
 
 test.each([
-  [undefined, /across\.peers_file: .* cannot be read \(ENOENT\)/],
-  ["kvs://a:1\nkvs://peer@b:2", /line 2: the user needs a password/],
+  [undefined, /across\.peers_file: cannot read .* \(ENOENT\)/],
+  ["kvs://a:1\nkvs://peer@b:2", /line 2: the URL has a user but no password/],
   ["http://peer:hunter2@a:1", /^(?!.*hunter2).*line 1: /s],
 ])("a wrong file is refused with its line, and without a password: %s", async (text, message) => {
   await expect(peersIn(text)).rejects.toThrow(message);

@@ -121,17 +121,20 @@ test("a wrong URL ends the start as a mistake of the configuration", async () =>
   const { exitCode, stderr } = await ServerProcess.run({ dataDir: join(folder, "data"), flags });
 
   expect(exitCode).toBe(2);
-  expect(stderr).toMatch(/the configuration has a mistake:\n {2}backup\.to: /);
+  expect(stderr).toMatch(/the configuration has an error:\n {2}backup\.to: /);
 });
 
 test.each([
-  [{ backupTo: "target", backupSchedule: "often" }, /backup\.schedule is an interval/],
-  [{ backupTo: "target", backupVerifySchedule: "0h" }, /backup\.verify_schedule is an interval/],
+  [{ backupTo: "target", backupSchedule: "often" }, /backup\.schedule" must be an interval/],
+  [
+    { backupTo: "target", backupVerifySchedule: "0h" },
+    /backup\.verify_schedule" must be an interval/,
+  ],
   [
     { backupTo: "target", backupKeyFile: "key", backupKeySource: "command cat key" },
-    /in one place/,
+    /only one source of master keys/,
   ],
-  [{ backupSchedule: "6h" }, /no backup without backup\.to/],
+  [{ backupSchedule: "6h" }, /cannot be used without backup\.to/],
   [{ backupTo: `s3://backups?sdk_dir=${tmpdir()}/kvs-absent` }, /npm install @aws-sdk\/client-s3/],
 ])("%j is a mistake of the configuration", async (flags, message) => {
   const load = async (): Promise<unknown> => loadBackup(loadConfig({ variables: {}, flags }));

@@ -19,8 +19,8 @@ test("the other site has a source for each host, and a name without the password
 
 test.each([
   [{ standbyOf: "db1:5000" }, /standby\.of: .*kvs:\/\/db1:5000/],
-  [{ standbyOf: "mongodb://db1" }, /standby\.of: .*begins with kvs:/],
-  [{ standbyOf: "kvs://db1?prefix=/kvs" }, /standby\.of: .*takes no prefix/],
+  [{ standbyOf: "mongodb://db1" }, /standby\.of: .*must begin with kvs:/],
+  [{ standbyOf: "kvs://db1?prefix=/kvs" }, /standby\.of: .*must not have a path prefix/],
   [{ standbyOf: "kvs://db1:port" }, /standby\.of: /],
   [{ standbyOf: "kvs://localhost:5000" }, /localhost:5000 belongs to this site/],
   [
@@ -31,11 +31,14 @@ test.each([
   [{ standbyOf: "kvs://db1", standbySecretFile: "missing" }, /standby\.secret_file: .*ENOENT/],
   [
     { standbyOf: "kvs://ann:x@db1", standbySecretFile: import.meta.filename },
-    /has a password, too/,
+    /already contains a password/,
   ],
   [{ standbyOf: "target", standbySecretFile: "secret" }, /standby\.secret_file: .*kvs:\/\//],
   [{ standbyOf: "kvs://db1", standbyAuthorityFile: "ca" }, /standby\.authority_file: .*kvss:\/\//],
-  [{ standbyOf: "kvs://db1", backupKeyFile: "keys" }, /backup\.key_file: there is no backup/],
+  [
+    { standbyOf: "kvs://db1", backupKeyFile: "keys" },
+    /backup\.key_file: cannot be used without backup\.to/,
+  ],
 ])("%j is refused by name", async (flags, message) => {
   const loading = load(flags);
 

@@ -47,9 +47,9 @@ test("AirPlay is named for the port 5000 on macOS, and for no other port or syst
 
 test.each([
   [{ mongodbPort: "on" }, "or off"],
-  [{ mongodbAddress: "db:27017" }, "there is no gateway without mongodb.port"],
-  [{ port: 7000, mongodbPort: 7000 }, "each needs its own"],
-  [{ mongodbPort: 0, mongodbAddress: "db" }, "write host:port"],
+  [{ mongodbAddress: "db:27017" }, "cannot be used without mongodb.port"],
+  [{ port: 7000, mongodbPort: 7000 }, "must be different ports"],
+  [{ mongodbPort: 0, mongodbAddress: "db" }, "must be host:port"],
   [{ mongodbPort: 0, mongodbReplicaSet: "rs0", host: "0.0.0.0" }, "drivers cannot reach"],
 ])("the settings %j of the gateway are refused", (flags, why) => {
   expect(() => configOf(flags)).toThrow(why);

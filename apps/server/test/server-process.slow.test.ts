@@ -80,14 +80,15 @@ test("with a network thread it answers, names a port that is in use, and stops c
 
   expect([status, ending.exitCode, ending.stderr]).toEqual([200, 0, ""]);
   expect(ending.stdout).toContain('"network_thread":true');
-  expect(ending.stdout).not.toContain("the network thread does not run");
+  expect(ending.stdout).not.toContain("the network thread is not running");
   expect(second.stderr).toContain(`port ${server.port} is in use`);
 });
 
 test("beside a network thread, compression gets a thread of its own", async () => {
   const server = await start("--network-thread", "on", "--network-compression", "zstd");
   const value = "a long text, ".repeat(30_000);
-  const hasThread = (): boolean => JSON.stringify(server.log).includes("compression thread runs");
+  const hasThread = (): boolean =>
+    JSON.stringify(server.log).includes("compression thread started");
   await using database = await connect(server.url);
   await database.kv.put("long", value);
 
@@ -115,7 +116,7 @@ test.skipIf(!hasTerminal)("under nohup it outlives its terminal", async () => {
 
   terminal.kill("SIGKILL");
 
-  await logged("the terminal was closed, the server goes on");
+  await logged("the terminal was closed; the server keeps running");
   process.kill(pid, "SIGTERM");
   await logged('"stopped"');
 });
@@ -176,11 +177,13 @@ test("a node that has joined starts though the name of its seed no longer resolv
 
   const server = await start("--join", gone);
 
-  expect(server.log.map(({ message }) => message)).toContain("no member to join is found");
+  expect(server.log.map(({ message }) => message)).toContain(
+    "could not find any member of the cluster to join",
+  );
   await server.stop();
   rmSync(join(folder, "data"), { recursive: true });
   expect((await refuse("--join", gone, "--join-token", "a")).stderr).toContain(
-    "no member is found",
+    "no cluster members found",
   );
 });
 
@@ -188,7 +191,10 @@ test("the log level leaves quieter lines out", async () => {
   const ending = await refuse("--log-level", "error", "--host", "203.0.113.1", "--insecure");
 
   expect(ending.stdout.trim().split("\n")).toHaveLength(1);
-  expect(JSON.parse(ending.stdout)).toMatchObject({ level: "ERROR", message: "cannot start" });
+  expect(JSON.parse(ending.stdout)).toMatchObject({
+    level: "ERROR",
+    message: "the server failed to start",
+  });
 });
 
 test("it answers health and metrics", async () => {
@@ -208,7 +214,9 @@ test("a second server on the same data is refused", async () => {
   const second = await refuse();
 
   expect(second.exitCode).toBe(1);
-  expect(second.stderr).toMatch(/has the data in .* open; stop it, or use another --data-dir\n$/);
+  expect(second.stderr).toMatch(
+    /the data directory .* is in use by .*; stop that process, or use another --data-dir\n$/,
+  );
 });
 
 test("a port in use is refused", async () => {
@@ -229,7 +237,7 @@ test("an address that others reach is refused, before anything is made", async (
   const ending = await refuse("--host", "0.0.0.0");
 
   expect(ending.exitCode).toBe(2);
-  expect(ending.stderr).toMatch(/--host: network\.host 0\.0\.0\.0 .* say --insecure/);
+  expect(ending.stderr).toMatch(/--host: network\.host 0\.0\.0\.0 .* pass --insecure/);
   expect(statSync(join(folder, "data"), { throwIfNoEntry: false })).toBeUndefined();
 });
 
@@ -258,7 +266,7 @@ test.skipIf(!canGiveUp)("a folder of another user is refused, with both users", 
 
   expect(ending.status).toBe(1);
   expect(ending.stderr).toMatch(
-    /^kvs-server: user 0 may not write .*: .*owned belongs to user 65534; .*chown -R 0 .*\n$/,
+    /^kvs-server: user 0 has no permission to write to .*: .*owned belongs to user 65534; .*chown -R 0 .*\n$/,
   );
 });
 
@@ -270,7 +278,7 @@ test.skipIf(!existsSync("/dev/full"))("it serves while its log cannot be written
     stdio: ["ignore", full, "pipe"],
   });
   expect(help.status).toBe(1);
-  expect(help.stderr).toMatch(/^kvs-server: the output cannot be written \(ENOSPC\).*\n$/);
+  expect(help.stderr).toMatch(/^kvs-server: cannot write to standard output \(ENOSPC\).*\n$/);
 
   const silent = spawn(process.execPath, words, { stdio: ["ignore", full, "ignore"] });
   closeSync(full);
@@ -290,8 +298,8 @@ test("an unknown key of the configuration is refused, with its line, also if Win
 
   expect(ending.exitCode).toBe(2);
   expect(ending.stderr).toBe(
-    "kvs-server: the configuration has a mistake:\n" +
-      `  ${config}:4: there is no setting network.prot; did you mean network.port?\n`,
+    "kvs-server: the configuration has an error:\n" +
+      `  ${config}:4: unknown setting network.prot; did you mean network.port?\n`,
   );
 });
 
@@ -299,7 +307,7 @@ test("a configuration file that is not there is refused", async () => {
   const ending = await refuse("--config", join(folder, "none.yaml"));
 
   expect(ending.exitCode).toBe(2);
-  expect(ending.stderr).toMatch(/none\.yaml cannot be read/);
+  expect(ending.stderr).toMatch(/cannot read the configuration file .*none\.yaml/);
 });
 
 test("an unknown flag is refused, with the one that was meant", async () => {
@@ -323,7 +331,9 @@ test("data of an unknown version is refused", async () => {
   const ending = await refuse();
 
   expect(ending.exitCode).toBe(1);
-  expect(ending.stderr).toMatch(/has format 99, this program knows \d+; use a newer program\n$/);
+  expect(ending.stderr).toMatch(
+    /has format 99, but this version of KVS supports up to \d+; upgrade to read it\n$/,
+  );
 });
 
 test("help and version go to standard output, with exit code 0", () => {
@@ -429,7 +439,7 @@ test("readOnly reads its folder after a clean stop, and refuses it while it runs
   expect(existsSync(join(folder, "data", "node.json"))).toBe(true);
   await (await start()).stop("SIGKILL");
 
-  await expect(read()).rejects.toThrow("may lack its newest writes");
+  await expect(read()).rejects.toThrow("may be missing the latest writes");
 });
 
 test.each([

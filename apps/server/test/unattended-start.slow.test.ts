@@ -66,9 +66,9 @@ test("a member and a replica join with the secret of the first node", async () =
 test("a secret that is short, missing or another one is refused with its cause", async () => {
   const first = await start("n1", SECRET);
 
-  await expect(start("n2", "short")).rejects.toThrow("needs at least 32 characters");
+  await expect(start("n2", "short")).rejects.toThrow("must contain at least 32 characters");
   await expect(start("n2", SECRET, { joinSecretFile: join(folder, "none") })).rejects.toThrow(
-    "cannot be read (ENOENT)",
+    /cannot read .* \(ENOENT\)/,
   );
   await expect(start("n2", `other ${SECRET}`, { join: first })).rejects.toThrow(
     "start all nodes with the same --join-secret-file",
@@ -131,11 +131,14 @@ test("an empty directory is restored at the start, and one with data is not", as
 });
 
 test.each([
-  [{ restoreFrom: "backups", restoreAt: "yesterday" }, "write a time with seconds and its zone"],
-  [{ restoreAt: "2026-03-01T12:00:00Z" }, "nothing is restored without restore.from"],
-  [{ restoreFrom: "backups", join: "n1:5000" }, "a restored node begins alone"],
-  [{ zone: "a", zoneFile: "zone" }, "name one of them"],
-  [{ adminCertificate: "operator" }, "no certificate is verified"],
+  [
+    { restoreFrom: "backups", restoreAt: "yesterday" },
+    "must be a time with seconds and a time zone",
+  ],
+  [{ restoreAt: "2026-03-01T12:00:00Z" }, "cannot be used without restore.from"],
+  [{ restoreFrom: "backups", join: "n1:5000" }, "a restored node must start alone"],
+  [{ zone: "a", zoneFile: "zone" }, "set only one of these"],
+  [{ adminCertificate: "operator" }, "client certificates cannot be verified"],
 ])("the settings %j are refused", (flags, why) => {
   expect(() => loadConfig({ variables: {}, flags })).toThrow(why);
 });

@@ -15,7 +15,7 @@ export const ACROSS_SETTINGS: {
     variable: "KVS_ACROSS_PEERS_FILE",
     flag: "--across-peers-file <file>",
     description:
-      "file with the URLs of the clusters that share transactions with this one, one on each line",
+      "file with the URLs of the clusters that share transactions with this cluster, one per line",
     schema: place(0),
     fallback: "",
   },
@@ -23,7 +23,8 @@ export const ACROSS_SETTINGS: {
     path: "across.authority_file",
     variable: "KVS_ACROSS_AUTHORITY_FILE",
     flag: "--across-authority-file <file>",
-    description: "the authorities that sign those clusters' nodes, if not that of this cluster",
+    description:
+      "CAs that sign the certificates of the peer clusters, if different from this cluster's CA",
     schema: place(0),
     fallback: "",
   },

@@ -36,7 +36,7 @@ export const AUDIT_SETTINGS: AuditSettings = {
     path: "audit.dir",
     variable: "KVS_AUDIT_DIR",
     flag: "--audit-dir <folder>",
-    description: "folder for this node's audit log; without it there is none",
+    description: "write an audit log to this folder",
     schema: place(0),
     fallback: "",
   },
@@ -44,7 +44,8 @@ export const AUDIT_SETTINGS: AuditSettings = {
     path: "audit.rules",
     variable: "KVS_AUDIT_RULES",
     flag: "--audit-rules <list>",
-    description: 'login, admin, denied, write, read, all; narrowed as "write@shop/orders by ann"',
+    description:
+      'what to record: login, admin, denied, write, read or all; narrow a rule as in "write@shop/orders by ann"',
     schema: rules(),
     fallback: "login,admin,denied",
   },
@@ -52,7 +53,7 @@ export const AUDIT_SETTINGS: AuditSettings = {
     path: "audit.data",
     variable: "KVS_AUDIT_DATA",
     flag: "--audit-data <level>",
-    description: "what records hold of users' data: none, keys, or values",
+    description: "user data to include in audit records: none, keys or values",
     schema: choice("none", "keys", "values"),
     fallback: "none",
   },
@@ -60,7 +61,8 @@ export const AUDIT_SETTINGS: AuditSettings = {
     path: "audit.sync",
     variable: "KVS_AUDIT_SYNC",
     flag: "--audit-sync <when>",
-    description: "periodic: records are written every 200 ms; answer: before their answers leave",
+    description:
+      "when to sync audit records: periodic (every 200 ms) or answer (before the response is sent)",
     schema: choice("periodic", "answer"),
     fallback: "periodic",
   },
@@ -76,7 +78,7 @@ export const AUDIT_SETTINGS: AuditSettings = {
     path: "audit.key_file",
     variable: "KVS_AUDIT_KEY_FILE",
     flag: "--audit-key-file <file>",
-    description: "file with a key, without which nobody can forge the audit log",
+    description: "file with a key that protects the audit log against forgery",
     schema: place(0),
     fallback: "",
   },
@@ -84,7 +86,7 @@ export const AUDIT_SETTINGS: AuditSettings = {
     path: "audit.file_size",
     variable: "KVS_AUDIT_FILE_SIZE",
     flag: "--audit-file-size <size>",
-    description: "size at which the audit log begins a new file",
+    description: "start a new audit log file at this size",
     schema: size(4 << 10, 16 * 2 ** 30),
     fallback: 64 << 20,
   },
@@ -92,7 +94,7 @@ export const AUDIT_SETTINGS: AuditSettings = {
     path: "audit.file_age",
     variable: "KVS_AUDIT_FILE_AGE",
     flag: "--audit-file-age <time>",
-    description: "age at which the audit log begins a new file",
+    description: "start a new audit log file at this age",
     schema: duration(60_000, 366 * DAY_MS),
     fallback: DAY_MS,
   },
@@ -100,16 +102,21 @@ export const AUDIT_SETTINGS: AuditSettings = {
     path: "audit.keep_for",
     variable: "KVS_AUDIT_KEEP_FOR",
     flag: "--audit-keep-for <time>",
-    description: "files of the audit log are removed after this time, such as 90d; 0: never",
-    schema: zeroOr(duration(0, 36_600 * DAY_MS), 3_600_000, "is 0, or 1h or more, such as 90d"),
+    description: "delete audit log files older than this, such as 90d; 0: never",
+    schema: zeroOr(
+      duration(0, 36_600 * DAY_MS),
+      3_600_000,
+      "must be 0 or at least 1h, such as 90d",
+    ),
     fallback: 0,
   },
   auditKeepSize: {
     path: "audit.keep_size",
     variable: "KVS_AUDIT_KEEP_SIZE",
     flag: "--audit-keep-size <size>",
-    description: "the oldest files are removed while all together are larger; 0: no limit",
-    schema: zeroOr(size(0, 2 ** 50), 1 << 20, "is 0, or 1MB or more, such as 10GB"),
+    description:
+      "delete the oldest audit log files when their total size exceeds this; 0: no limit",
+    schema: zeroOr(size(0, 2 ** 50), 1 << 20, "must be 0 or at least 1MB, such as 10GB"),
     fallback: 0,
   },
 };
@@ -151,7 +158,7 @@ async function followKey(path: string, files: SettingFiles): Promise<() => Uint8
     async check(text) {
       // Half a key would sign a file of the log that nobody can verify.
       if (!text.endsWith("\n"))
-        throw new Error("its last line has no end, so the key may be incomplete");
+        throw new Error("the file does not end with a newline, so the last key may be incomplete");
       await readKeyFile(path, name); // others must not be able to read it
     },
   });
@@ -165,7 +172,7 @@ function rules(): z.ZodMiniType<string> {
       parseAuditRules(text);
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      const message = `is wrong: ${withoutCode(error)}`;
+      const message = `is invalid: ${withoutCode(error)}`;
       context.issues.push({ code: "custom", message, input: value });
     }
     return text;

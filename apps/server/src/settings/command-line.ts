@@ -52,7 +52,7 @@ function parse(command: Command, argv: readonly string[]): void {
     const lost: NodeJS.ErrnoException | null = process.stdout.errored;
     if (lost === null || lost.code === "EPIPE") process.exit(0);
     process.stderr.write(
-      `kvs-server: the output cannot be written (${lost.code}); write it elsewhere\n`,
+      `kvs-server: cannot write to standard output (${lost.code}); redirect it elsewhere\n`,
     );
     process.exit(EXIT_FAILED);
   }

@@ -17,16 +17,19 @@ export function contradictions(config: ServerConfig): string[] {
   };
   checkKeys(config, refuse);
   if (config.electionTimeout < 2 * config.heartbeatInterval) {
-    refuse(["electionTimeout", "heartbeatInterval"], "the first is twice the second or more");
+    refuse(
+      ["electionTimeout", "heartbeatInterval"],
+      "the election timeout must be at least twice the heartbeat interval",
+    );
   }
   checkTls(config, refuse);
   checkLogin(config, refuse);
   const idle = idleAuditSettings(config);
-  if (idle.length > 0) refuse(idle, `there is no audit log without ${SETTINGS.auditDir.path}`);
+  if (idle.length > 0) refuse(idle, `cannot be used without ${SETTINGS.auditDir.path}`);
   checkBackup(config, refuse);
   checkRestore(config, refuse);
   checkStandby(config, refuse);
-  if (config.zone && config.zoneFile) refuse(["zone", "zoneFile"], "name one of them");
+  if (config.zone && config.zoneFile) refuse(["zone", "zoneFile"], "set only one of these");
   checkMode(config, refuse);
   checkReadReplica(config, refuse);
   checkAddress(config, refuse);
@@ -41,9 +44,12 @@ type Refuse = (names: readonly SettingName[], why: string) => void;
 function checkKeys(config: ServerConfig, refuse: Refuse): void {
   const isGiven = (name: SettingName): boolean => (config[name] ?? "") !== "";
   const given = (["keyFile", "keyVariable", "keySource"] as const).filter(isGiven);
-  if (given.length > 1) refuse(given, "the master keys are in one place, name that alone");
+  if (given.length > 1) refuse(given, "set only one source of master keys");
   if (given.length === 0 && isGiven("otherKeySource")) {
-    refuse(["otherKeySource"], `it wraps no keys; name ${SETTINGS.keySource.path}, too`);
+    refuse(
+      ["otherKeySource"],
+      `cannot be used without a main key source; also set ${SETTINGS.keySource.path}`,
+    );
   }
 }
 
@@ -53,44 +59,57 @@ function checkBackup(config: ServerConfig, refuse: Refuse): void {
   const idle = idleBackupSettings(config).filter(
     (name) => !(readsTarget && name.startsWith("backupKey")),
   );
-  if (idle.length > 0) refuse(idle, `there is no backup without ${SETTINGS.backupTo.path}`);
+  if (idle.length > 0) refuse(idle, `cannot be used without ${SETTINGS.backupTo.path}`);
   if (config.backupKeyFile && config.backupKeySource) {
-    refuse(
-      ["backupKeyFile", "backupKeySource"],
-      "the master keys are in one place, name that alone",
-    );
+    refuse(["backupKeyFile", "backupKeySource"], "set only one source of master keys");
   }
 }
 
 function checkMode({ mode, clusterNodes, join }: ServerConfig, refuse: Refuse): void {
   if (clusterNodes !== "" && join !== "") {
-    refuse(["clusterNodes", "join"], "a node founds a cluster or joins one, name that alone");
+    refuse(
+      ["clusterNodes", "join"],
+      "a node either creates a cluster or joins one; set only one of these",
+    );
   }
   if (mode === "single" && (clusterNodes.includes(",") || join !== "")) {
-    refuse(["mode"], "a single server has no other nodes; leave them out, or say cluster");
-  }
-  if (mode === "cluster" && clusterNodes === "" && join === "") {
     refuse(
       ["mode"],
-      `a node of a cluster needs ${SETTINGS.clusterNodes.path} or ${SETTINGS.join.path}`,
+      '"single" cannot be used with other nodes; remove them, or set the mode to "cluster"',
     );
+  }
+  if (mode === "cluster" && clusterNodes === "" && join === "") {
+    refuse(["mode"], `"cluster" requires ${SETTINGS.clusterNodes.path} or ${SETTINGS.join.path}`);
   }
 }
 
 function checkReadReplica(config: ServerConfig, refuse: Refuse): void {
   const { readReplica, join, backupTo, standbyOf } = config;
   if (readReplica !== true) return;
-  if (join === "") refuse(["readReplica"], `name members of its cluster in ${SETTINGS.join.path}`);
+  if (join === "")
+    refuse(
+      ["readReplica"],
+      `requires ${SETTINGS.join.path}, with members of the cluster to replicate`,
+    );
   if (standbyOf)
-    refuse(["readReplica", "standbyOf"], "a node is one or the other, name that alone");
+    refuse(
+      ["readReplica", "standbyOf"],
+      "a node cannot be both a read replica and a standby node; set only one of these",
+    );
   if (backupTo) {
-    refuse(["readReplica", "backupTo"], "only members back a cluster up; give them the target");
+    refuse(
+      ["readReplica", "backupTo"],
+      "a read replica cannot take backups; set the backup target on the cluster's members",
+    );
   }
 }
 
 function checkAddress({ join, nodeAddress, host }: ServerConfig, refuse: Refuse): void {
   if (join !== "" && nodeAddress === "" && isEverywhere(host)) {
-    refuse(["nodeAddress"], `others cannot reach this node at ${host}; say host:port`);
+    refuse(
+      ["nodeAddress"],
+      `must be set to host:port, because other nodes cannot reach this node at ${host}`,
+    );
   }
   if (nodeAddress !== "") checkHostAndPort("nodeAddress", nodeAddress, refuse);
 }
@@ -107,13 +126,17 @@ function checkMongodb(config: ServerConfig, refuse: Refuse): void {
     ] as const
   ).filter((name) => config[name]);
   if (mongodbPort === "off" && given.length > 0) {
-    refuse(given, `there is no gateway without ${SETTINGS.mongodbPort.path}`);
+    refuse(given, `cannot be used without ${SETTINGS.mongodbPort.path}`);
   }
-  if (mongodbPort === port && port !== 0) refuse(["port", "mongodbPort"], "each needs its own");
+  if (mongodbPort === port && port !== 0)
+    refuse(["port", "mongodbPort"], "must be different ports");
   if (mongodbAddress !== "") return checkHostAndPort("mongodbAddress", mongodbAddress, refuse);
   const hasAddress = !isEverywhere(host) || nodeAddress !== "" || config.clusterNodes !== "";
   if (given.length > 0 && !hasAddress) {
-    refuse(["mongodbAddress"], `drivers cannot reach a replica set at ${host}; say host:port`);
+    refuse(
+      ["mongodbAddress"],
+      `must be set to host:port, because drivers cannot reach a replica set at ${host}`,
+    );
   }
 }
 

@@ -17,7 +17,8 @@ export const ENGINE_SETTINGS: {
     path: "engine.hot_keys",
     variable: "KVS_HOT_KEYS",
     flag: "--hot-keys <when>",
-    description: "transactions that write a hot key let its readers commit first: on or off",
+    description:
+      "make a transaction that writes a hot key wait for the key's readers to commit first: on or off",
     schema: withSynonyms(choice("on", "off"), { true: "on", false: "off" }),
     fallback: "on",
   },
@@ -25,7 +26,7 @@ export const ENGINE_SETTINGS: {
     path: "engine.shortcuts_off",
     variable: "KVS_SHORTCUTS_OFF",
     flag: "--shortcuts-off <list>",
-    description: "fast paths to turn off while hunting a fault: name,…, or all",
+    description: "optimizations to turn off for debugging: name,…, or all",
     schema: shortcutList(),
     fallback: "",
   },
@@ -37,7 +38,12 @@ export function withEngineSettings(world: Environment, config: EngineConfig): En
   const environment = { ...world, hasHotKeys: config.hotKeys !== "off" };
   if (shortcutsOff.length === 0) return environment;
   const fields = { shortcuts: shortcutsOff.join() };
-  world.trace.event("warn", "server", "shortcuts are off, so some requests are slower", fields);
+  world.trace.event(
+    "warn",
+    "server",
+    "some optimizations are turned off by engine.shortcuts_off, so some requests are slower",
+    fields,
+  );
   return { ...environment, shortcutsOff };
 }
 
@@ -48,7 +54,7 @@ function shortcutList(): z.ZodMiniType<string> {
       return String(value);
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      return fail(context, `is a list of shortcuts, but ${withoutCode(error)}`);
+      return fail(context, `is invalid: ${withoutCode(error)}`);
     }
   });
 }

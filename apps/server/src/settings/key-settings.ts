@@ -11,7 +11,7 @@ export function keySource(): z.ZodMiniType<string> {
       if (value !== "") parseKeySource(value);
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      const message = `is wrong: ${withoutCode(error)}`;
+      const message = `is invalid: ${withoutCode(error)}`;
       context.issues.push({ code: "custom", message, input: undefined });
     }
     return value;

@@ -58,146 +58,151 @@ export const LIMIT_SETTINGS: {
     "network.allow",
     "network-allow",
     NETWORKS,
-    "only these may connect: 10.0.0.0/8,…",
+    "allow connections only from these addresses and networks: 10.0.0.0/8,…",
   ),
-  networkDeny: row("network.deny", "network-deny", NETWORKS, "these may not connect"),
+  networkDeny: row(
+    "network.deny",
+    "network-deny",
+    NETWORKS,
+    "reject connections from these addresses and networks",
+  ),
   trustedProxies: row(
     "network.trusted_proxies",
     "trusted-proxies",
     NETWORKS,
-    "reverse proxies whose X-Forwarded-For and X-Forwarded-Prefix are believed",
+    "reverse proxies whose X-Forwarded-For and X-Forwarded-Prefix headers are trusted",
   ),
   limitUserRequests: row(
     "limits.user.requests_per_second",
     "limit-user-requests",
     REQUESTS,
-    "requests a second of each user or key; 0: no limit",
+    "maximum requests per second for each user or API key; 0: no limit",
   ),
   limitUserBytes: row(
     "limits.user.bytes_per_second",
     "limit-user-bytes",
     BYTES,
-    "bytes a second of each user or key; 0: no limit",
+    "maximum bytes per second for each user or API key; 0: no limit",
   ),
   limitUserConnections: row(
     "limits.user.connections",
     "limit-user-connections",
     CONNECTIONS,
-    "connections of each user or key; 0: no limit",
+    "maximum connections for each user or API key; 0: no limit",
   ),
   limitRuledRequests: row(
     "limits.ruled.requests_per_second",
     "limit-ruled-requests",
     { ...REQUESTS, fallback: DEFAULT_RULED_LIMITS.requestsPerSecond },
-    "requests a second of each ruled caller; 0: no limit",
+    "maximum requests per second for each caller subject to rules; 0: no limit",
   ),
   limitRuledBytes: row(
     "limits.ruled.bytes_per_second",
     "limit-ruled-bytes",
     { ...BYTES, fallback: DEFAULT_RULED_LIMITS.bytesPerSecond },
-    "bytes a second of each ruled caller; 0: no limit",
+    "maximum bytes per second for each caller subject to rules; 0: no limit",
   ),
   limitRuledConnections: row(
     "limits.ruled.connections",
     "limit-ruled-connections",
     { ...CONNECTIONS, fallback: DEFAULT_RULED_LIMITS.connections },
-    "connections of each ruled caller; 0: no limit",
+    "maximum connections for each caller subject to rules; 0: no limit",
   ),
   limitRuledQueryTime: row(
     "limits.ruled.query_time",
     "limit-ruled-query-time",
     time(0, DEFAULT_RULED_LIMITS.queryMs),
-    "time of a ruled caller's request; 0: no limit",
+    "maximum duration of a request from a caller subject to rules; 0: no limit",
   ),
   limitRuledWriteSize: row(
     "limits.ruled.write_size",
     "limit-ruled-write-size",
     { ...BYTES, fallback: DEFAULT_RULED_LIMITS.writeBytes },
-    "size of a ruled caller's write or transaction; 0: no limit",
+    "maximum size of a write or transaction from a caller subject to rules; 0: no limit",
   ),
   limitRuledWritePerDay: row(
     "limits.ruled.write_per_day",
     "limit-ruled-write-per-day",
     BYTES,
-    "bytes that each ruled caller may store in a day; 0: no limit",
+    "maximum bytes stored per day by each caller subject to rules; 0: no limit",
   ),
   limitRuledLiveQueries: row(
     "limits.ruled.live_queries",
     "limit-ruled-live-queries",
     { ...REQUESTS, fallback: DEFAULT_RULED_LIMITS.liveQueries },
-    "live queries of each ruled caller; 0: no limit",
+    "maximum live queries for each caller subject to rules; 0: no limit",
   ),
   limitRuledTransactions: row(
     "limits.ruled.transactions",
     "limit-ruled-transactions",
     { ...REQUESTS, fallback: DEFAULT_RULED_LIMITS.transactions },
-    "open transactions of each ruled caller; 0: no limit",
+    "maximum open transactions for each caller subject to rules; 0: no limit",
   ),
   limitRuledLifetime: row(
     "limits.ruled.lifetime",
     "limit-ruled-lifetime",
     time(0, DEFAULT_RULED_LIMITS.lifetimeMs),
-    "age at which a ruled caller's transaction or cursor ends; 0: no limit",
+    "maximum age of a transaction or cursor of a caller subject to rules; 0: no limit",
   ),
   limitAddressRequests: row(
     "limits.address.requests_per_second",
     "limit-address-requests",
     REQUESTS,
-    "requests a second of each address; 0: no limit",
+    "maximum requests per second from each client address; 0: no limit",
   ),
   limitAddressBytes: row(
     "limits.address.bytes_per_second",
     "limit-address-bytes",
     BYTES,
-    "bytes a second of each address; 0: no limit",
+    "maximum bytes per second for each client address; 0: no limit",
   ),
   limitAddressConnections: row(
     "limits.address.connections",
     "limit-address-connections",
     CONNECTIONS,
-    "connections of each address; 0: no limit",
+    "maximum connections from each client address; 0: no limit",
   ),
   limitQueryMemory: row(
     "limits.query_memory",
     "limit-query-memory",
     { ...BYTES, schema: queryMemory() },
-    "memory of one query, such as 16MB; 0: half of what requests share",
+    "maximum memory for one query, such as 16MB; 0: half of the request memory",
   ),
   limitConnections: row(
     "limits.connections",
     "limit-connections",
     { value: "number", schema: whole(1, CONNECTIONS_MAX), fallback: DEFAULT_LIMITS.connectionsMax },
-    "connections of all clients and nodes",
+    "maximum total connections from clients and nodes",
   ),
   handshakeTimeout: row(
     "limits.handshake_timeout",
     "handshake-timeout",
     time(100, DEFAULT_LIMITS.handshakeTimeoutMs),
-    "time for each step of opening a connection",
+    "timeout for each step of opening a connection",
   ),
   idleTimeout: row(
     "limits.idle_timeout",
     "idle-timeout",
     time(IDLE_MS_MIN, DEFAULT_LIMITS.idleTimeoutMs),
-    "a connection without a request or heartbeat for this long is closed",
+    "close a connection that sends no request or heartbeat for this long",
   ),
   slowSenderTimeout: row(
     "limits.slow_sender_timeout",
     "slow-sender-timeout",
     time(1000, DEFAULT_LIMITS.frameTimeoutMs),
-    "time for each 64 KB of a long request",
+    "time allowed for a client to send each 64 KB of a large request",
   ),
   slowReaderTimeout: row(
     "limits.slow_reader_timeout",
     "slow-reader-timeout",
     time(1000, DEFAULT_LIMITS.slowReaderMs),
-    "a client that reads none of its answers for this long is disconnected",
+    "disconnect a client that reads no responses for this long",
   ),
   transactionTimeout: row(
     "limits.transaction_timeout",
     "transaction-timeout",
     time(1000, DEFAULT_LIMITS.transactionTimeoutMsMax),
-    "an idle transaction is rolled back after this time at the latest",
+    "maximum time that a transaction can be idle before it is rolled back",
   ),
 };
 
@@ -271,7 +276,7 @@ function time(leastMs: number, fallback: number): Values<number> {
 
 function queryMemory(): z.ZodMiniType<number> {
   const isGood = (bytes: number): boolean => bytes === 0 || bytes >= QUERY_MEMORY_BYTES_MIN;
-  return size(0, 2 ** 40).check(z.refine(isGood, "is 0, or a size of at least 1MB"));
+  return size(0, 2 ** 40).check(z.refine(isGood, "must be 0 or at least 1MB"));
 }
 
 /** A list in YAML, or a text with commas. */
@@ -281,7 +286,7 @@ function networks(): z.ZodMiniType<string> {
     for (const entry of entries) {
       const fault = networkFault(entry);
       if (fault === undefined) continue;
-      context.issues.push({ code: "custom", message: `has a mistake: ${fault}`, input: value });
+      context.issues.push({ code: "custom", message: `is invalid: ${fault}`, input: value });
     }
     return entries.join(",");
   });

@@ -84,8 +84,8 @@ export function loadConfig(sources: ConfigSources): ServerConfig {
     const found = find("host", sources, inFile) ?? find("clusterNodes", sources, inFile);
     mistakes.push(
       `${found!.place}: ${SETTINGS.host.path} ${config.host} can be reached from other machines, and ` +
-        "encryption is not required: anyone on the network path can read and change everything; say " +
-        "--network-encryption required, use 127.0.0.1, or say --insecure if every machine of the network is trusted",
+        "encryption is not required: anyone on the network path can read and change everything; pass " +
+        "--network-encryption required, use 127.0.0.1, or pass --insecure if you trust every machine on the network",
     );
   }
   mistakes.push(...contradictions(config));
@@ -194,7 +194,7 @@ function checkVariables(
   for (const variable of Object.keys(variables)) {
     if (!variable.startsWith("KVS_") || known.has(variable)) continue;
     if (OTHER_VARIABLES.has(variable) || ofKeys.includes(variable)) continue;
-    mistakes.push(`${variable}: there is no such setting${suggest(variable, [...known])}`);
+    mistakes.push(`${variable}: unknown setting${suggest(variable, [...known])}`);
   }
 }
 
@@ -249,7 +249,7 @@ function collect(node: unknown, section: Section, into: Collection): void {
   const prefix = section.path;
   if (!isMap(node)) {
     const what = prefix === "" ? "the file" : prefix;
-    into.mistakes.push(`${section.place}: ${what} holds settings as "name: value" lines`);
+    into.mistakes.push(`${section.place}: ${what} must contain settings as "name: value" lines`);
     return;
   }
   for (const { key, value } of node.items) {
@@ -272,7 +272,7 @@ function collectMember(path: string, value: unknown, place: string, into: Collec
       elsewhere === undefined
         ? suggest(path, [...paths(), ...sections()])
         : `; did you mean ${elsewhere}?`;
-    into.mistakes.push(`${place}: there is no setting ${path}${hint}`);
+    into.mistakes.push(`${place}: unknown setting ${path}${hint}`);
   }
 }
 
@@ -306,7 +306,7 @@ function suggest(name: string, known: readonly string[]): string {
 }
 
 export function invalid(mistakes: readonly string[]): KvsError<ConfigErrorCode> {
-  const count = mistakes.length === 1 ? "a mistake" : `${mistakes.length} mistakes`;
+  const count = mistakes.length === 1 ? "an error" : `${mistakes.length} errors`;
   const message = `the configuration has ${count}:\n  ${mistakes.join("\n  ")}`;
   return new KvsError("CONFIG_INVALID", message, { outcome: "none" });
 }

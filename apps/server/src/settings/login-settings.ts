@@ -40,13 +40,13 @@ export const LOGIN_SETTINGS: {
 } = {
   login: {
     ...named("login", "mode"),
-    description: "when clients must log in: auto, required, optional",
+    description: "whether clients must log in: auto, required or optional",
     schema: choice("auto", "required", "optional"),
     fallback: "auto",
   },
   firstAdmin: {
     ...named("first_admin", "name"),
-    description: "the administrator to create while there is no account",
+    description: "name of the administrator to create if no account exists",
     schema: text(0, 128),
     fallback: "",
   },
@@ -59,55 +59,56 @@ export const LOGIN_SETTINGS: {
   adminCertificate: {
     ...named("admin_certificate", "name"),
     description:
-      "a client certificate with this common name has the role admin, without an account",
+      "give the admin role to a client certificate with this common name; no account is needed",
     schema: text(0, 128),
     fallback: "",
   },
   jwtIssuer: {
     ...named("jwt.issuer", "issuer"),
-    description: "accept JWTs with this claim iss",
+    description: "accept JWTs whose iss claim has this value",
     schema: text(0, 2048),
     fallback: "",
   },
   jwtAudience: {
     ...named("jwt.audience", "audience"),
-    description: "the value that a JWT's claim aud must contain",
+    description: "the value that a JWT's aud claim must contain",
     schema: text(0, 2048),
     fallback: "",
   },
   jwtAlgorithms: {
     ...named("jwt.algorithms", "list"),
-    description: "accepted signature algorithms of JWTs",
+    description: "accepted JWT signature algorithms",
     schema: text(1, 256),
     fallback: "RS256,ES256,EdDSA",
   },
   jwtKeysFile: {
     ...named("jwt.keys_file", "file"),
-    description: "the issuer's keys: a JWK Set, a JWK, or a public key in PEM",
+    description: "file with the JWT issuer's keys: a JWK Set, a JWK, or a PEM public key",
     schema: place(0),
     fallback: "",
   },
   jwtKeysUrl: {
     ...named("jwt.keys_url", "url"),
-    description: "where the issuer publishes its JWK Set",
+    description: "URL of the JWT issuer's JWK Set",
     schema: text(0, 2048),
     fallback: "",
   },
   jwtClockTolerance: {
     ...named("jwt.clock_tolerance", "time"),
-    description: "by how much the issuer's clock may differ",
+    description: "allowed clock skew between the JWT issuer and this server",
     schema: duration(0, 600_000),
     fallback: 30_000,
   },
   jwtRolesClaim: {
     ...named("jwt.roles_claim", "claim"),
-    description: "the claim that names the caller's roles",
+    description: "the JWT claim that lists the caller's roles",
     schema: text(1, 256),
     fallback: "roles",
   },
   jwtRuledDatabase: {
     ...named("jwt.ruled_database", "name"),
-    description: "give every valid JWT the access ruled in this database, and ignore its roles",
+    description:
+      "give every valid JWT access to this database, subject to its rules, and ignore the JWT's roles",
     schema: text(0, 255),
     fallback: "",
   },
@@ -119,7 +120,7 @@ export const LOGIN_SETTINGS: {
   },
   jwtRefusedClaims: {
     ...named("jwt.refused_claims", "list"),
-    description: "claims for which a JWT is refused: sts=pending,…",
+    description: "reject a JWT that has any of these claims: sts=pending,…",
     schema: claimPairs(),
     fallback: "",
   },
@@ -133,7 +134,7 @@ export const LOGIN_SETTINGS: {
 
 /** A name that ends in `!` is refused: `sts!=pending` would otherwise name the claim `sts!`. */
 function claimPairs(): Setting<string>["schema"] {
-  const error = "has a mistake: it must be pairs of claim=value with commas between them";
+  const error = "must be a comma-separated list of claim=value pairs";
   const isPair = (entry: string): boolean => /^[^=]*[^=!\s]\s*=\s*\S/.test(entry.trim());
   const isList = (list: string): boolean => list === "" || list.split(",").every(isPair);
   return z.string({ error }).check(z.refine(isList, { error }));
@@ -169,26 +170,30 @@ export function checkLogin(
   if (config.login === "optional" && !isLoopback(config.host) && !config.insecure) {
     refuse(
       ["login", "host"],
-      "other machines could do everything; use 127.0.0.1, or say --insecure",
+      "with optional login, other machines would have full access; listen on 127.0.0.1, or pass --insecure",
     );
   }
   if (config.login === "optional" && config.visitorDatabase) {
-    refuse(["login", "visitorDatabase"], "visitors would have full access; require a login");
+    refuse(
+      ["login", "visitorDatabase"],
+      "with optional login, visitors would have full access; set the login mode to required",
+    );
   }
   if (countOf("firstAdmin", "firstAdminPasswordFile") === 1) {
-    refuse(["firstAdmin", "firstAdminPasswordFile"], "name both, or neither");
+    refuse(["firstAdmin", "firstAdminPasswordFile"], "set both or neither");
   }
   if (config.adminCertificate && !config.tlsAuthorityFile) {
     refuse(
       ["adminCertificate", "tlsAuthorityFile"],
-      "no certificate is verified without the second",
+      "client certificates cannot be verified without a CA file; set both",
     );
   }
   const keyCount = countOf("jwtKeysFile", "jwtKeysUrl");
   const claimCount = countOf("jwtIssuer") + Math.min(1, countOf("jwtAudience", "jwtRuledDatabase"));
   if (keyCount + claimCount + countOf("jwtRequiredClaims", "jwtRefusedClaims") === 0) return;
-  if (claimCount < 2) refuse(["jwtIssuer", "jwtAudience"], "JWTs need both");
-  if (keyCount !== 1) refuse(["jwtKeysFile", "jwtKeysUrl"], "JWTs need one of them");
+  if (claimCount < 2) refuse(["jwtIssuer", "jwtAudience"], "JWT login requires both");
+  if (keyCount !== 1)
+    refuse(["jwtKeysFile", "jwtKeysUrl"], "JWT login requires exactly one of these");
 }
 
 /**
@@ -252,7 +257,7 @@ async function followJwtKeys(
 async function readText(name: keyof LoginConfig, path: string): Promise<string> {
   const setting = LOGIN_SETTINGS[name].path;
   const content = await readFile(path, "utf8").catch(({ code }: NodeJS.ErrnoException) => {
-    throw badArgument(setting, `${setting}: ${path} cannot be read (${code})`);
+    throw badArgument(setting, `${setting}: cannot read ${path} (${code})`);
   });
   if (content.trim() === "") throw badArgument(setting, `${setting}: ${path} is empty`);
   return content;

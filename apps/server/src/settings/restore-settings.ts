@@ -13,7 +13,7 @@ export const RESTORE_SETTINGS: { readonly [Name in keyof RestoreConfig]-?: Setti
     path: "restore.from",
     variable: "KVS_RESTORE_FROM",
     flag: "--restore-from <url>",
-    description: "a backup target from which a directory without data is restored at the start",
+    description: "restore from this backup target at startup if the data directory is empty",
     schema: text(0, 4096),
     fallback: "",
   },
@@ -21,7 +21,8 @@ export const RESTORE_SETTINGS: { readonly [Name in keyof RestoreConfig]-?: Setti
     path: "restore.at",
     variable: "KVS_RESTORE_AT",
     flag: "--restore-at <time>",
-    description: "the moment to restore, such as 2026-03-01T12:00:00Z, if not the newest",
+    description:
+      "point in time to restore to, such as 2026-03-01T12:00:00Z, instead of the latest commit",
     schema: text(0, 64),
     fallback: "",
   },
@@ -33,16 +34,22 @@ export function checkRestore(
   refuse: (names: readonly SettingName[], why: string) => void,
 ): void {
   if (restoreAt !== "" && !z.iso.datetime({ offset: true }).safeParse(restoreAt).success) {
-    refuse(["restoreAt"], "write a time with seconds and its zone, such as 2026-03-01T12:00:00Z");
+    refuse(
+      ["restoreAt"],
+      "must be a time with seconds and a time zone, such as 2026-03-01T12:00:00Z",
+    );
   }
   if (restoreFrom === "") {
     const { path } = RESTORE_SETTINGS.restoreFrom;
-    if (restoreAt !== "") refuse(["restoreAt"], `nothing is restored without ${path}`);
+    if (restoreAt !== "") refuse(["restoreAt"], `cannot be used without ${path}`);
     return;
   }
-  const advice = "a restored node begins alone, and the others join it";
+  const advice = "a restored node must start alone; let the other nodes join it afterwards";
   if (join !== "") refuse(["restoreFrom", "join"], advice);
   if (clusterNodes.includes(",")) refuse(["restoreFrom", "clusterNodes"], advice);
   if (standbyOf)
-    refuse(["restoreFrom", "standbyOf"], "an empty directory becomes only one of them");
+    refuse(
+      ["restoreFrom", "standbyOf"],
+      "a node cannot both restore a backup and start as a standby; set only one of these",
+    );
 }

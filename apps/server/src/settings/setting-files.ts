@@ -48,7 +48,7 @@ export class SettingFiles {
     try {
       return await readFile(path, "utf8");
     } catch (error) {
-      throw mistake(name, `${path} cannot be read (${(error as NodeJS.ErrnoException).code})`);
+      throw mistake(name, `cannot read ${path} (${(error as NodeJS.ErrnoException).code})`);
     }
   }
 
@@ -69,11 +69,11 @@ export class SettingFiles {
       if (mayComeLater === true && taken.trim() === "" && !hasContent) return;
       try {
         if (typeof next !== "string") throw next;
-        if (next.trim() === "") throw new Error("it is empty");
+        if (next.trim() === "") throw new Error("the file is empty");
         await check?.(next);
         value = parse(next);
         taken = next;
-        this.#trace.event("info", COMPONENT, "a file has been read again", fieldsOf(name));
+        this.#trace.event("info", COMPONENT, "reloaded a changed file", fieldsOf(name));
       } catch (error) {
         isRefused = true;
         if (isNew)
@@ -112,7 +112,7 @@ export class SettingFiles {
   }
 
   #refused(name: keyof Paths, reason: string): void {
-    const message = "a changed file is unusable; its earlier content stays in use";
+    const message = "could not reload a changed file; still using its previous content";
     this.#trace.event("warn", COMPONENT, message, { ...fieldsOf(name), reason });
   }
 }

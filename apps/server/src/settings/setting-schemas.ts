@@ -12,7 +12,7 @@ const OF_SHELLS = /^~(?=[/\\]|$)|\$\{\w+\}|^\$[A-Z_]+(?=[/\\]|$)|^%\w+%/;
 export const flagValue: z.ZodMiniType<boolean> = z.transform((value: unknown, context) => {
   if (value === true || value === "true") return true;
   if (value === false || value === "false") return false;
-  return fail(context, `is true or false, not ${show(value)}`);
+  return fail(context, `must be true or false, but got ${show(value)}`);
 });
 
 /** A text of so many characters; a number counts as one. */
@@ -20,7 +20,7 @@ export function text(least: number, most: number): z.ZodMiniType<string> {
   return z.transform((value: unknown, context) => {
     const shown = typeof value === "number" ? String(value) : value;
     const isGood = typeof shown === "string" && shown.length >= least && shown.length <= most;
-    return isGood ? shown : fail(context, `is a text of ${least} to ${most} characters`);
+    return isGood ? shown : fail(context, `must be a string of ${least} to ${most} characters`);
   });
 }
 
@@ -31,7 +31,7 @@ export function locationName(): z.ZodMiniType<string> {
     if (typeof name === "string" && (name === "" || isLocationName(name))) return name;
     return fail(
       context,
-      `is one name of up to 64 letters, digits, "_", "-" and ".", not ${show(value)}`,
+      `must be a name of up to 64 letters, digits, "_", "-" and ".", but got ${show(value)}`,
     );
   });
 }
@@ -44,7 +44,7 @@ export function place(least: number): z.ZodMiniType<string> {
     if (word === undefined || existsSync(value)) return value;
     return fail(
       context,
-      `is a path, and only shells know what ${word} is: write it out, not ${show(value)}`,
+      `must not contain ${word}, which only a shell expands; write out the full path instead of ${show(value)}`,
     );
   });
   return z.pipe(text(least, 4096), path);
@@ -56,7 +56,7 @@ export function whole(least: number, most: number): z.ZodMiniType<number> {
     const number = typeof value === "string" && /^\d+$/.test(value) ? Number(value) : value;
     const isGood = Number.isInteger(number) && Number(number) >= least && Number(number) <= most;
     if (isGood) return Number(number);
-    return fail(context, `is an integer from ${least} to ${most}, not ${show(value)}`);
+    return fail(context, `must be an integer from ${least} to ${most}, but got ${show(value)}`);
   });
 }
 
@@ -64,7 +64,9 @@ export function whole(least: number, most: number): z.ZodMiniType<number> {
 export const portOrOff: z.ZodMiniType<number | "off"> = z.transform((value: unknown, context) => {
   if (value === "off") return value;
   const port = whole(0, 65_535).safeParse(value).data;
-  return port ?? fail(context, `is an integer from 0 to 65535, or off, not ${show(value)}`);
+  return (
+    port ?? fail(context, `must be an integer from 0 to 65535, or off, but got ${show(value)}`)
+  );
 });
 
 /** Bytes, or a number with a unit: `64MB`. */
@@ -77,7 +79,10 @@ export function size(least: number, most: number, multipleOf = 1): z.ZodMiniType
     const multiple = multipleOf === 1 ? "" : `, a multiple of ${multipleOf}`;
     const range =
       least === most ? `${least}` : `${showSize(least)} to ${showSize(most)}${multiple}`;
-    return fail(context, `is a size such as 64MB (${range}), not ${show(value)}${hintOn(value)}`);
+    return fail(
+      context,
+      `must be a size such as 64MB (${range}), but got ${show(value)}${hintOn(value)}`,
+    );
   });
 }
 
@@ -96,7 +101,10 @@ export function duration(leastMs: number, mostMs: number): z.ZodMiniType<number>
     const ms = /^\d+$/.test(typed) ? Number(typed) : (durationMsOf(typed) ?? Number.NaN);
     if (ms >= leastMs && ms <= mostMs) return ms;
     const range = `${showTime(leastMs)} to ${showTime(mostMs)}`;
-    return fail(context, `is a time such as 60s (${range}), not ${show(value)}${hintOn(value)}`);
+    return fail(
+      context,
+      `must be a duration such as 60s (${range}), but got ${show(value)}${hintOn(value)}`,
+    );
   });
 }
 
@@ -109,7 +117,7 @@ export function origins(): z.ZodMiniType<string> {
     if (wrong === undefined) return String(value);
     return fail(
       context,
-      `is a list of origins such as https://app.example.com, or *, not ${show(wrong)}`,
+      `must be a list of origins such as https://app.example.com, or *, but got ${show(wrong)}`,
     );
   });
 }
@@ -118,7 +126,7 @@ export function origins(): z.ZodMiniType<string> {
 export function choice<Name extends string>(...names: readonly Name[]): z.ZodMiniType<Name> {
   return z.transform((value: unknown, context) => {
     const name = names.find((candidate) => candidate === String(value).toLowerCase());
-    return name ?? fail(context, `is one of ${names.join(", ")}, not ${show(value)}`);
+    return name ?? fail(context, `must be one of ${names.join(", ")}, but got ${show(value)}`);
   });
 }
 
@@ -141,7 +149,7 @@ export function fail(context: z.core.ParsePayload, message: string): never {
 }
 
 function hintOn(value: unknown): string {
-  return /\d,\d/.test(String(value)) ? "; write decimals after a point, and no comma" : "";
+  return /\d,\d/.test(String(value)) ? "; use a decimal point, not a comma" : "";
 }
 
 /** Formats a size with a unit: `64 MB`. */

@@ -18,7 +18,7 @@ export const STANDBY_SETTINGS: {
     variable: "KVS_STANDBY_OF",
     flag: "--standby-of <url>",
     description:
-      "the other site, kvs://host:port,… or a backup target; an empty directory becomes its standby",
+      "the other site, as kvs://host:port,… or a backup target; a node with no data starts as its standby",
     schema: text(0, 8192),
     fallback: "",
   },
@@ -26,7 +26,8 @@ export const STANDBY_SETTINGS: {
     path: "standby.secret_file",
     variable: "KVS_STANDBY_SECRET_FILE",
     flag: "--standby-secret-file <file>",
-    description: "file with the password of the user in that URL, or else with an API key",
+    description:
+      "file with the password of the user in the --standby-of URL, or with an API key if the URL has no user",
     schema: place(0),
     fallback: "",
   },
@@ -34,7 +35,7 @@ export const STANDBY_SETTINGS: {
     path: "standby.authority_file",
     variable: "KVS_STANDBY_AUTHORITY_FILE",
     flag: "--standby-authority-file <file>",
-    description: "the authority that signs the other site's nodes, if not that of this site",
+    description: "CA that signs the other site's certificates, if different from this site's CA",
     schema: place(0),
     fallback: "",
   },
@@ -42,7 +43,8 @@ export const STANDBY_SETTINGS: {
     path: "standby.poll_interval",
     variable: "KVS_STANDBY_POLL_INTERVAL",
     flag: "--standby-poll-interval <time>",
-    description: "look into a backup target only this often, to save requests; 0: as commits come",
+    description:
+      "time between polls of a backup target, to reduce requests; 0: follow continuously",
     schema: duration(0, 3_600_000),
     fallback: 0,
   },
@@ -64,20 +66,20 @@ export function checkStandby(
 ): void {
   const { path } = STANDBY_SETTINGS.standbyOf;
   if (standbySecretFile && !isClusterUrl(standbyOf)) {
-    refuse(["standbySecretFile"], `it is for a ${path} that begins with kvs:// or kvss://`);
+    refuse(["standbySecretFile"], `requires ${path} to be a kvs:// or kvss:// URL`);
   }
   if (standbyAuthorityFile && !standbyOf.startsWith("kvss:")) {
-    refuse(["standbyAuthorityFile"], `it is for a ${path} that begins with kvss://`);
+    refuse(["standbyAuthorityFile"], `requires ${path} to be a kvss:// URL`);
   }
   if (standbyPollInterval && !isTargetUrl(standbyOf)) {
-    refuse(["standbyPollInterval"], `it is for a ${path} that names a backup target`);
+    refuse(["standbyPollInterval"], `requires ${path} to be a backup target`);
   }
   // All of these would be taken for the name of a folder, which the log and the status show.
   if (!/^(?:kvss?|s3|azblob|file):/.test(standbyOf) && /:[^/]*@/.test(standbyOf)) {
-    refuse(["standbyOf"], "a URL with a user begins with kvs:// or kvss://");
+    refuse(["standbyOf"], "a URL with a user must begin with kvs:// or kvss://");
   } else if (/^[\w.-]+:\d+(?:[,/]|$)/.test(standbyOf)) {
-    refuse(["standbyOf"], `the address of a cluster needs its scheme: kvs://${standbyOf}`);
+    refuse(["standbyOf"], `a cluster address must include the scheme, as in kvs://${standbyOf}`);
   } else if (/^(?:mongodb|https?|wss?):/.test(standbyOf)) {
-    refuse(["standbyOf"], "the URL of a cluster begins with kvs:// or kvss://");
+    refuse(["standbyOf"], "a cluster URL must begin with kvs:// or kvss://");
   }
 }

@@ -16,10 +16,13 @@ export interface TlsConfig {
 export const TLS_SETTINGS: {
   readonly [Name in keyof TlsConfig]-?: Setting<Required<TlsConfig>[Name]>;
 } = {
-  tlsCertificateFile: file("certificate", "the server's certificate, then intermediate ones"),
-  tlsKeyFile: file("key", "its private key, without a passphrase"),
-  tlsAuthorityFile: file("authority", "the authorities that sign nodes and clients"),
-  tlsRevokedFile: file("revoked", "their lists of revoked certificates"),
+  tlsCertificateFile: file(
+    "certificate",
+    "the server's certificate, followed by any intermediate certificates",
+  ),
+  tlsKeyFile: file("key", "the server's private key, without a passphrase"),
+  tlsAuthorityFile: file("authority", "CAs that sign node and client certificates"),
+  tlsRevokedFile: file("revoked", "certificate revocation lists"),
   tlsRequireClientCertificate: {
     path: "network.tls.require_client_certificate",
     variable: "KVS_TLS_REQUIRE_CLIENT_CERTIFICATE",
@@ -51,29 +54,26 @@ export function checkTls(
   if (encryption === "none") {
     const given = (Object.keys(TLS_SETTINGS) as (keyof TlsConfig)[]).filter(isGiven);
     if (given.length > 0)
-      refuse(given, "nothing is encrypted while network.encryption is none; say required");
+      refuse(given, "cannot be used while network.encryption is none; set it to required");
     return;
   }
   const missing = (["tlsCertificateFile", "tlsKeyFile"] as const).filter((name) => !isGiven(name));
   if (missing.length > 0) {
     refuse(
       missing,
-      `network.encryption ${encryption} needs a certificate and its key; see: kvsctl certificates`,
+      `must be set when network.encryption is ${encryption}; to create the files, see kvsctl certificate --help`,
     );
   }
   if (isGiven("tlsRequireClientCertificate") && encryption === "optional") {
     refuse(
       ["tlsRequireClientCertificate", "networkEncryption"],
-      "clients without TLS would need none; say required",
+      "clients could avoid the certificate check by connecting without TLS; set network.encryption to required",
     );
   }
   const isCluster = clusterNodes.includes(",") || join !== "";
   const verifies = isCluster || isGiven("tlsRevokedFile") || isGiven("tlsRequireClientCertificate");
   if (verifies && !isGiven("tlsAuthorityFile")) {
-    refuse(
-      ["tlsAuthorityFile"],
-      "the certificates of nodes and clients cannot be verified without it",
-    );
+    refuse(["tlsAuthorityFile"], "must be set to verify the certificates of nodes and clients");
   }
 }
 

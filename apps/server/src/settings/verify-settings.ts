@@ -16,11 +16,15 @@ export const VERIFY_SETTINGS: { readonly [Name in keyof VerifyConfig]-?: Setting
     path: "verify.interval",
     variable: "KVS_VERIFY_INTERVAL",
     flag: "--verify-interval <time>",
-    description: "compare all copies, and check pages and indexes, this often; or off",
+    description:
+      "time between verifications, which compare all copies and check pages and indexes; or off",
     schema: z.transform((value: unknown, context) => {
       if (["off", "0"].includes(String(value))) return 0;
       const { data, error } = duration(1000, 366 * 86_400_000).safeParse(value);
-      return data ?? fail(context, `${error.issues[0]!.message}; off turns the schedule off`);
+      return (
+        data ??
+        fail(context, `${error.issues[0]!.message}; use off to disable scheduled verification`)
+      );
     }),
     fallback: VERIFY_DEFAULTS.intervalMs,
   },
@@ -28,7 +32,7 @@ export const VERIFY_SETTINGS: { readonly [Name in keyof VerifyConfig]-?: Setting
     path: "verify.rate",
     variable: "KVS_VERIFY_RATE",
     flag: "--verify-rate <size>",
-    description: "the most that each node reads in a second of a scheduled verification",
+    description: "maximum bytes per second that each node reads during a scheduled verification",
     schema: size(1 << 20, 2 ** 34),
     fallback: VERIFY_DEFAULTS.bytesPerSecond,
   },

@@ -35,7 +35,7 @@ export interface TelemetryHost {
 /** `undefined` unless the process's variables name a collector. The SDK is not loaded then. */
 export async function startTelemetry(host: TelemetryHost): Promise<Telemetry | undefined> {
   const settings = readTelemetrySettings(process.env, (problem) =>
-    host.trace.event("warn", COMPONENT, "a variable of OpenTelemetry is not usable", { problem }),
+    host.trace.event("warn", COMPONENT, "invalid OpenTelemetry environment variable", { problem }),
   );
   if (settings.traces === undefined && settings.metrics === undefined) return undefined;
   return new Telemetry(host, await import("./sdk.ts"), settings);
@@ -83,7 +83,7 @@ export class Telemetry {
     // The rest of a URL may hold a secret.
     const [tracesTo, metricsTo] = [traces, metrics].map((to) => to && new URL(to.url).origin);
     const fields = { traces: tracesTo, metrics: metricsTo };
-    host.trace.event("info", COMPONENT, "telemetry is exported", fields);
+    host.trace.event("info", COMPONENT, "exporting telemetry", fields);
   }
 
   /** Says where the metrics come from, once the server runs. */
@@ -103,7 +103,7 @@ export class Telemetry {
   async close(): Promise<void> {
     const late = Promise.withResolvers<void>();
     const timer = this.#host.clock.schedule(this.#flushMs, () => {
-      this.#report(`the collector has not taken the last export within ${this.#flushMs} ms`);
+      this.#report(`the collector did not accept the last export within ${this.#flushMs} ms`);
       late.resolve();
     });
     const flushed = this.#providers.map((provider) =>

@@ -95,7 +95,7 @@ class Variables {
     if (isJson || protocol === "http/protobuf") return { url, isJson, ...this.#tlsFiles(signal) };
     return this.#refuse(
       signal,
-      `${name} must be http/protobuf or http/json; collectors take both on port 4318`,
+      `${name} must be http/protobuf or http/json; collectors accept both on port 4318`,
     );
   }
 
@@ -143,7 +143,8 @@ class Variables {
     if (root === "always_off") return { ratio: 0, isParentBased };
     if (root === "traceidratio") return { ratio: this.#ratio(), isParentBased };
     this.#warn(
-      "OTEL_TRACES_SAMPLER must be always_on, always_off or traceidratio, with or without parentbased_ before it; parentbased_always_on is used",
+      "OTEL_TRACES_SAMPLER must be always_on, always_off or traceidratio, " +
+        "optionally prefixed with parentbased_; using parentbased_always_on",
     );
     return { ratio: 1, isParentBased: true };
   }
@@ -151,7 +152,7 @@ class Variables {
   integer(name: string, fallback: number): number {
     const value = Number(this.#text(name) ?? fallback);
     if (Number.isInteger(value) && value > 0 && value <= INTEGER_MAX) return value;
-    this.#warn(`${name} must be an integer from 1 to ${INTEGER_MAX}; ${fallback} is used`);
+    this.#warn(`${name} must be an integer from 1 to ${INTEGER_MAX}; using ${fallback}`);
     return fallback;
   }
 
@@ -162,7 +163,7 @@ class Variables {
   #ratio(): number {
     const ratio = Number(this.#text("OTEL_TRACES_SAMPLER_ARG") ?? 1);
     if (ratio >= 0 && ratio <= 1) return ratio;
-    this.#warn("OTEL_TRACES_SAMPLER_ARG must be a number from 0 to 1, such as 0.01; 1 is used");
+    this.#warn("OTEL_TRACES_SAMPLER_ARG must be a number from 0 to 1, such as 0.01; using 1");
     return 1;
   }
 

@@ -24,10 +24,10 @@ test.each([
 });
 
 test.each([
-  ["blind-puts", 'there is no shortcut "blind-puts"; did you mean "blind-put"?'],
-  ["all,blind-puts", 'there is no shortcut "blind-puts"'],
-  ["blind-put,", 'there is no shortcut ""'],
-  ["blind-put leaf-count", 'there is no shortcut "blind-put leaf-count"'],
+  ["blind-puts", 'unknown shortcut "blind-puts"; did you mean "blind-put"?'],
+  ["all,blind-puts", 'unknown shortcut "blind-puts"'],
+  ["blind-put,", 'unknown shortcut ""'],
+  ["blind-put leaf-count", 'unknown shortcut "blind-put leaf-count"'],
 ])("--shortcuts-off %s is refused", (list, why) => {
   expect(() => configOf(["--shortcuts-off", list])).toThrow(why);
 });
@@ -38,7 +38,7 @@ test.each(["true", "7", "{ blind-put: true }", "[blind-put, 7]"])(
     const file = { path: "kvs.yaml", text: `engine:\n  shortcuts_off: ${value}\n` };
 
     expect(() => loadConfig({ variables: {}, flags: {}, file })).toThrow(
-      /engine\.shortcuts_off.*is a list of shortcuts/,
+      /engine\.shortcuts_off.*is invalid: /,
     );
   },
 );

@@ -246,17 +246,17 @@ test.each(NAMES)("a bad %s is refused, with its name and its line", (name) => {
   const bad = SAMPLES[name][2];
 
   expect(mistakeOf(fileWith(name, bad))).toMatch(
-    new RegExp(`kvs.yaml:2: ${SETTINGS[name].path} (is|has a mistake:) `),
+    new RegExp(`kvs.yaml:2: ${SETTINGS[name].path} (must|is invalid:) `),
   );
 });
 
 test("master keys are in one place, and their variable is no unknown setting", () => {
   const twice = { keyFile: "keys", keyVariable: "KVS_SECRETS" };
-  expect(mistakeOf({ ...NOTHING, flags: twice })).toContain("the master keys are in one place");
+  expect(mistakeOf({ ...NOTHING, flags: twice })).toContain("set only one source of master keys");
   const variables = { KVS_SECRETS: "main …", KVS_MASTER_KEY: "main …" };
   const flags = { keyVariable: "KVS_SECRETS" };
   expect(loadConfig({ variables, flags }).keyVariable).toBe("KVS_SECRETS");
-  expect(mistakeOf({ variables, flags: {} })).toContain("KVS_SECRETS: there is no such setting");
+  expect(mistakeOf({ variables, flags: {} })).toContain("KVS_SECRETS: unknown setting");
 });
 
 test("a key source may name variables, stands alone, and is not repeated when it is wrong", () => {
@@ -264,21 +264,25 @@ test("a key source may name variables, stands alone, and is not repeated when it
   const variables = { KVS_VAULT: "…", KVS_OLD: "…" };
   const flags = { keySource, otherKeySource: "variable KVS_OLD" };
   expect(loadConfig({ variables, flags })).toMatchObject(flags);
-  expect(mistakeOf({ variables, flags: { ...flags, keyFile: "keys" } })).toContain("in one place");
-  expect(mistakeOf({ ...NOTHING, flags: { otherKeySource: "file keys" } })).toContain("wraps no");
+  expect(mistakeOf({ variables, flags: { ...flags, keyFile: "keys" } })).toContain(
+    "only one source",
+  );
+  expect(mistakeOf({ ...NOTHING, flags: { otherKeySource: "file keys" } })).toContain(
+    "without a main key source",
+  );
   const wrong = mistakeOf({ ...NOTHING, flags: { keySource: `${keySource} token=hidden` } });
-  expect(wrong).toMatch(/--encryption-key-source: .* takes only address, key, /);
+  expect(wrong).toMatch(/--encryption-key-source: .* accepts only these options: address, key, /);
   expect(wrong).not.toContain("hidden");
 });
 
 test("a bad value is refused by the name of its variable or flag", () => {
   expect(mistakeOf({ ...NOTHING, variables: { KVS_PORT: "many" } })).toBe(
-    "CONFIG_INVALID: the configuration has a mistake:\n" +
-      '  KVS_PORT: network.port is an integer from 0 to 65535, not "many"',
+    "CONFIG_INVALID: the configuration has an error:\n" +
+      '  KVS_PORT: network.port must be an integer from 0 to 65535, but got "many"',
   );
   expect(mistakeOf({ ...NOTHING, flags: { memory: "lots" } })).toBe(
-    "CONFIG_INVALID: the configuration has a mistake:\n" +
-      '  --memory: storage.memory is a size such as 64MB (1 MB to 16 GB), not "lots"',
+    "CONFIG_INVALID: the configuration has an error:\n" +
+      '  --memory: storage.memory must be a size such as 64MB (1 MB to 16 GB), but got "lots"',
   );
 });
 
@@ -311,13 +315,13 @@ test("several mistakes are named at once, each on its line", () => {
     mistakeOf({ file: { path: "kvs.yaml", text }, variables: { KVS_PROT: "1" }, flags: {} }),
   ).toBe(
     [
-      "CONFIG_INVALID: the configuration has 6 mistakes:",
-      "  kvs.yaml:2: there is no setting network.prot; did you mean network.port?",
-      '  kvs.yaml:6: log holds settings as "name: value" lines',
-      "  kvs.yaml:7: there is no setting sotrage; did you mean storage?",
-      "  KVS_PROT: there is no such setting; did you mean KVS_PORT?",
-      "  kvs.yaml:3: network.port is an integer from 0 to 65535, not -1",
-      '  kvs.yaml:5: storage.memory is a size such as 64MB (1 MB to 16 GB), not "0.5KB"',
+      "CONFIG_INVALID: the configuration has 6 errors:",
+      "  kvs.yaml:2: unknown setting network.prot; did you mean network.port?",
+      '  kvs.yaml:6: log must contain settings as "name: value" lines',
+      "  kvs.yaml:7: unknown setting sotrage; did you mean storage?",
+      "  KVS_PROT: unknown setting; did you mean KVS_PORT?",
+      "  kvs.yaml:3: network.port must be an integer from 0 to 65535, but got -1",
+      '  kvs.yaml:5: storage.memory must be a size such as 64MB (1 MB to 16 GB), but got "0.5KB"',
     ].join("\n"),
   );
 });
@@ -326,7 +330,7 @@ test("a file that is no YAML is refused with line and column", () => {
   const text = "network:\n  port: 5000\n  port: 5001\n";
 
   expect(mistakeOf({ ...NOTHING, file: { path: "kvs.yaml", text } })).toBe(
-    "CONFIG_INVALID: the configuration has a mistake:\n  kvs.yaml:3:3: Map keys must be unique",
+    "CONFIG_INVALID: the configuration has an error:\n  kvs.yaml:3:3: Map keys must be unique",
   );
 });
 
@@ -336,9 +340,11 @@ test("a path in double quotes, a setting without its section and a ~ are told wi
     "kvs.yaml:3:16: Invalid escape sequence \\d; write paths as 'C:\\data' or C:/data",
   );
   expect(mistakeOf({ ...NOTHING, file: { path: "kvs.yaml", text: "port: 5001\n" } })).toContain(
-    "there is no setting port; did you mean network.port?",
+    "unknown setting port; did you mean network.port?",
   );
-  expect(mistakeOf(fileWith("dataDir", "~/data"))).toContain('write it out, not "~/data"');
+  expect(mistakeOf(fileWith("dataDir", "~/data"))).toContain(
+    'write out the full path instead of "~/data"',
+  );
 });
 
 test.each<[SettingName, string, unknown]>([
@@ -355,14 +361,16 @@ test.each<[SettingName, string, unknown]>([
 });
 
 test("encryption: tls means that TLS is required", () => {
-  expect(mistakeOf(fileWith("networkEncryption", "tls"))).toContain("required needs a certificate");
+  expect(mistakeOf(fileWith("networkEncryption", "tls"))).toContain(
+    "must be set when network.encryption is required",
+  );
 });
 
 test.each<[SettingName, string, string]>([
-  ["memory", "1,5GB", "write decimals after a point"],
-  ["electionTimeout", "150.5", "is a time such as 60s"],
-  ["dataDir", "${HOME}/kvs", "only shells know what ${HOME} is"],
-  ["dataDir", "$HOME/kvs", "only shells know what $HOME is"],
+  ["memory", "1,5GB", "use a decimal point"],
+  ["electionTimeout", "150.5", "must be a duration such as 60s"],
+  ["dataDir", "${HOME}/kvs", "${HOME}, which only a shell expands"],
+  ["dataDir", "$HOME/kvs", "$HOME, which only a shell expands"],
 ])("%s is refused as %s, with what to write", (name, written, words) => {
   expect(mistakeOf(fileWith(name, written))).toContain(words);
 });
@@ -406,14 +414,14 @@ test("a file that is no map is refused", () => {
   const file = { path: "kvs.yaml", text: "- network\n" };
 
   expect(mistakeOf({ ...NOTHING, file })).toContain(
-    'kvs.yaml:1: the file holds settings as "name: value" lines',
+    'kvs.yaml:1: the file must contain settings as "name: value" lines',
   );
 });
 
 test("an address that others reach needs --insecure", () => {
   const open = fileWith("host", "0.0.0.0");
 
-  expect(mistakeOf(open)).toMatch(/kvs\.yaml:2: network\.host 0\.0\.0\.0 .* say --insecure/);
+  expect(mistakeOf(open)).toMatch(/kvs\.yaml:2: network\.host 0\.0\.0\.0 .* pass --insecure/);
   expect(loadConfig({ ...open, flags: { insecure: true } }).host).toBe("0.0.0.0");
   expect(loadConfig(fileWith("host", '"::1"')).host).toBe("::1");
 });
@@ -438,8 +446,8 @@ test("host, port and id follow from the node's place in the cluster, unless they
 
 test.each([
   ["node1=127.0.0.1:5001,node1=127.0.0.1:5002", "node1", "two nodes have the name node1"],
-  ["node1=127.0.0.1:x", "node1", '"127.0.0.1:x" is no address'],
-  ["node1=127.0.0.1:5001", "node2", "no node is called node2: is it node1?"],
+  ["node1=127.0.0.1:x", "node1", 'invalid address "127.0.0.1:x"'],
+  ["node1=127.0.0.1:5001", "node2", "unknown node node2; did you mean node1?"],
   ["node1=10.0.0.1:5001", "node1", "--cluster-nodes: network.host 10.0.0.1 can be reached"],
 ])("a cluster of %s is refused at %s", (clusterNodes, nodeName, message) => {
   expect(mistakeOf({ variables: {}, flags: { clusterNodes, nodeName } })).toContain(message);
@@ -463,24 +471,30 @@ test("a node that joins without a name is called by its address", () => {
 });
 
 test.each([
-  [{ clusterNodes: "a=h:1,b=h:2", nodeName: "a", join: "h:1" }, "founds a cluster or joins one"],
-  [{ mode: "single", join: "h:1" }, "a single server has no other nodes"],
-  [{ mode: "cluster" }, "node.mode: a node of a cluster needs cluster.nodes or cluster.join"],
-  [{ electionTimeout: "100ms", heartbeatInterval: "60ms" }, "the first is twice the second"],
-  [{ join: "h:1", host: "0.0.0.0", insecure: true }, "others cannot reach this node at 0.0.0.0"],
-  [{ readReplica: true }, "name members of its cluster in cluster.join"],
-  [{ readReplica: true, join: "h:1", backupTo: "file:///b" }, "only members back a cluster up"],
-  [{ readReplica: true, join: "h:1", standbyOf: "kvs://h" }, "a node is one or the other"],
-  [{ nodeAddress: "nowhere" }, 'node.address: "nowhere" is no address'],
+  [{ clusterNodes: "a=h:1,b=h:2", nodeName: "a", join: "h:1" }, "creates a cluster or joins one"],
+  [{ mode: "single", join: "h:1" }, '"single" cannot be used with other nodes'],
+  [{ mode: "cluster" }, 'node.mode: "cluster" requires cluster.nodes or cluster.join'],
+  [{ electionTimeout: "100ms", heartbeatInterval: "60ms" }, "at least twice the heartbeat"],
+  [
+    { join: "h:1", host: "0.0.0.0", insecure: true },
+    "other nodes cannot reach this node at 0.0.0.0",
+  ],
+  [{ readReplica: true }, "cluster.read_replica: requires cluster.join"],
+  [{ readReplica: true, join: "h:1", backupTo: "file:///b" }, "replica cannot take backups"],
+  [{ readReplica: true, join: "h:1", standbyOf: "kvs://h" }, "a node cannot be both"],
+  [{ nodeAddress: "nowhere" }, 'node.address: invalid address "nowhere"'],
 ])("settings that contradict each other are refused: %o", (flags, message) => {
   expect(mistakeOf({ variables: {}, flags })).toContain(message);
 });
 
 test.each([
-  [{ tlsKeyFile: "k" }, "nothing is encrypted while network.encryption is none"],
-  [{ networkEncryption: "required" }, "needs a certificate and its key"],
-  [{ ...TLS, tlsAuthorityFile: "", join: "a:1" }, "cannot be verified without it"],
-  [{ ...TLS, networkEncryption: "optional", tlsRequireClientCertificate: true }, "would need none"],
+  [{ tlsKeyFile: "k" }, "cannot be used while network.encryption is none"],
+  [{ networkEncryption: "required" }, "network.tls.key_file: must be set"],
+  [{ ...TLS, tlsAuthorityFile: "", join: "a:1" }, "authority_file: must be set to verify"],
+  [
+    { ...TLS, networkEncryption: "optional", tlsRequireClientCertificate: true },
+    "could avoid the certificate check",
+  ],
   [{ ...TLS, networkEncryption: "optional", host: "0.0.0.0" }, "encryption is not required"],
 ])("the settings of TLS %j are a mistake", (flags, message) => {
   expect(mistakeOf({ ...NOTHING, flags })).toContain(message);

@@ -11,12 +11,12 @@ const NO_FILES = new SettingFiles(noTrace, {});
 const JWT = { KVS_JWT_ISSUER: "issuer", KVS_JWT_AUDIENCE: "kvs" };
 
 test.each([
-  [{ KVS_FIRST_ADMIN: "root" }, /first_admin_password_file: name both/],
-  [{ KVS_JWT_ISSUER: "issuer", KVS_JWT_KEYS_FILE: "keys" }, /audience: JWTs need both/],
-  [JWT, /keys_url: JWTs need one of them/],
+  [{ KVS_FIRST_ADMIN: "root" }, /first_admin_password_file: set both/],
+  [{ KVS_JWT_ISSUER: "issuer", KVS_JWT_KEYS_FILE: "keys" }, /audience: JWT login requires both/],
+  [JWT, /keys_url: JWT login requires exactly one/],
   [{ KVS_LOGIN: "optional", KVS_HOST: "0.0.0.0" }, /security.login and network.host/],
   [{ KVS_LOGIN: "optional", KVS_VISITOR_DATABASE: "app" }, /visitors would have full access/],
-  [{ KVS_JWT_REQUIRED_CLAIMS: "azp=a" }, /JWTs need both/],
+  [{ KVS_JWT_REQUIRED_CLAIMS: "azp=a" }, /JWT login requires both/],
 ])("%j is refused", (variables, message) => {
   expect(() => load(variables)).toThrow(message);
 });
@@ -48,7 +48,7 @@ test("the file with the first password is needed only while there is no account"
   const config = load({ KVS_FIRST_ADMIN: "root", KVS_FIRST_ADMIN_PASSWORD_FILE: "no-such-file" });
 
   await expect(loginOptionsOf(config, false, undefined)).rejects.toThrow(
-    /no-such-file cannot be read/,
+    /cannot read no-such-file/,
   );
   expect((await loginOptionsOf(config, true, undefined)).firstAdministrator).toBeUndefined();
 });

@@ -171,7 +171,7 @@ test("keys of JWTs that are cut short are reported, and not taken", async () => 
   await change(jwtKeysFile, whole.slice(0, 20));
 
   expect(await keys()).toBe(whole);
-  expect(JSON.stringify(warnings)).toMatch(/jwt.keys_file.*are no JWK/);
+  expect(JSON.stringify(warnings)).toMatch(/jwt.keys_file.*must be a JWK/);
 });
 
 test("a standby is promoted although its files of keys have gone", async () => {

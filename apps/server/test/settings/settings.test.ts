@@ -42,6 +42,6 @@ test("exported schemas have the methods of zod, and fit into its schemas", () =>
   expect([own.parse({}), own.parse({ port: "80" })]).toEqual([{ port: 7 }, { port: 80 }]);
   expect(() => SETTINGS.port.schema.parse("x")).toThrow(z.ZodError);
   expect(own.safeParse({ port: "x" }).error?.issues).toMatchObject([
-    { path: ["port"], message: expect.stringContaining('not "x"') as string },
+    { path: ["port"], message: expect.stringContaining('but got "x"') as string },
   ]);
 });
