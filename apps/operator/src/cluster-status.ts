@@ -54,13 +54,21 @@ function readiness(
     return finding(
       quorum.healthy.size > 0,
       "Standby",
-      `${quorum.healthy.size} nodes of the standby have data`,
+      `${quorum.healthy.size} standby nodes have data`,
     );
   if (quorum.leader === undefined)
-    return finding(false, "NoLeader", "no majority of the voters answers and names a leader");
+    return finding(
+      false,
+      "NoLeader",
+      "the cluster has no leader: a majority of the voters must respond and report one",
+    );
   if (quorum.leader.site === "fenced")
-    return finding(false, "Fenced", "the cluster refuses writes, because its standby is promoted");
-  return finding(true, "Serving", "the cluster takes reads and writes");
+    return finding(
+      false,
+      "Fenced",
+      "the cluster rejects writes because its standby has been promoted",
+    );
+  return finding(true, "Serving", "the cluster accepts reads and writes");
 }
 
 function space({ members }: Observed): Finding {
@@ -84,12 +92,12 @@ function backup(isFailing: boolean): Finding {
         type: "BackupWorks",
         isTrue: false,
         reason: "BackupFailing",
-        message: "the backup fails or lags; the leader's log names the cause",
+        message: "the backup is failing or lagging; see the leader's log for the cause",
       }
     : {
         type: "BackupWorks",
         isTrue: true,
         reason: "BackupWorks",
-        message: "the leader reports no failure of the backup",
+        message: "the leader reports no backup failures",
       };
 }

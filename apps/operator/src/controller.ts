@@ -69,7 +69,7 @@ export class Controller<T extends AnyResource> {
     const informer = this.#kubernetes.informer(kind, namespace);
     const failed = (error: unknown): void => {
       this.#isWatching = false;
-      log.warn({ kind, cause: messageOf(error) }, "the watch has ended, and begins again");
+      log.warn({ kind, cause: messageOf(error) }, "the Kubernetes watch ended; restarting it");
       setTimeout(() => void informer.start().catch(failed), RETRY_MS);
     };
     informer.on("add", (object) => this.#changed(object));
@@ -133,7 +133,10 @@ export class Controller<T extends AnyResource> {
     } catch (error) {
       const { kind, metadata } = worker.name;
       if (!isOutdated(error))
-        this.#options.log.warn({ kind, ...metadata, cause: messageOf(error) }, "a pass has failed");
+        this.#options.log.warn(
+          { kind, ...metadata, cause: messageOf(error) },
+          "reconciliation failed",
+        );
     }
     this.#setBusy(worker, false);
     if (this.#workers.has(worker.uid)) worker.timer = setTimeout(() => this.#wake(worker), pauseMs);
@@ -160,7 +163,7 @@ export class Controller<T extends AnyResource> {
       const fields = { kind: about.kind, name, namespace, reason };
       log[type === "Warning" ? "warn" : "info"](fields, message);
       await this.#kubernetes.event(about, type, reason, message).catch((error: unknown) => {
-        log.warn({ ...fields, cause: messageOf(error) }, "an event was not written");
+        log.warn({ ...fields, cause: messageOf(error) }, "could not record a Kubernetes event");
       });
     };
   }

@@ -67,7 +67,9 @@ export class DatabaseReconciler implements Reconciler<KvsDatabase> {
       if (isOutdated(error)) throw error;
       if (!isRefusal(error, "TENANT_EXISTS"))
         return { isTrue: false, reason: "StepFailed", message: messageOf(error) };
-      const message = `the cluster has another tenant or database ${tenantName(database)}; set spec.name, or take it over with spec.adopt`;
+      const message =
+        `a tenant or database named ${tenantName(database)} already exists in the cluster; ` +
+        "set spec.name, or take it over with spec.adopt";
       return { isTrue: false, reason: "NameTaken", message };
     });
     if (outcome === undefined) return PAUSE_MS.settled;
@@ -106,14 +108,14 @@ export class DatabaseReconciler implements Reconciler<KvsDatabase> {
       return {
         isTrue: false,
         reason: "NoCluster",
-        message: `spec.cluster: there is no KvsCluster ${spec.cluster} in ${namespace}`,
+        message: `spec.cluster: KvsCluster ${spec.cluster} does not exist in the namespace ${namespace}`,
       };
     const site = await this.#reach(cluster);
     if (site === undefined)
       return {
         isTrue: false,
         reason: "ClusterNotReady",
-        message: `${spec.cluster} takes no writes at the moment`,
+        message: `the cluster ${spec.cluster} is not accepting writes right now`,
       };
     if (isDeleted) {
       await this.#drop(database, site);
@@ -159,8 +161,8 @@ export class DatabaseReconciler implements Reconciler<KvsDatabase> {
     let tenant = await findTenant(database, site);
     if (tenant === undefined && status.tenantId !== undefined) {
       const advice =
-        "if it has moved, name its cluster in spec.cluster; for an empty one, create this resource anew";
-      const message = `${spec.cluster} does not have the tenant ${tenantName(database)}; ${advice}`;
+        "if it has moved, set spec.cluster to its new cluster; to start with an empty tenant, recreate this resource";
+      const message = `the tenant ${tenantName(database)} does not exist in the cluster ${spec.cluster}; ${advice}`;
       return { isTrue: false, reason: "TenantGone", message };
     }
     const login = await this.#keepSecret(database, site);
@@ -181,7 +183,7 @@ export class DatabaseReconciler implements Reconciler<KvsDatabase> {
       return {
         isTrue: false,
         reason: "Moved",
-        message: `the tenant has moved to ${tenant.movedTo}; name that cluster in spec.cluster, or delete this resource`,
+        message: `the tenant has moved to ${tenant.movedTo}; set spec.cluster to that cluster, or delete this resource`,
       };
     if (loginId !== login.id)
       await site.node.call("POST", `${path}/password`, { password: login.password });
@@ -215,7 +217,8 @@ export class DatabaseReconciler implements Reconciler<KvsDatabase> {
     const kept = found && keptBy(database, found);
     if (kept?.isOwn === false)
       throw new Error(
-        `Secret/${name} belongs to something else; delete it, or give the resource another name`,
+        `Secret/${name} already exists and is not owned by this resource; ` +
+          "delete the Secret, or give the resource another name",
       );
     const password = loginOf(found)?.password ?? drawPassword();
     const manifest = secret(
@@ -266,17 +269,21 @@ async function configure(
   const isOwnSuspension =
     tenant.state === "suspended" && (spec.suspended || status?.suspended === true);
   if (tenant.state !== "active" && !isOwnSuspension) {
-    const message = `a move, a restore or an administrator has set the tenant's state to ${tenant.state}`;
+    const message = `the tenant's state was set to ${tenant.state} by a move, a restore or an administrator`;
     return { isTrue: false, reason: "NotActive", message };
   }
   const state = spec.suspended ? "suspended" : "active";
   if (tenant.state !== state) await node.call("PUT", `${pathOf(database)}/state`, { state });
   if (spec.suspended)
-    return { isTrue: false, reason: "Suspended", message: "the tenant cannot log in" };
+    return {
+      isTrue: false,
+      reason: "Suspended",
+      message: "the tenant is suspended and cannot log in",
+    };
   return {
     isTrue: true,
     reason: "Active",
-    message: `the Secret ${secretName(database)} has the connection strings`,
+    message: `the connection strings are in the Secret ${secretName(database)}`,
   };
 }
 

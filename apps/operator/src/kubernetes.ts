@@ -231,9 +231,9 @@ export function messageOf(error: unknown): string {
     try {
       const body: unknown = error.body;
       const status = (typeof body === "string" ? JSON.parse(body) : body) as { message?: string };
-      return status.message ?? `Kubernetes answers with status ${error.code}`;
+      return status.message ?? `Kubernetes responded with status ${error.code}`;
     } catch {
-      return `Kubernetes answers with status ${error.code}`;
+      return `Kubernetes responded with status ${error.code}`;
     }
   }
   if (!(error instanceof Error)) return String(error);

@@ -11,7 +11,7 @@ const HEALTH_PORT = 8080;
 // It uses no kubeconfig, with which it would act on whichever cluster its user has last chosen.
 if (process.env["KUBERNETES_SERVICE_HOST"] === undefined) {
   console.error(
-    "kvs-operator runs as a pod of Kubernetes; install it with: helm install kvs-operator deploy/helm/kvs-operator",
+    "kvs-operator must run in a Kubernetes pod; install it with: helm install kvs-operator deploy/helm/kvs-operator",
   );
   process.exit(2);
 }

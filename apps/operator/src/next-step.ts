@@ -121,7 +121,7 @@ export function nextStep(cluster: KvsCluster, observed: Observed): Step {
       else return step;
     }
   }
-  return waits[0] ?? { type: "none", reason: "Settled", message: "the cluster is as specified" };
+  return waits[0] ?? { type: "none", reason: "Settled", message: "the cluster matches its spec" };
 }
 
 export function quorumOf(cluster: KvsCluster, { members }: Observed): Quorum {
@@ -140,7 +140,7 @@ function obstacleOf({ cluster, objects, members, record }: Situation): Step | un
   if (taken !== undefined) {
     return wait(
       "NameTaken",
-      `${taken[0]} belongs to something else; delete it, or give the cluster another name`,
+      `${taken[0]} already exists and is not owned by this cluster; delete it, or give the cluster another name`,
     );
   }
   if (members.set !== undefined || record.founded === true) return undefined;
@@ -152,7 +152,7 @@ function obstacleOf({ cluster, objects, members, record }: Situation): Step | un
   const names = claims.map(({ name }) => name).join(", ");
   return wait(
     "OldClaims",
-    `spec.restore: a restore needs new volumes; delete ${names}, or remove the field to go on with their data`,
+    `spec.restore: a restore needs new volumes; delete ${names}, or remove spec.restore to keep using their data`,
   );
 }
 
@@ -187,14 +187,14 @@ function* keepAuthority({ cluster, authority, nowMs }: Situation): Iterable<Step
     yield {
       type: "make-authority",
       reason: "MakingAuthority",
-      message: "making a certificate authority",
+      message: "creating a certificate authority",
     };
   } else if (leftMs <= 0) {
     const needs =
-      "tls.crt and tls.key of a self-signed authority that uses ECDSA P-256 and has not expired";
+      "the tls.crt and tls.key of a self-signed CA that uses ECDSA P-256 and has not expired";
     yield wait(
       "BadAuthority",
-      `spec.tls.authoritySecret: the Secret ${authoritySecret} needs ${needs}`,
+      `spec.tls.authoritySecret: the Secret ${authoritySecret} must contain ${needs}`,
     );
   }
 }
@@ -215,11 +215,15 @@ function* keepCertificates(situation: Situation): Iterable<Step> {
     (pod) => certificates?.holders.includes(pod) !== true,
   );
   if (certificates === undefined)
-    yield issue(true, "IssuingCertificates", `issuing certificates for ${validFor}`);
+    yield issue(true, "IssuingCertificates", `issuing certificates valid for ${validFor}`);
   else if (!certificates.trusted.includes(authority.certificate)) {
-    yield issue(false, "ChangingAuthority", "trusting the new authority beside the old one");
+    yield issue(
+      false,
+      "ChangingAuthority",
+      "trusting the new certificate authority alongside the old one",
+    );
   } else if (nowMs >= certificates.renewAtMs || certificates.terms !== termsOf(cluster)) {
-    yield issue(true, "RenewingCertificates", `renewing all certificates for ${validFor}`);
+    yield issue(true, "RenewingCertificates", `renewing all certificates, valid for ${validFor}`);
   } else if (missing.length > 0)
     yield issue(false, "IssuingCertificates", `issuing certificates for ${missing.join(", ")}`);
 }
@@ -243,12 +247,12 @@ function* keepRecord({ cluster, record, quorum, start }: Situation): Iterable<St
   });
   // A resource that is created anew from an old manifest must not repeat that manifest's promotion.
   if (record.promotion === undefined || promotion < record.promotion) {
-    yield note({ promotion }, "Accepted", "accepting the specification");
+    yield note({ promotion }, "Accepted", "accepting the spec");
   } else if (promotion > record.promotion && quorum.leader?.site === "primary") {
     yield note({ promotion }, "Promoted", "this site is the primary");
   }
   if (record.founded !== true && start === "join")
-    yield note({ founded: true }, "Founded", "the cluster has begun");
+    yield note({ founded: true }, "Founded", "the cluster has been initialized");
 }
 
 function* apply(
@@ -325,14 +329,14 @@ function* keepMembers(situation: Situation): Iterable<Step> {
   if (other !== undefined && otherLogin === undefined) {
     yield wait(
       "BadStandbySecret",
-      `spec.standby.secret: the Secret ${other} needs username, password and ca.crt`,
+      `spec.standby.secret: the Secret ${other} must contain username, password and ca.crt`,
     );
     return;
   }
   if (start === "standby" && cluster.spec.standby === undefined) {
     yield wait(
       "NotPrimary",
-      "spec.standby: the cluster is a standby; put the field back, and promote it first",
+      "spec.standby cannot be removed while the cluster is a standby; put the field back, and promote the cluster first",
     );
     return;
   }
@@ -348,12 +352,12 @@ function* keepMembers(situation: Situation): Iterable<Step> {
     existing: members.set,
   });
   if (wanted === size) {
-    yield* apply(situation, manifest, "Updating", "updating the template of members");
+    yield* apply(situation, manifest, "Updating", "updating the pod template of the members");
     return;
   }
   // The digest does not decide here, because somebody else may have scaled the StatefulSet.
   const reason = size === 0 ? "Creating" : wanted > size ? "Growing" : "Shrinking";
-  const message = `changing the number of members' pods from ${size} to ${wanted}`;
+  const message = `scaling the member pods from ${size} to ${wanted}`;
   yield { type: "apply", manifest, reason, message };
 }
 
@@ -361,7 +365,7 @@ function* setLogin(situation: Situation): Iterable<Step> {
   const { login, record, quorum } = situation;
   if (login === undefined || login.id === record.login) return;
   if (quorum.leader?.site !== "primary" || !isPastFounding(situation)) return;
-  const message = `giving the user ${login.username} the password of the connection Secret`;
+  const message = `setting the password of the user ${login.username} from the connection Secret`;
   yield {
     type: "set-login",
     via: quorum.leader.leaderName!,
@@ -380,7 +384,8 @@ function* promote({ cluster, record, members, quorum }: Situation): Iterable<Ste
       ?.answer?.siteState;
     yield wait(
       "Promoting",
-      `a promotion needs a majority of the nodes as a standby${state === undefined ? "" : `; one is ${state}`}`,
+      "waiting for a majority of the nodes to be ready as a standby before " +
+        `promoting${state === undefined ? "" : `; one node is ${state}`}`,
     );
     return;
   }
@@ -401,7 +406,7 @@ function* enlargeClaims({ cluster, members, replicas }: Situation): Iterable<Ste
   }
   for (const claim of [...members.claims.values(), ...replicas.claims.values()]) {
     if (!isUsed(claim) || Math.max(claim.requestedBytes, claim.capacityBytes) >= bytes) continue;
-    const message = `enlarging ${claim.name} to ${Math.ceil(bytes / 2 ** 20)}Mi`;
+    const message = `expanding ${claim.name} to ${Math.ceil(bytes / 2 ** 20)}Mi`;
     yield { type: "enlarge", claim, bytes, reason: "Enlarging", message };
   }
 }
@@ -427,7 +432,7 @@ function needsGrowth(claim: ClaimState, pod: PodState | undefined): boolean {
 export function describeExpansion(claim: ClaimState): string | undefined {
   if (!isUsed(claim) || claim.capacityBytes >= claim.requestedBytes) return undefined;
   const cause = claim.expansionProblem ?? `see kubectl describe pvc ${claim.name}`;
-  return `the expansion of ${claim.name} to ${Math.ceil(claim.requestedBytes / 2 ** 20)}Mi has not ended: ${cause}`;
+  return `the expansion of ${claim.name} to ${Math.ceil(claim.requestedBytes / 2 ** 20)}Mi has not finished: ${cause}`;
 }
 
 function* awaitExpansions({ members, replicas }: Situation): Iterable<Step> {
@@ -460,7 +465,7 @@ function* replaceLostVolumes(situation: Situation): Iterable<Step> {
       if (group === members && !canReplace(situation, pod, claim)) {
         yield wait(
           "VolumeLost",
-          `${claim.name} is deleted or lost, and the other nodes cannot spare ${pod.name}`,
+          `${claim.name} was deleted or lost, but ${pod.name} cannot be replaced yet because the cluster still needs it`,
         );
       } else if (!claim.isTerminating) {
         yield {
@@ -474,7 +479,7 @@ function* replaceLostVolumes(situation: Situation): Iterable<Step> {
           type: "delete-pod",
           pod,
           reason,
-          message: `deleting ${pod.name}, so that it begins anew with an empty volume`,
+          message: `deleting ${pod.name} so that it restarts with an empty volume`,
         };
       } else yield wait(reason, `waiting for Kubernetes to delete ${claim.name}`);
     }
@@ -504,7 +509,7 @@ function* beginRemoval(situation: Situation): Iterable<Step> {
   if (size <= cluster.spec.nodes || quorum.leader?.site !== "primary" || claim === undefined)
     return;
   if ([...members.claims.values()].some(({ isLeaving }) => isLeaving)) return;
-  const message = `beginning to remove ${memberName(cluster, size - 1)}`;
+  const message = `starting to remove ${memberName(cluster, size - 1)}`;
   yield (
     whyNeeded(situation, size - 1) ?? { type: "mark-leaving", claim, reason: "Shrinking", message }
   );
@@ -521,11 +526,11 @@ function* finishRemoval(situation: Situation): Iterable<Step> {
     const [via, message] = [quorum.leader.leaderName!, `removing the member ${name}`];
     yield whyNeeded(situation, ordinal) ?? { type: "remove-member", via, name, reason, message };
   } else if (ordinal < size && !canStopLast(situation)) {
-    yield wait(reason, `${name} keeps its pod for now; ${describeAiling(situation)}`);
+    yield wait(reason, `waiting to delete the pod ${name}; ${describeAiling(situation)}`);
   } else if (ordinal < size || members.pods.has(ordinal) || claim.isTerminating) {
     yield wait(reason, `waiting for Kubernetes to delete ${name} and its claim`);
   } else {
-    const message = `deleting ${claim.name}, whose node has left`;
+    const message = `deleting ${claim.name}, whose node has left the cluster`;
     yield { type: "delete-claim", claim, reason, message };
   }
 }
@@ -538,10 +543,13 @@ function whyNeeded(situation: Situation, ordinal: number): Step | undefined {
   const [, doomed] =
     [...members.claims].find(([at, claim]) => at < ordinal && isDoomed(claim)) ?? [];
   if (ordinal < 3 && doomed !== undefined)
-    return wait("Shrinking", `${name} stays, because ${doomed.name} is deleted or lost`);
+    return wait(
+      "Shrinking",
+      `cannot remove ${name} yet, because ${doomed.name} was deleted or lost`,
+    );
   const staying = podNames(cluster, "member", Math.min(ordinal, cluster.spec.nodes));
   if (!quorum.isMember(name) || quorum.canRemove(name, staying)) return undefined;
-  const message = `${name} stays until the others can do without it; ${describeAiling(situation)}`;
+  const message = `cannot remove ${name} until the cluster can run without it; ${describeAiling(situation)}`;
   return wait("Shrinking", message);
 }
 
@@ -578,11 +586,11 @@ function* restartOutdated(situation: Situation): Iterable<Step> {
   const isAlone = size === 1 && (pod.answer !== undefined || pod.start !== "found");
   const [reason, purpose] =
     pod.template === template
-      ? ["Enlarging", "so that its file system grows"]
+      ? ["Enlarging", "to expand its file system"]
       : ["Upgrading", "with the new template"];
   if (!isRestarting && (isDown(pod) || isAlone || quorum.canSpare(pod.name))) {
     yield { type: "delete-pod", pod, reason, message: `restarting ${pod.name} ${purpose}` };
-  } else yield wait(reason, `${pod.name} waits for its restart; ${describeAiling(situation)}`);
+  } else yield wait(reason, `waiting to restart ${pod.name}; ${describeAiling(situation)}`);
 }
 
 function* keepReplicas(situation: Situation): Iterable<Step> {
@@ -603,10 +611,11 @@ function* keepReplicas(situation: Situation): Iterable<Step> {
     isIpv6: situation.isIpv6,
     existing,
   });
-  const message = `changing the number of read replicas to ${size}`;
+  const message = `scaling the read replicas to ${size}`;
   if (existing?.size !== size)
     yield { type: "apply", manifest, reason: "ScalingReplicas", message };
-  else yield* apply(situation, manifest, "Updating", "updating the template of read replicas");
+  else
+    yield* apply(situation, manifest, "Updating", "updating the pod template of the read replicas");
 }
 
 function* awaitReplicas({ replicas: { set, pods } }: Situation): Iterable<Step> {
@@ -630,7 +639,7 @@ function* awaitHealth(situation: Situation): Iterable<Step> {
   if (size !== cluster.spec.nodes) {
     yield wait(
       "NotPrimary",
-      `spec.nodes: the cluster has ${size} nodes, and only a primary can change that number`,
+      `spec.nodes: the cluster has ${size} nodes, and cannot be resized unless it is the primary`,
     );
   }
   if (quorum.voterCount < Math.min(size, cluster.spec.voters))
@@ -644,15 +653,15 @@ function describeAiling({ quorum, members }: Situation): string {
     pod: [...members.pods.values()].find((each) => each.name === name),
   }));
   const first = pods.find(({ pod }) => pod?.answer === undefined) ?? pods[0];
-  if (first === undefined) return "too few nodes vote yet";
+  if (first === undefined) return "there are not enough voters yet";
   const hasLeader = quorum.leader !== undefined || quorum.isStandby;
-  return `${hasLeader ? "" : "no node leads; "}${first.name} ${troubleOf(first.pod)}`;
+  return `${hasLeader ? "" : "there is no leader; "}${first.name} ${troubleOf(first.pod)}`;
 }
 
 function troubleOf(pod: PodState | undefined): string {
   if (pod === undefined) return "has no pod";
   if (pod.isTerminating) return "is stopping";
   if (pod.answer === undefined)
-    return `does not answer${pod.problem === undefined ? "" : `: ${pod.problem}`}`;
+    return `is unreachable${pod.problem === undefined ? "" : `: ${pod.problem}`}`;
   return pod.answer.siteState === undefined ? "has not caught up" : `is ${pod.answer.siteState}`;
 }

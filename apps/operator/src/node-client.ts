@@ -158,7 +158,7 @@ export class NodeClient {
         .on("error", (error) =>
           reject(
             signal.aborted
-              ? new Error(`${host} has not answered within ${timeoutMs / 1000} s`)
+              ? new Error(`${host} did not respond within ${timeoutMs / 1000} s`)
               : error,
           ),
         )
@@ -186,7 +186,7 @@ async function readBody(response: IncomingMessage): Promise<string> {
   for await (const chunk of response as AsyncIterable<Buffer>) {
     bytes += chunk.length;
     if (bytes > ANSWER_BYTES_MAX)
-      throw new Error(`the answer is longer than ${ANSWER_BYTES_MAX} bytes`);
+      throw new Error(`the response is larger than ${ANSWER_BYTES_MAX} bytes`);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString();

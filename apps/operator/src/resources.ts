@@ -158,20 +158,20 @@ const size = (description: string) =>
   text(description, 20).meta(
     rules([
       "self.matches('^[1-9][0-9]*(Ki|Mi|Gi|Ti|k|M|G|T)$')",
-      "must be a whole size such as 10Gi or 512Mi",
+      "must be a whole number with a unit, such as 10Gi or 512Mi",
     ]),
   );
 
 const time = (description: string) =>
   text(description, 12).meta(
-    rules(["self.matches('^[1-9][0-9]*[mhd]$')", "must be a time such as 12h or 90d"]),
+    rules(["self.matches('^[1-9][0-9]*[mhd]$')", "must be a duration such as 12h or 90d"]),
   );
 
 const schedule = (description: string) =>
   text(description, 100).meta(
     rules([
       "self.matches('^([1-9][0-9]*[smhd]|[^ ]+( +[^ ]+){4})$')",
-      "must be an interval such as 6h, or five fields of cron such as 30 2 * * *",
+      "must be an interval such as 6h, or a five-field cron expression such as 30 2 * * *",
     ]),
   );
 
@@ -197,20 +197,24 @@ function atLeast(larger: string, smaller: string): string {
 const STORAGE = z
   .object({
     size: size("The size of each node's volume. It can only grow."),
-    maxSize: size("Volumes that are 80 % full grow by half, up to this size.").optional(),
-    className: text("The storage class. Default: that of Kubernetes.").optional(),
+    maxSize: size(
+      "The maximum volume size. A volume that is 80 % full is expanded by half, up to this size.",
+    ).optional(),
+    className: text(
+      "The storage class. Default: the default storage class of the Kubernetes cluster.",
+    ).optional(),
   })
   .meta(
     rules(
-      [atLeast("self.size", "oldSelf.size"), "cannot shrink", ".size"],
+      [atLeast("self.size", "oldSelf.size"), "cannot be decreased", ".size"],
       [
         `!has(self.maxSize) || ${atLeast("self.maxSize", "self.size")}`,
-        "must be at least size",
+        "must not be less than spec.storage.size",
         ".maxSize",
       ],
       [
         "has(self.className) ? has(oldSelf.className) && self.className == oldSelf.className : !has(oldSelf.className)",
-        "cannot change",
+        "cannot be changed",
         ".className",
       ],
     ),
@@ -222,51 +226,59 @@ const groupId = z.int().min(0).max(ID_MAX);
 
 const POD = z.object({
   envFromSecrets: names(
-    "Secrets whose keys become variables, such as the credentials of a backup target. A change restarts one node at a time.",
+    "Secrets whose keys become environment variables, such as the credentials of a backup target. " +
+      "A change restarts one node at a time.",
   ),
   mounts: z
     .array(
       z
         .object({
-          path: text("Where the pods see it.").regex(/^\//),
-          claim: text("A claim that all pods can mount.").optional(),
-          secret: text("A Secret.").optional(),
+          path: text("The mount path in the pods.").regex(/^\//),
+          claim: text("A PersistentVolumeClaim that all pods can mount.").optional(),
+          secret: text("A Secret to mount.").optional(),
         })
-        .meta(rules(["has(self.claim) != has(self.secret)", "needs either claim or secret"])),
+        .meta(
+          rules([
+            "has(self.claim) != has(self.secret)",
+            "must have exactly one of claim and secret",
+          ]),
+        ),
     )
     .max(16)
     .default([])
-    .describe("Further folders, for backups and key files."),
-  imagePullSecrets: names("Secrets for the registry of the image."),
+    .describe("Additional volumes to mount, for backups and key files."),
+  imagePullSecrets: names("Secrets for pulling the image from its registry."),
   labels: z
     .record(z.string(), z.string().max(63))
-    .describe("Further labels of the pods.")
+    .describe("Additional labels for the pods.")
     .meta({
       maxProperties: 64,
       ...rules([
         `self.all(name, !name.startsWith('${GROUP}/') && name != 'app.kubernetes.io/name')`,
-        `must leave ${GROUP}/ and app.kubernetes.io/name to the operator`,
+        `must not set ${GROUP}/ labels or app.kubernetes.io/name, which the operator manages`,
       ]),
     })
     .optional(),
-  annotations: texts("Annotations of the pods.").optional(),
+  annotations: texts("Annotations for the pods.").optional(),
   securityContext: z
     .object({
-      runAsUser: z.int().min(1).max(ID_MAX).describe("Default: 1000."),
-      runAsGroup: groupId.describe("Default: 1000."),
+      runAsUser: z.int().min(1).max(ID_MAX).describe("The user id. Default: 1000."),
+      runAsGroup: groupId.describe("The group id. Default: 1000."),
       fsGroup: groupId.describe("The group that owns the volumes. Default: 1000."),
       supplementalGroups: z
         .array(groupId)
         .max(32)
-        .describe("Further groups, such as the one that may write a shared claim."),
+        .describe("Additional groups, such as one with write access to a shared claim."),
       assignedByPlatform: z
         .boolean()
-        .describe("Drops these defaults, for a platform that assigns the ids, as OpenShift does."),
+        .describe(
+          "Omits the default user and group ids, for a platform that assigns them, such as OpenShift.",
+        ),
     })
     .partial()
-    .describe("The user and the groups of the pods.")
+    .describe("The user and groups that the pods run as.")
     .optional(),
-  nodeSelector: texts("As in a pod.").optional(),
+  nodeSelector: texts("The pods' nodeSelector.").optional(),
   tolerations: z
     .array(
       z
@@ -279,41 +291,43 @@ const POD = z.object({
         })
         .partial(),
     )
-    .describe("As in a pod.")
+    .describe("The pods' tolerations.")
     .optional(),
-  serviceAccountName: text("As in a pod, for an identity in the cloud.").optional(),
-  priorityClassName: text("As in a pod.").optional(),
+  serviceAccountName: text(
+    "The pods' service account, for example to give them a cloud identity.",
+  ).optional(),
+  priorityClassName: text("The pods' priority class.").optional(),
 });
 
 const STANDBY = z
   .object({
     of: text(
-      "The other site, as kvss://host:5000,… with all its nodes, or a backup target.",
+      "The other site: either kvss://host:5000,… listing all its nodes, or a backup target.",
       2048,
     ).meta(
       rules([
         `self.matches('^(kvss://[^@]+$|${TARGET})')`,
-        "must be kvss://host:5000,… without a login, or a backup target",
+        "must be kvss://host:5000,… without credentials, or a backup target",
       ]),
     ),
     secret: text("A Secret with the username, password and ca.crt of the other site.").optional(),
-    promotion: count("Raise this number to make the standby the primary.").default(0),
+    promotion: count("Increase this number to promote the standby to primary.").default(0),
     force: z
       .boolean()
       .default(false)
-      .describe("Lets a promotion go on without the primary, whose last writes are then lost."),
+      .describe("Allows a promotion without the primary, whose last writes are then lost."),
   })
   .meta(
     rules([
       "has(self.secret) || !self.of.startsWith('kvss:')",
-      "is needed to log in at the other site",
+      "is required to log in to the other site",
       ".secret",
     ]),
   );
 
 export const CLUSTER_SPEC: z.ZodType = z
   .object({
-    image: text("The image of kvs-server. A change upgrades one node at a time.", 1024),
+    image: text("The kvs-server image. A change upgrades one node at a time.", 1024),
     nodes: z
       .int()
       .min(1)
@@ -323,7 +337,7 @@ export const CLUSTER_SPEC: z.ZodType = z
       .meta(
         rules([
           "self != 2",
-          "must be 1, or at least 3, because a cluster of two stops when either node does",
+          "must be 1 or at least 3, because a two-node cluster stops when either node fails",
         ]),
       ),
     voters: z
@@ -331,7 +345,7 @@ export const CLUSTER_SPEC: z.ZodType = z
       .min(3)
       .max(9)
       .default(5)
-      .describe("The most members that vote. Further members are learners.")
+      .describe("The maximum number of voters. Additional members are learners.")
       .meta(rules(["self % 2 == 1", "must be 3, 5, 7 or 9"])),
     replicas: z
       .int()
@@ -340,7 +354,7 @@ export const CLUSTER_SPEC: z.ZodType = z
       .default(0)
       .describe("The number of read replicas, which kubectl scale and autoscalers set."),
     storage: STORAGE,
-    cpu: text("The processor time that each pod requests.", 20)
+    cpu: text("The CPU request of each pod.", 20)
       .default("500m")
       .meta(
         rules([
@@ -348,7 +362,7 @@ export const CLUSTER_SPEC: z.ZodType = z
           "must be a number of cores such as 2 or 500m",
         ]),
       ),
-    memory: text("The memory that each pod requests, and its limit.", 20)
+    memory: text("The memory request and limit of each pod.", 20)
       .default("1Gi")
       .meta(
         rules([
@@ -359,28 +373,30 @@ export const CLUSTER_SPEC: z.ZodType = z
     tls: z
       .object({
         authoritySecret: text(
-          "A Secret with the tls.crt and tls.key (ECDSA P-256) of your own authority.",
+          "A Secret with the tls.crt and tls.key (ECDSA P-256) of your own certificate authority.",
         ).optional(),
-        hosts: names("Further names and addresses under which clients reach the nodes."),
+        hosts: names("Additional host names and addresses at which clients reach the nodes."),
         validFor: time(
-          "The lifetime of the nodes' certificates. They are renewed after two thirds of it.",
+          "The lifetime of the nodes' certificates. They are renewed after two thirds of their lifetime.",
         ).default("365d"),
       })
       .prefault({}),
     backup: z
       .object({
         to: target("The target of the continuous backup."),
-        schedule: schedule("Of full backups, in UTC. Default: 1d.").optional(),
-        keepFor: text("The restore window. Default: 7d.", 12)
-          .meta(rules(["self.matches('^[1-9][0-9]*[hd]$')", "must be a time such as 12h or 30d"]))
+        schedule: schedule("The schedule of full backups, in UTC. Default: 1d.").optional(),
+        keepFor: text("How far back you can restore. Default: 7d.", 12)
+          .meta(
+            rules(["self.matches('^[1-9][0-9]*[hd]$')", "must be a duration such as 12h or 30d"]),
+          )
           .optional(),
-        verifySchedule: schedule("Of test restores. Default: none.").optional(),
+        verifySchedule: schedule("The schedule of test restores. Default: none.").optional(),
       })
       .optional(),
     restore: z
       .object({
-        from: target("The target whose data a new cluster begins with."),
-        at: text("The moment. Default: the newest commit.", 40)
+        from: target("The backup target from which to restore a new cluster."),
+        at: text("The point in time to restore to. Default: the latest commit.", 40)
           .meta(
             rules([
               "self.matches('^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2})$')",
@@ -394,21 +410,21 @@ export const CLUSTER_SPEC: z.ZodType = z
     settings: z
       .record(z.string(), z.string().max(4096))
       .default({})
-      .describe("Further settings of kvs-server, by the names of their variables.")
+      .describe("Additional kvs-server settings, by environment variable name.")
       .meta({
         maxProperties: 64,
         ...rules(
           [
             "self.all(name, name.startsWith('KVS_') || name.startsWith('OTEL_') || name == 'NODE_OPTIONS')",
-            "must be named like the server's variables, such as KVS_LOG_LEVEL",
+            "keys must be environment variables of the server, such as KVS_LOG_LEVEL",
           ],
           [
             `self.all(name, !name.matches('${RESERVED_SETTINGS}'))`,
-            "must leave addresses, membership, TLS, login, backups and standbys to the operator",
+            "must not set addresses, membership, TLS, login, backups or standbys, which the operator manages",
           ],
           [
             "!('KVS_HOST' in self) || self['KVS_HOST'] in ['0.0.0.0', '::']",
-            "must have a KVS_HOST of 0.0.0.0 or ::",
+            "KVS_HOST must be 0.0.0.0 or ::",
           ],
         ),
       }),
@@ -416,10 +432,14 @@ export const CLUSTER_SPEC: z.ZodType = z
   })
   .meta(
     rules(
-      ["!has(self.restore) || has(oldSelf.restore)", "applies only to a new cluster", ".restore"],
+      [
+        "!has(self.restore) || has(oldSelf.restore)",
+        "can only be set when the cluster is created",
+        ".restore",
+      ],
       [
         "!has(self.restore) || !has(self.standby)",
-        "cannot be combined with standby; remove it once the cluster runs",
+        "cannot be combined with standby; remove restore once the cluster is running",
         ".restore",
       ],
     ),
@@ -442,15 +462,17 @@ const LOGIN = z.string().describe("Identifies the password that was last set.");
 
 export const CLUSTER_STATE: z.ZodType = z
   .object({
-    founded: z.boolean().describe("True once the cluster has begun. No pod founds it again."),
+    founded: z
+      .boolean()
+      .describe("True once the cluster has been initialized. No pod initializes it again."),
     promotion: count("The last spec.standby.promotion that was carried out."),
     login: LOGIN,
     role: z.string().describe("primary, fenced or standby."),
     leader: z.string(),
-    readyNodes: count("The members that are up and have caught up."),
-    replicas: count("The pods of read replicas."),
-    readyReplicas: count("The read replicas that serve reads."),
-    selector: z.string().describe("Selects the pods of read replicas, for autoscalers."),
+    readyNodes: count("The number of members that are up and have caught up."),
+    replicas: count("The number of read replica pods."),
+    readyReplicas: count("The number of read replicas that are serving reads."),
+    selector: z.string().describe("The label selector of the read replica pods, for autoscalers."),
     conditions: CONDITIONS,
   })
   .partial();
@@ -468,26 +490,26 @@ export const DATABASE_SPEC: z.ZodType = z
       40,
     ),
     name: text(
-      "The name of the tenant, its database and its user. Default: that of the resource.",
+      "The name of the tenant, its database and its user. Default: the name of this resource.",
       63,
     ).optional(),
     quotas: z
       .object({
-        storage: size("Above this size the tenant can only read and delete."),
-        requestsPerSecond: count("On each node."),
-        connections: count("On each node."),
-        memory: size("For its queries together, on each node."),
+        storage: size("The storage quota. Above this size, the tenant can only read and delete."),
+        requestsPerSecond: count("The maximum number of requests per second on each node."),
+        connections: count("The maximum number of connections on each node."),
+        memory: size("The maximum total memory for the tenant's queries on each node."),
       })
       .partial()
       .prefault({}),
     suspended: z
       .boolean()
       .default(false)
-      .describe("Refuses the tenant's logins, and keeps its data."),
+      .describe("Blocks the tenant's logins, but keeps its data."),
     adopt: z
       .boolean()
       .default(false)
-      .describe("Takes over a tenant or a database that has this name already."),
+      .describe("Takes over an existing tenant or database with this name."),
     onDelete: z
       .enum(["Retain", "Drop"])
       .default("Retain")
@@ -496,7 +518,7 @@ export const DATABASE_SPEC: z.ZodType = z
   .meta(
     rules([
       "has(self.name) ? has(oldSelf.name) && self.name == oldSelf.name : !has(oldSelf.name)",
-      "cannot change",
+      "cannot be changed",
       ".name",
     ]),
   );
@@ -505,7 +527,7 @@ export const DATABASE_STATE: z.ZodType = z
   .object({
     tenantId: z
       .string()
-      .describe("Tells the tenant of this resource from another one of its name."),
+      .describe("Distinguishes this resource's tenant from another tenant with the same name."),
     suspended: z.boolean().describe("Whether the operator has suspended the tenant."),
     login: LOGIN,
     conditions: CONDITIONS,

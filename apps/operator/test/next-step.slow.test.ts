@@ -54,7 +54,7 @@ describe("among failures, and killed at any step", () => {
       if ([...world.claims.values()].some(({ isTerminating }) => isTerminating))
         world.change({ nodes: 3 });
 
-      expect(world.settle().message).toBe("the cluster is as specified");
+      expect(world.settle().message).toBe("the cluster matches its spec");
       const { nodes, image } = world.cluster.spec;
       const ordinals = Array.from({ length: nodes }, (_, ordinal) => ordinal);
       expect(world.members.map(({ ordinal }) => ordinal).toSorted((a, b) => a - b)).toEqual(
@@ -88,7 +88,7 @@ describe("an upgrade", () => {
     const stuck = world.settle(60);
     world.change({ image: "kvs:1" });
 
-    expect(stuck.message).toMatch(/waits for its restart; shop-\d does not answer/);
+    expect(stuck.message).toMatch(/waiting to restart shop-\d; shop-\d is unreachable/);
     expect(world.settle().type).toBe("none");
     expect(messages(world, "delete-pod")).toHaveLength(1);
   });
@@ -198,7 +198,7 @@ describe("an expansion", () => {
 
     const step = nextStep(world.cluster, observed);
 
-    const cause = "the expansion of data-shop-1 to 1536Mi has not ended: quota exceeded";
+    const cause = "the expansion of data-shop-1 to 1536Mi has not finished: quota exceeded";
     expect(clusterStatus(world.cluster, observed, step).conditions!.slice(1)).toMatchObject([
       { type: "Settled", status: "False", message: cause },
       { type: "HasSpace", status: "False", message: `data-shop-1 is 80 % full; ${cause}` },
@@ -221,9 +221,7 @@ describe("an expansion", () => {
     expect(world.settle(20)).toMatchObject({ type: "wait", reason: "Enlarging" });
     expect(early).toEqual([]);
     expect(world.steps).toHaveLength(3);
-    expect(world.steps.at(-1)!.message).toBe(
-      `restarting shop-${leader} so that its file system grows`,
-    );
+    expect(world.steps.at(-1)!.message).toBe(`restarting shop-${leader} to expand its file system`);
   });
 });
 
@@ -281,7 +279,7 @@ test("a leaving pod that could still join and vote stays while another voter is 
   const waiting = world.settle(30);
   world.pods.delete(1);
 
-  expect(waiting.message).toBe("shop-3 keeps its pod for now; shop-1 does not answer");
+  expect(waiting.message).toBe("waiting to delete the pod shop-3; shop-1 is unreachable");
   expect(world.settle().type).toBe("none");
 });
 
@@ -304,7 +302,7 @@ test("a StatefulSet that somebody has scaled to nothing gets its pods back", () 
   };
 
   expect(nextStep(world.cluster, { ...observed, members }).message).toBe(
-    "changing the number of members' pods from 0 to 3",
+    "scaling the member pods from 0 to 3",
   );
 });
 
@@ -317,7 +315,10 @@ test("a leader that its voters have left justifies no step", () => {
   );
   const step = nextStep(world.cluster, observed);
 
-  expect(step).toMatchObject({ type: "wait", message: expect.stringContaining("no node leads") });
+  expect(step).toMatchObject({
+    type: "wait",
+    message: expect.stringContaining("there is no leader"),
+  });
   const cluster = {
     ...world.cluster,
     status: clusterStatus(world.cluster, world.observe(), step),
@@ -333,7 +334,7 @@ test("a step that has failed waits with its cause, and does not hold up the othe
   const world = settled();
   world.change({ nodes: 1, storage: { size: "2Gi" } });
   const failures = new Map(
-    [0, 1, 2].map((at) => [`enlarging data-shop-${at} to 2048Mi`, "the class cannot expand"]),
+    [0, 1, 2].map((at) => [`expanding data-shop-${at} to 2048Mi`, "the class cannot expand"]),
   );
 
   const whileShrinking = nextStep(world.cluster, { ...world.observe(), failures });
@@ -354,7 +355,7 @@ describe("a standby", () => {
     const observed = answering(world, () =>
       site === "standby" ? { site, leaderName: undefined } : { site },
     );
-    const failures = new Map([["updating the template of members", "not now"]]);
+    const failures = new Map([["updating the pod template of the members", "not now"]]);
     return nextStep(world.cluster, { ...observed, failures, record });
   }
 
@@ -385,7 +386,7 @@ describe("a standby", () => {
         leaderName: undefined,
       }));
       const failures = new Map(
-        ["updating the template of members", "promoting the standby"].map((step) => [
+        ["updating the pod template of the members", "promoting the standby"].map((step) => [
           step,
           "not now",
         ]),

@@ -55,19 +55,19 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 1024
-                  description: The image of kvs-server. A change upgrades one node at a time.
+                  description: The kvs-server image. A change upgrades one node at a time.
                 nodes:
                   default: 3
                   description: The number of members.
                   x-kubernetes-validations:
                     - rule: self != 2
-                      message: must be 1, or at least 3, because a cluster of two stops when either node does
+                      message: must be 1 or at least 3, because a two-node cluster stops when either node fails
                   type: integer
                   minimum: 1
                   maximum: 100
                 voters:
                   default: 5
-                  description: The most members that vote. Further members are learners.
+                  description: The maximum number of voters. Additional members are learners.
                   x-kubernetes-validations:
                     - rule: self % 2 == 1
                       message: must be 3, 5, 7 or 9
@@ -90,31 +90,31 @@ spec:
                       description: The size of each node's volume. It can only grow.
                       x-kubernetes-validations:
                         - rule: self.matches('^[1-9][0-9]*(Ki|Mi|Gi|Ti|k|M|G|T)$')
-                          message: must be a whole size such as 10Gi or 512Mi
+                          message: must be a whole number with a unit, such as 10Gi or 512Mi
                     maxSize:
                       type: string
                       minLength: 1
                       maxLength: 20
-                      description: Volumes that are 80 % full grow by half, up to this size.
+                      description: The maximum volume size. A volume that is 80 % full is expanded by half, up to this size.
                       x-kubernetes-validations:
                         - rule: self.matches('^[1-9][0-9]*(Ki|Mi|Gi|Ti|k|M|G|T)$')
-                          message: must be a whole size such as 10Gi or 512Mi
+                          message: must be a whole number with a unit, such as 10Gi or 512Mi
                     className:
                       type: string
                       minLength: 1
                       maxLength: 253
-                      description: "The storage class. Default: that of Kubernetes."
+                      description: "The storage class. Default: the default storage class of the Kubernetes cluster."
                   required:
                     - size
                   x-kubernetes-validations:
                     - rule: "!isQuantity(self.size) || !isQuantity(oldSelf.size) || quantity(self.size).compareTo(quantity(oldSelf.size)) >= 0"
-                      message: cannot shrink
+                      message: cannot be decreased
                       fieldPath: .size
                     - rule: "!has(self.maxSize) || !isQuantity(self.maxSize) || !isQuantity(self.size) || quantity(self.maxSize).compareTo(quantity(self.size)) >= 0"
-                      message: must be at least size
+                      message: must not be less than spec.storage.size
                       fieldPath: .maxSize
                     - rule: "has(self.className) ? has(oldSelf.className) && self.className == oldSelf.className : !has(oldSelf.className)"
-                      message: cannot change
+                      message: cannot be changed
                       fieldPath: .className
                 cpu:
                   default: 500m
@@ -124,7 +124,7 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 20
-                  description: The processor time that each pod requests.
+                  description: The CPU request of each pod.
                 memory:
                   default: 1Gi
                   x-kubernetes-validations:
@@ -133,7 +133,7 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 20
-                  description: The memory that each pod requests, and its limit.
+                  description: The memory request and limit of each pod.
                 tls:
                   default: {}
                   type: object
@@ -142,10 +142,10 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
-                      description: A Secret with the tls.crt and tls.key (ECDSA P-256) of your own authority.
+                      description: A Secret with the tls.crt and tls.key (ECDSA P-256) of your own certificate authority.
                     hosts:
                       default: []
-                      description: Further names and addresses under which clients reach the nodes.
+                      description: Additional host names and addresses at which clients reach the nodes.
                       maxItems: 32
                       type: array
                       items:
@@ -157,10 +157,10 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 12
-                      description: The lifetime of the nodes' certificates. They are renewed after two thirds of it.
+                      description: The lifetime of the nodes' certificates. They are renewed after two thirds of their lifetime.
                       x-kubernetes-validations:
                         - rule: self.matches('^[1-9][0-9]*[mhd]$')
-                          message: must be a time such as 12h or 90d
+                          message: must be a duration such as 12h or 90d
                 backup:
                   type: object
                   properties:
@@ -176,26 +176,26 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 100
-                      description: "Of full backups, in UTC. Default: 1d."
+                      description: "The schedule of full backups, in UTC. Default: 1d."
                       x-kubernetes-validations:
                         - rule: self.matches('^([1-9][0-9]*[smhd]|[^ ]+( +[^ ]+){4})$')
-                          message: must be an interval such as 6h, or five fields of cron such as 30 2 * * *
+                          message: must be an interval such as 6h, or a five-field cron expression such as 30 2 * * *
                     keepFor:
                       type: string
                       minLength: 1
                       maxLength: 12
-                      description: "The restore window. Default: 7d."
+                      description: "How far back you can restore. Default: 7d."
                       x-kubernetes-validations:
                         - rule: self.matches('^[1-9][0-9]*[hd]$')
-                          message: must be a time such as 12h or 30d
+                          message: must be a duration such as 12h or 30d
                     verifySchedule:
                       type: string
                       minLength: 1
                       maxLength: 100
-                      description: "Of test restores. Default: none."
+                      description: "The schedule of test restores. Default: none."
                       x-kubernetes-validations:
                         - rule: self.matches('^([1-9][0-9]*[smhd]|[^ ]+( +[^ ]+){4})$')
-                          message: must be an interval such as 6h, or five fields of cron such as 30 2 * * *
+                          message: must be an interval such as 6h, or a five-field cron expression such as 30 2 * * *
                   required:
                     - to
                 restore:
@@ -205,7 +205,7 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 1024
-                      description: The target whose data a new cluster begins with.
+                      description: The backup target from which to restore a new cluster.
                       x-kubernetes-validations:
                         - rule: self.matches('^(/|file:///|s3://|azblob://)')
                           message: must be s3://bucket/prefix, azblob://container/prefix or a path in spec.pod.mounts
@@ -213,7 +213,7 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 40
-                      description: "The moment. Default: the newest commit."
+                      description: "The point in time to restore to. Default: the latest commit."
                       x-kubernetes-validations:
                         - rule: self.matches('^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2})$')
                           message: must be a time such as 2026-03-01T12:00:00Z
@@ -226,10 +226,10 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 2048
-                      description: The other site, as kvss://host:5000,… with all its nodes, or a backup target.
+                      description: "The other site: either kvss://host:5000,… listing all its nodes, or a backup target."
                       x-kubernetes-validations:
                         - rule: self.matches('^(kvss://[^@]+$|(/|file:///|s3://|azblob://))')
-                          message: must be kvss://host:5000,… without a login, or a backup target
+                          message: must be kvss://host:5000,… without credentials, or a backup target
                     secret:
                       type: string
                       minLength: 1
@@ -239,28 +239,28 @@ spec:
                       default: 0
                       type: integer
                       minimum: 0
-                      description: Raise this number to make the standby the primary.
+                      description: Increase this number to promote the standby to primary.
                     force:
                       default: false
-                      description: Lets a promotion go on without the primary, whose last writes are then lost.
+                      description: Allows a promotion without the primary, whose last writes are then lost.
                       type: boolean
                   required:
                     - of
                   x-kubernetes-validations:
                     - rule: has(self.secret) || !self.of.startsWith('kvss:')
-                      message: is needed to log in at the other site
+                      message: is required to log in to the other site
                       fieldPath: .secret
                 settings:
                   default: {}
-                  description: Further settings of kvs-server, by the names of their variables.
+                  description: Additional kvs-server settings, by environment variable name.
                   maxProperties: 64
                   x-kubernetes-validations:
                     - rule: self.all(name, name.startsWith('KVS_') || name.startsWith('OTEL_') || name == 'NODE_OPTIONS')
-                      message: must be named like the server's variables, such as KVS_LOG_LEVEL
+                      message: keys must be environment variables of the server, such as KVS_LOG_LEVEL
                     - rule: self.all(name, !name.matches('^KVS_(PORT|CONFIG|DATA_DIR|MODE|INSECURE|LOGIN|HTTP_API|NETWORK_ENCRYPTION|ADMIN_CERTIFICATE|READ_REPLICA|REPLICATION_FACTOR|REMOVE_AFTER|CLUSTER_NODES|MONGODB_(PORT|ADDRESS)|TLS_(CERTIFICATE|KEY|AUTHORITY)_FILE|BACKUP_(TO|SCHEDULE|KEEP_FOR|VERIFY_SCHEDULE)|(NODE|JOIN|ZONE|RESTORE|STANDBY).*)$'))
-                      message: must leave addresses, membership, TLS, login, backups and standbys to the operator
+                      message: must not set addresses, membership, TLS, login, backups or standbys, which the operator manages
                     - rule: "!('KVS_HOST' in self) || self['KVS_HOST'] in ['0.0.0.0', '::']"
-                      message: "must have a KVS_HOST of 0.0.0.0 or ::"
+                      message: "KVS_HOST must be 0.0.0.0 or ::"
                   type: object
                   additionalProperties:
                     type: string
@@ -271,7 +271,7 @@ spec:
                   properties:
                     envFromSecrets:
                       default: []
-                      description: Secrets whose keys become variables, such as the credentials of a backup target. A change restarts one node at a time.
+                      description: Secrets whose keys become environment variables, such as the credentials of a backup target. A change restarts one node at a time.
                       maxItems: 32
                       type: array
                       items:
@@ -280,7 +280,7 @@ spec:
                         maxLength: 253
                     mounts:
                       default: []
-                      description: Further folders, for backups and key files.
+                      description: Additional volumes to mount, for backups and key files.
                       maxItems: 16
                       type: array
                       items:
@@ -291,25 +291,25 @@ spec:
                             minLength: 1
                             maxLength: 253
                             pattern: ^\/
-                            description: Where the pods see it.
+                            description: The mount path in the pods.
                           claim:
                             type: string
                             minLength: 1
                             maxLength: 253
-                            description: A claim that all pods can mount.
+                            description: A PersistentVolumeClaim that all pods can mount.
                           secret:
                             type: string
                             minLength: 1
                             maxLength: 253
-                            description: A Secret.
+                            description: A Secret to mount.
                         required:
                           - path
                         x-kubernetes-validations:
                           - rule: has(self.claim) != has(self.secret)
-                            message: needs either claim or secret
+                            message: must have exactly one of claim and secret
                     imagePullSecrets:
                       default: []
-                      description: Secrets for the registry of the image.
+                      description: Secrets for pulling the image from its registry.
                       maxItems: 32
                       type: array
                       items:
@@ -321,16 +321,16 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 63
-                      description: Further labels of the pods.
+                      description: Additional labels for the pods.
                       maxProperties: 64
                       x-kubernetes-validations:
                         - rule: self.all(name, !name.startsWith('kvs.dev/') && name != 'app.kubernetes.io/name')
-                          message: must leave kvs.dev/ and app.kubernetes.io/name to the operator
+                          message: must not set kvs.dev/ labels or app.kubernetes.io/name, which the operator manages
                     annotations:
                       type: object
                       additionalProperties:
                         type: string
-                      description: Annotations of the pods.
+                      description: Annotations for the pods.
                     securityContext:
                       type: object
                       properties:
@@ -338,12 +338,12 @@ spec:
                           type: integer
                           minimum: 1
                           maximum: 2147483647
-                          description: "Default: 1000."
+                          description: "The user id. Default: 1000."
                         runAsGroup:
                           type: integer
                           minimum: 0
                           maximum: 2147483647
-                          description: "Default: 1000."
+                          description: "The group id. Default: 1000."
                         fsGroup:
                           type: integer
                           minimum: 0
@@ -356,16 +356,16 @@ spec:
                             type: integer
                             minimum: 0
                             maximum: 2147483647
-                          description: Further groups, such as the one that may write a shared claim.
+                          description: Additional groups, such as one with write access to a shared claim.
                         assignedByPlatform:
                           type: boolean
-                          description: Drops these defaults, for a platform that assigns the ids, as OpenShift does.
-                      description: The user and the groups of the pods.
+                          description: Omits the default user and group ids, for a platform that assigns them, such as OpenShift.
+                      description: The user and groups that the pods run as.
                     nodeSelector:
                       type: object
                       additionalProperties:
                         type: string
-                      description: As in a pod.
+                      description: The pods' nodeSelector.
                     tolerations:
                       type: array
                       items:
@@ -385,33 +385,33 @@ spec:
                           tolerationSeconds:
                             type: integer
                             minimum: 0
-                      description: As in a pod.
+                      description: The pods' tolerations.
                     serviceAccountName:
                       type: string
                       minLength: 1
                       maxLength: 253
-                      description: As in a pod, for an identity in the cloud.
+                      description: The pods' service account, for example to give them a cloud identity.
                     priorityClassName:
                       type: string
                       minLength: 1
                       maxLength: 253
-                      description: As in a pod.
+                      description: The pods' priority class.
               required:
                 - image
                 - storage
               x-kubernetes-validations:
                 - rule: "!has(self.restore) || has(oldSelf.restore)"
-                  message: applies only to a new cluster
+                  message: can only be set when the cluster is created
                   fieldPath: .restore
                 - rule: "!has(self.restore) || !has(self.standby)"
-                  message: cannot be combined with standby; remove it once the cluster runs
+                  message: cannot be combined with standby; remove restore once the cluster is running
                   fieldPath: .restore
             status:
               type: object
               properties:
                 founded:
                   type: boolean
-                  description: True once the cluster has begun. No pod founds it again.
+                  description: True once the cluster has been initialized. No pod initializes it again.
                 promotion:
                   type: integer
                   minimum: 0
@@ -427,18 +427,18 @@ spec:
                 readyNodes:
                   type: integer
                   minimum: 0
-                  description: The members that are up and have caught up.
+                  description: The number of members that are up and have caught up.
                 replicas:
                   type: integer
                   minimum: 0
-                  description: The pods of read replicas.
+                  description: The number of read replica pods.
                 readyReplicas:
                   type: integer
                   minimum: 0
-                  description: The read replicas that serve reads.
+                  description: The number of read replicas that are serving reads.
                 selector:
                   type: string
-                  description: Selects the pods of read replicas, for autoscalers.
+                  description: The label selector of the read replica pods, for autoscalers.
                 conditions:
                   type: array
                   items:

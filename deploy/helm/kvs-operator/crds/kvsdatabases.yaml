@@ -47,7 +47,7 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 63
-                  description: "The name of the tenant, its database and its user. Default: that of the resource."
+                  description: "The name of the tenant, its database and its user. Default: the name of this resource."
                 quotas:
                   default: {}
                   type: object
@@ -56,33 +56,33 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 20
-                      description: Above this size the tenant can only read and delete.
+                      description: The storage quota. Above this size, the tenant can only read and delete.
                       x-kubernetes-validations:
                         - rule: self.matches('^[1-9][0-9]*(Ki|Mi|Gi|Ti|k|M|G|T)$')
-                          message: must be a whole size such as 10Gi or 512Mi
+                          message: must be a whole number with a unit, such as 10Gi or 512Mi
                     requestsPerSecond:
                       type: integer
                       minimum: 0
-                      description: On each node.
+                      description: The maximum number of requests per second on each node.
                     connections:
                       type: integer
                       minimum: 0
-                      description: On each node.
+                      description: The maximum number of connections on each node.
                     memory:
                       type: string
                       minLength: 1
                       maxLength: 20
-                      description: For its queries together, on each node.
+                      description: The maximum total memory for the tenant's queries on each node.
                       x-kubernetes-validations:
                         - rule: self.matches('^[1-9][0-9]*(Ki|Mi|Gi|Ti|k|M|G|T)$')
-                          message: must be a whole size such as 10Gi or 512Mi
+                          message: must be a whole number with a unit, such as 10Gi or 512Mi
                 suspended:
                   default: false
-                  description: Refuses the tenant's logins, and keeps its data.
+                  description: Blocks the tenant's logins, but keeps its data.
                   type: boolean
                 adopt:
                   default: false
-                  description: Takes over a tenant or a database that has this name already.
+                  description: Takes over an existing tenant or database with this name.
                   type: boolean
                 onDelete:
                   default: Retain
@@ -95,14 +95,14 @@ spec:
                 - cluster
               x-kubernetes-validations:
                 - rule: "has(self.name) ? has(oldSelf.name) && self.name == oldSelf.name : !has(oldSelf.name)"
-                  message: cannot change
+                  message: cannot be changed
                   fieldPath: .name
             status:
               type: object
               properties:
                 tenantId:
                   type: string
-                  description: Tells the tenant of this resource from another one of its name.
+                  description: Distinguishes this resource's tenant from another tenant with the same name.
                 suspended:
                   type: boolean
                   description: Whether the operator has suspended the tenant.
