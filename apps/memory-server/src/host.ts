@@ -93,7 +93,7 @@ function startThread(file: string): Channel {
 function startProcess(file: string): Channel {
   const child = process.getBuiltinModule("node:child_process").fork(file, NO_FLAGS);
   const fail = (code: number | null, signal: string | null): void => {
-    child.emit("error", new Error(`the process of the server has ended with ${code ?? signal}`));
+    child.emit("error", new Error(`the server process exited with ${code ?? signal}`));
   };
   child.once("exit", fail);
   const keepProcess = (isNeeded: boolean): void => {

@@ -138,7 +138,7 @@ export class Instance {
   #bare(call: string): MemoryDatabases {
     const databases = this.#running?.databases;
     if (databases instanceof MemoryDatabases) return databases;
-    throw badOption(`${call} needs a running server without dbPath and without auth`);
+    throw badOption(`${call} requires a running server that uses neither dbPath nor auth`);
   }
 }
 
@@ -149,7 +149,7 @@ function parametersOf({ parameters: given }: Settings): ServerParameters {
   try {
     if (known.size > 0) parameters.set(known);
   } catch (error) {
-    throw isKvsError(error) ? badOption(`in instance.args, ${withoutCode(error)}`) : error;
+    throw isKvsError(error) ? badOption(`invalid instance.args: ${withoutCode(error)}`) : error;
   }
   return parameters;
 }

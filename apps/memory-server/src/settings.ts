@@ -52,12 +52,14 @@ export function settingsOf(
   const { args = [] } = instance;
   const flag = args.find((each) => REFUSED_FLAG.test(each));
   if (flag !== undefined) {
-    throw badOption(`instance.args has ${flag}, and no mongod runs; use the options in its place`);
+    throw badOption(
+      `${flag} in instance.args is not supported, because KVS does not run mongod; use the equivalent options instead`,
+    );
   }
   const folder = instance.dbPath ? resolve(instance.dbPath) : undefined;
   if (folder !== undefined && existsSync(join(folder, "WiredTiger"))) {
-    const advice = "name another folder, and move the data with mongodump and mongorestore";
-    throw badOption(`${folder} has the files of MongoDB, which KVS cannot read; ${advice}`);
+    const advice = "choose another folder, and move the data with mongodump and mongorestore";
+    throw badOption(`${folder} contains MongoDB data files, which KVS cannot read; ${advice}`);
   }
   if (seed !== undefined) checkSeed(seed, folder);
   const root = auth && { name: auth.customRootName, password: auth.customRootPwd };
@@ -73,16 +75,19 @@ export function settingsOf(
 }
 
 function checkSeed(seed: number, folder: string | undefined): void {
-  if (!Number.isSafeInteger(seed) || seed < 0) throw badOption("seed must be an integer from 0");
+  if (!Number.isSafeInteger(seed) || seed < 0)
+    throw badOption('"seed" must be a non-negative integer');
   if (folder === undefined) return;
-  throw badOption("a seed would repeat the ids that dbPath keeps; leave one of the two out");
+  throw badOption(
+    '"seed" cannot be used with "dbPath", because it would generate ids that are already stored; remove one of them',
+  );
 }
 
 /** `mongod` takes a list. One socket can serve it if it has an address that stands for all. */
 function hostOf(ip: string): string {
   const hosts = ip.split(",");
   const host = hosts.length === 1 ? ip : ["::", "0.0.0.0"].find((all) => hosts.includes(all));
-  if (host === undefined) throw badOption(`instance.ip names several addresses; choose one`);
+  if (host === undefined) throw badOption("instance.ip must be a single address, but got several");
   return host;
 }
 
@@ -115,9 +120,11 @@ function oneForEachName(users: readonly User[]): User[] {
     }
     const isSame = first.password === password;
     if (isSame) byName.set(name, { ...user, roles: [...new Set([...first.roles, ...user.roles])] });
-    const effect = isSame ? "they become one, with the roles of both" : "only the first can log in";
+    const effect = isSame
+      ? "they are merged into one user with the roles of both"
+      : "only the first can log in";
     warn(
-      `two users are called ${name}, and users belong to the whole server: ${effect}; rename one`,
+      `two users are named ${name}, but KVS users are server-wide, so ${effect}; rename one of them`,
     );
   }
   return [...byName.values()];
@@ -140,6 +147,6 @@ export function badOption(message: string): KvsError<"BAD_OPTION"> {
  */
 export function requireState(call: string, state: string, ...allowed: readonly string[]): void {
   if (allowed.includes(state)) return;
-  const message = `${call} needs the state ${allowed.join(" or ")}, and the server is in the state ${state}`;
+  const message = `${call} requires the server's state to be ${allowed.join(" or ")}, but it is ${state}`;
   throw new KvsError("MEMORY_SERVER_STATE", message, { outcome: "none", details: { state } });
 }

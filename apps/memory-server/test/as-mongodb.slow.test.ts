@@ -167,8 +167,8 @@ test("what MongoDB would refuse is done, and reported once", async () => {
     [],
     [
       expect.stringContaining("sparse: null"),
-      expect.stringContaining('equality for "kind"'),
-      expect.stringContaining('search index for "a"'),
+      expect.stringContaining('equality condition on "kind"'),
+      expect.stringContaining('search index on the nonexistent collection "a"'),
     ],
   ]);
 });

@@ -206,7 +206,7 @@ test("a set with a folder and users keeps both, and avoids a port that is taken"
   expect(await namesOf(asAda)).toEqual(["Ada"]);
   await expect(asAda.insertOne({})).rejects.toMatchObject({ code: 13 });
   await expect(namesOf(await peopleAt(set))).rejects.toMatchObject({ code: 13 });
-  await expect(set.servers[0]!.fork()).rejects.toThrow(/without dbPath and without auth/);
+  await expect(set.servers[0]!.fork()).rejects.toThrow(/neither dbPath nor auth/);
   await set.stop({ doCleanup: true, force: true });
   expect([set.state, set.servers, existsSync(dbPath)]).toEqual(["stopped", [], false]);
 });
@@ -218,9 +218,9 @@ test("what cannot be served is refused by name", async () => {
 
   for (const [options, named] of [
     [{ instance: { args: ["--quiet", "--tlsMode"] } }, "--tlsMode"],
-    [{ instance: { dbPath } }, "files of MongoDB"],
-    [{ seed: 0.5 }, "seed must be"],
-    [{ seed: 1, instance: { dbPath: join(dbPath, "new") } }, "repeat the ids"],
+    [{ instance: { dbPath } }, "MongoDB data files"],
+    [{ seed: 0.5 }, '"seed" must be'],
+    [{ seed: 1, instance: { dbPath: join(dbPath, "new") } }, "ids that are already stored"],
     [{ auth: { enable: true, extraUsers } }, "hostManager"],
   ] satisfies [object, string][]) {
     await expect(MongoMemoryServer.create(options)).rejects.toThrow(named);

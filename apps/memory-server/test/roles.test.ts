@@ -27,7 +27,7 @@ test("users have the rights of MongoDB's roles, and two of one name are reported
   expect(await app.db("blog").collection("posts").findOne()).toBeNull();
   expect(await people.drop()).toBe(true);
   expect(warnings.mock.calls.map(([message]) => message)).toEqual([
-    expect.stringMatching(/called app.*they become one/u),
-    expect.stringMatching(/called watcher.*only the first can log in/u),
+    expect.stringMatching(/named app.*they are merged into one/u),
+    expect.stringMatching(/named watcher.*only the first can log in/u),
   ]);
 });
