@@ -69,7 +69,10 @@ export class Call implements DatabaseExecutor {
     checkReadOptions(this.consistency);
     const { at } = asked.query as { readonly at?: string };
     if (at !== undefined && this.isInTransaction)
-      throw badArgument("at", "a transaction reads the present; leave out at, or transaction");
+      throw badArgument(
+        "at",
+        'the parameters "at" and "transaction" cannot be combined, because a transaction cannot read past versions',
+      );
     this.#at = at === undefined ? undefined : versionIn(at);
   }
 
@@ -179,6 +182,6 @@ function versionIn(text: string): number {
     );
   } catch (error) {
     if (!(error instanceof UnfitValue)) throw error;
-    throw badArgument("at", `at is a version or a time: ${error.message}`);
+    throw badArgument("at", `the parameter "at" must be a version or a time: ${error.message}`);
   }
 }

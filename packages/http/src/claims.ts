@@ -32,7 +32,10 @@ export function withAskedClaims(database: DatabaseExecutor, query: Members): Dat
   const text = query["as"] as string | undefined;
   if (text === undefined) return database;
   if (query["transaction"] !== undefined)
-    throw badArgument("as", "a transaction keeps the claims of its beginning; give as only there");
+    throw badArgument(
+      "as",
+      'the parameter "as" cannot be used within a transaction; pass it when you begin the transaction',
+    );
   return executorAs(database, checkedClaims(parseJson(text, "as")));
 }
 

@@ -43,14 +43,14 @@ export const PAGE_SIZE: Fields = {
     type: "integer",
     minimum: 1,
     maximum: CURSOR_BATCH_MAX,
-    description: `The most items of a page. Default: ${CURSOR_BATCH_DEFAULT}.`,
+    description: `The maximum number of items per page. Default: ${CURSOR_BATCH_DEFAULT}.`,
   },
 };
 
 export function pageOf(item: Schema): Schema {
   const cursor = described(
     { type: ["string", "null"] },
-    "For POST /v1/cursors/{cursor}; null after the last page.",
+    "Pass this to POST /v1/cursors/{cursor} to get the next page; null after the last page.",
   );
   return output({ items: listOf(item), cursor });
 }
@@ -156,12 +156,9 @@ export class Cursors {
     if (ids.length < CURSORS_MAX && this.#places.fits(1, owner)) return;
     if (ids.length === 0) {
       const problem = this.#places.fits(1)
-        ? `${owner!} has its share of ${this.#places.shareOf(owner!)}`
-        : `this node has ${NODE_CURSORS_MAX}`;
-      throw protocolError(
-        "TOO_MANY_CURSORS",
-        `${problem} open cursors of the HTTP API; try again later`,
-      );
+        ? `${owner!} has reached its limit of ${this.#places.shareOf(owner!)}`
+        : `this node has reached its limit of ${NODE_CURSORS_MAX}`;
+      throw protocolError("TOO_MANY_CURSORS", `${problem} open HTTP cursors; try again later`);
     }
     void this.held.take(caller, ids[0]!)!.release();
   }
@@ -217,7 +214,7 @@ async function close({ batches, use, charge }: OpenCursor): Promise<void> {
 
 export function cursorGone(): Error {
   const message =
-    "the caller has no such cursor: it was used already, was idle for 5 minutes, gave way to newer ones, " +
+    "cursor not found for this caller: it was already used, was idle for 5 minutes, was evicted by newer cursors, " +
     "or its node has stopped; run the query again";
   return protocolError("CURSOR_EXPIRED", message);
 }

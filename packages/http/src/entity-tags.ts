@@ -55,13 +55,13 @@ export class Condition {
     if ((match ?? noneMatch) === undefined) return undefined;
     if (route.hasVersion !== true) {
       if (!route.isWrite) return undefined;
-      throw badRequest("this route takes no If-Match or If-None-Match");
+      throw badRequest("this route does not support If-Match or If-None-Match");
     }
     // A read harms nothing, so there a header that cannot be read only matches no tag.
     const read = (name: string, text: string | undefined): Tags | undefined => {
       const tags = text === undefined ? text : (tagsIn(text) ?? []);
       if (tags?.length !== 0 || !route.isWrite) return tags;
-      throw badRequest(`${name} takes *, or ETags of earlier answers, such as "3"`);
+      throw badRequest(`${name} must be * or a list of ETags from earlier responses, such as "3"`);
     };
     return new Condition(read("If-Match", match), read("If-None-Match", noneMatch));
   }
@@ -172,9 +172,9 @@ export class TagWitness implements RowWitness {
 export function unmetCondition(header: "If-Match" | "If-None-Match"): Error {
   const cause =
     header === "If-Match"
-      ? "what is stored has been changed, replaced or removed since it had an ETag of If-Match"
-      : "what is stored is what If-None-Match excludes";
-  return protocolError("VERSION_MISMATCH", `${cause}; read it again, and decide`);
+      ? "the stored value does not match If-Match, because it has been changed, replaced or removed"
+      : "the stored value matches If-None-Match";
+  return protocolError("VERSION_MISMATCH", `${cause}; read it again before retrying`);
 }
 
 /** The value of `If-Match` that a node of 3f42e9e0 takes in place of one tag of a document; `undefined` for any other value. */

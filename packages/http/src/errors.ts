@@ -4,10 +4,10 @@ import { KvsError } from "@kvs/env";
  * Codes of the HTTP API. Nothing has happened.
  *
  * - `HTTP_BAD_REQUEST`: the URL, a header or the body is malformed; the message says how to correct it.
- * - `HTTP_NOT_FOUND`: there is no such route, key, document, collection, index or schema.
+ * - `HTTP_NOT_FOUND`: the route, key, document, collection, index or schema does not exist.
  * - `HTTP_BAD_METHOD`: the route does not support this HTTP method; use one from the response's `Allow` header.
- * - `HTTP_TOO_LARGE`: the body is longer than 4 MiB; split it, or use a client.
- * - `HTTP_KEY_REUSED`: the caller has used this `Idempotency-Key` for another request; make a new key for each write.
+ * - `HTTP_TOO_LARGE`: the request body is larger than 4 MiB; split it, or use a client library.
+ * - `HTTP_KEY_REUSED`: the caller already used this `Idempotency-Key` for a different request; use a new key for each write.
  * - `HTTP_TOO_MANY_STREAMS` (retryable): too many event streams are open on this node; close some. A node allows 1000 in
  *   total. One caller can have 100, or fewer if its share is used up.
  */
@@ -28,9 +28,12 @@ export function badRequest(message: string): KvsError<HttpErrorCode> {
   return httpError("HTTP_BAD_REQUEST", message);
 }
 
-/** @param what Such as "key". */
-export function notFound(what: string): KvsError<HttpErrorCode> {
-  return httpError("HTTP_NOT_FOUND", `there is no such ${what}`);
+/**
+ * @param what Such as "key".
+ * @param where Ends the message, such as " on this node".
+ */
+export function notFound(what: string, where = ""): KvsError<HttpErrorCode> {
+  return httpError("HTTP_NOT_FOUND", `${what} not found${where}`);
 }
 
 /** The first pattern that matches a code gives its status. */

@@ -66,11 +66,15 @@ export class EventStreams {
     });
     try {
       if (ownCount >= OWN_STREAMS_MAX || !this.#places.fits(1)) {
-        const message = `a caller may have ${OWN_STREAMS_MAX} streams on a node, and a node ${STREAMS_MAX}; close some`;
+        const message =
+          `too many open event streams (the limit is ${OWN_STREAMS_MAX} per caller on a node, ` +
+          `and ${STREAMS_MAX} per node); close some`;
         throw httpError("HTTP_TOO_MANY_STREAMS", message);
       }
       if (!this.#places.tryTake(1, shareOwner)) {
-        const message = `${shareOwner!} has its share of ${this.#places.shareOf(shareOwner!)} streams on this node; close some`;
+        const message =
+          `${shareOwner!} has reached its limit of ${this.#places.shareOf(shareOwner!)} ` +
+          "event streams on this node; close some";
         throw httpError("HTTP_TOO_MANY_STREAMS", message);
       }
       this.#open.add(stream);

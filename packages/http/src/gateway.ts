@@ -134,10 +134,7 @@ class Gateway implements HttpGateway {
     try {
       const match = this.#router.match(request.path);
       if (match === undefined) {
-        throw httpError(
-          "HTTP_NOT_FOUND",
-          "there is no such route; /v1/openapi.json lists the routes",
-        );
+        throw httpError("HTTP_NOT_FOUND", "route not found; /v1/openapi.json lists the routes");
       }
       const route = match.routes.get(methodOf(request));
       if (route !== undefined) {
@@ -149,7 +146,9 @@ class Gateway implements HttpGateway {
       }
       const allow = [...match.routes.keys()].join(", ");
       return {
-        ...failure(httpError("HTTP_BAD_METHOD", `this route takes ${allow}`)),
+        ...failure(
+          httpError("HTTP_BAD_METHOD", `method not allowed; this route supports ${allow}`),
+        ),
         headers: { allow },
       };
     } catch (error) {
@@ -282,7 +281,8 @@ function toLeader(exchange: HttpExchange): Promise<HttpResponse> | undefined {
 function toNamed(exchange: HttpExchange, query: Members): Promise<HttpResponse> | undefined {
   const node = query["node"] as string | undefined;
   if (node === undefined || node === exchange.nodeName) return undefined;
-  const message = "no member of this name answers over HTTP; /v1/cluster lists the members";
+  const message =
+    "the requested node is unknown or cannot be reached over HTTP; /v1/cluster lists the members";
   return forward(exchange, node, () => httpError("HTTP_NOT_FOUND", message));
 }
 
@@ -375,7 +375,7 @@ function exposed(request: HttpRequest, response: HttpResponse): HttpResponse {
 function requireKeyAllowed({ route, query }: Routed): void {
   if (route.takesIdempotencyKey && query["transaction"] === undefined) return;
   throw badRequest(
-    "only a write of keys or documents outside a transaction, and a commit, can be made to happen once; " +
-      "send this request without an Idempotency-Key",
+    "Idempotency-Key is supported only for commits, and for key or document writes outside a transaction; " +
+      "send this request without the header",
   );
 }

@@ -59,7 +59,7 @@ export function writeOnce(
 ): Promise<Reply> {
   const key = asked.exchange.request.headers.get("idempotency-key")!;
   if (!/^[ -~]{1,255}$/.test(key)) {
-    throw badRequest("an Idempotency-Key has 1 to 255 characters of ASCII; use a UUID");
+    throw badRequest("Idempotency-Key must be 1 to 255 printable ASCII characters; use a UUID");
   }
   const name = `http ${asked.caller.owner} ${key}`;
   // The row alone would be enough, but copies that wait here do no work in vain.
@@ -146,14 +146,14 @@ class KeyedRequest {
     const kept = decodeDocument(found.bytes, KEPT_LIMITS) as unknown as Kept;
     if (!this.#isSameRequest(kept)) {
       const message =
-        "this Idempotency-Key was used for another request; make a new key for each write";
+        "this Idempotency-Key was already used for a different request; use a new key for each write";
       throw httpError("HTTP_KEY_REUSED", message);
     }
     if (kept.reply.isCommit === true) return committed(version);
     const hasClaims = kept.claims === undefined || kept.claims === this.#hashOfClaims();
     if ((!kept.isOfReader && hasClaims) || this.#mayRead()) return withCommit(kept.reply, version);
     const message =
-      "the request with this Idempotency-Key was executed, but the caller has lost the right to read its answer";
+      "the request with this Idempotency-Key was executed, but the caller no longer has permission to read its response";
     throw protocolError("FORBIDDEN", message, { outcome: "unknown" });
   }
 

@@ -7,10 +7,10 @@ import { type Schema, TEXT } from "./schema.ts";
 const MEANINGS: Readonly<Record<string, string>> = {
   200: "Done.",
   201: "Created.",
-  202: "Begun; it goes on in the background.",
+  202: "Accepted; the operation continues in the background.",
   204: "Done.",
-  304: "It has an ETag of If-None-Match.",
-  409: "Some operations have failed, and the others are committed; or another conflict.",
+  304: "Not modified: the current ETag matches If-None-Match.",
+  409: "Conflict. In a bulk write, some operations failed and the others were committed.",
 };
 
 /** The OpenAPI 3.1 document that `/v1/openapi.json` answers with. */
@@ -59,7 +59,7 @@ function operationOf(route: CompleteRoute, components: Components): object {
       ...(route.hasVersion && {
         headers: {
           ETag: {
-            description: "Names this state of the key or document, where it is known.",
+            description: "Identifies the current state of the key or document, if known.",
             schema: TEXT,
           },
         },
@@ -104,15 +104,15 @@ function parametersOf(route: CompleteRoute, components: Components): object[] {
     ...(route.hasVersion && {
       "If-Match": "Fails with 412 unless the current ETag or version is in this list.",
       "If-None-Match": route.isWrite
-        ? "With *, writes only if there is nothing yet. With a list, only if the current ETag is not in it."
-        : "Answers 304 if the current ETag is in this list.",
+        ? "With *, writes only if the key or document does not exist. With a list, only if the current ETag is not in it."
+        : "Returns 304 if the current ETag is in this list.",
     }),
     ...(route.takesIdempotencyKey && {
       "Idempotency-Key":
-        "For 30 minutes, a repeated request has no effect and gets the first answer.",
+        "For 30 minutes, a retry with the same key has no effect and returns the original response.",
     }),
     ...(route.isStream && {
-      "Last-Event-ID": "The stream goes on after this event.",
+      "Last-Event-ID": "Resumes the stream after this event.",
     }),
   };
   const inHeaders = Object.entries(headers).map(([name, description]) => ({

@@ -50,7 +50,7 @@ export const ERROR: Schema = {
   title: "Error",
   ...output({
     error: output({
-      code: described(TEXT, "Never changes its meaning; docs/errors.md lists the codes."),
+      code: described(TEXT, "A stable error code; docs/errors.md lists the codes."),
       message: TEXT,
       outcome: described(choice("none", "applied", "unknown"), "Whether a write took effect."),
       retryable: described(FLAG, "Whether the same request may succeed later."),

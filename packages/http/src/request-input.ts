@@ -27,7 +27,7 @@ const SIDE_BY_SIDE_BYTES_MAX: number = 512 << 10;
 export const BODY_LIMIT: NonNullable<HttpGateway["bodyLimit"]> = {
   bytesMax: BODY_BYTES_MAX,
   errorFor(length) {
-    const message = `the body has ${length} bytes, and may have ${BODY_BYTES_MAX}; split it, or use a client`;
+    const message = `the request body is ${length} bytes, but the limit is ${BODY_BYTES_MAX}; split it, or use a client library`;
     return httpError("HTTP_TOO_LARGE", message);
   },
 };
@@ -41,11 +41,11 @@ export function readQuery(query: string, fields: Fields): Members {
     if (pair === "") continue;
     const [given, ...rest] = pair.split("=");
     const name = percentDecoded(given!);
-    if (!Object.hasOwn(fields, name))
-      throw unknownName("this route has no parameter", name, fields);
-    if (Object.hasOwn(members, name)) throw badRequest(`the parameter ${name} is given twice`);
+    if (!Object.hasOwn(fields, name)) throw unknownName("unknown query parameter", name, fields);
+    if (Object.hasOwn(members, name))
+      throw badRequest(`the parameter "${name}" must not be given more than once`);
     const schema = fields[name]!;
-    const at = `the parameter ${name}`;
+    const at = `the parameter "${name}"`;
     const text =
       rest.length === 0 && schema.type === "boolean" ? "true" : percentDecoded(rest.join("="));
     members[name] = checked(schema, schema.type === "string" ? text : parseJson(text, at), at);
@@ -72,10 +72,10 @@ export class BodyReader {
   ): unknown {
     if (bytes.length === 0) {
       if (schema === undefined || schema.required?.length === 0) return {};
-      throw badRequest("this request needs a body of JSON");
+      throw badRequest("this request requires a JSON body");
     }
     if (bytes.length > BODY_BYTES_MAX) throw BODY_LIMIT.errorFor(bytes.length);
-    if (!isUtf8(bytes)) throw badRequest("the body is not UTF-8");
+    if (!isUtf8(bytes)) throw badRequest("the body is not valid UTF-8");
     const check = (value: DocumentValue): unknown => checked(schema ?? NO_MEMBERS, value, "body");
     return bytes.length <= AT_ONCE_BYTES_MAX
       ? check(parseJson(decodeUtf8(bytes), "the body"))
@@ -122,7 +122,7 @@ export function parseJson(text: string, at: string): DocumentValue {
 }
 
 function refusalOf(error: unknown, at: string): unknown {
-  if (error instanceof SyntaxError) return badRequest(`${at} is not JSON: ${error.message}`);
+  if (error instanceof SyntaxError) return badRequest(`${at} is not valid JSON: ${error.message}`);
   if (isKvsError(error)) return badRequest(`in ${at}, ${withoutCode(error)}`);
   return error instanceof UnfitValue ? badRequest(`in ${at}, ${error.message}`) : error;
 }

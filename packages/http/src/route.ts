@@ -50,21 +50,34 @@ export interface CompleteRoute extends Route {
 
 const FORMAT = described(
   choice("relaxed", "canonical"),
-  "The form of Extended JSON in the answer. Default: relaxed.",
+  "The Extended JSON format of the response. Default: relaxed.",
 );
-const TRANSACTION = described(TEXT, "The id of the transaction of which this request is a step.");
-const NODE = described(TEXT, "The name of a member. Default: the node that is asked.");
+const TRANSACTION = described(TEXT, "The id of the transaction in which to run this request.");
+const NODE = described(
+  TEXT,
+  "The name of the member to send the request to. Default: the node that receives it.",
+);
 export const CONSISTENCY: Fields = {
   consistency: described(
     choice("linearizable", "bounded", "local"),
     "How fresh the data must be. Default: linearizable.",
   ),
-  maxStalenessMs: { type: "integer", minimum: 1, description: "For bounded. Default: 5000." },
+  maxStalenessMs: {
+    type: "integer",
+    minimum: 1,
+    description: "The maximum staleness with bounded consistency. Default: 5000.",
+  },
 };
-const AT = described(TEXT, "Reads the past: a version, or a time such as 2026-03-01T12:00:00Z.");
+const AT = described(
+  TEXT,
+  "Reads the data as of a past version, or a time such as 2026-03-01T12:00:00Z.",
+);
 
 export const AS: Fields = {
-  as: described(TEXT, 'Obeys the rules of documents for these claims, in JSON: {"sub":"ada"}.'),
+  as: described(
+    TEXT,
+    'Applies document rules as for a user with these claims, in JSON: {"sub":"ada"}.',
+  ),
 };
 
 function ruleFields(request: RequestType | undefined): Fields {

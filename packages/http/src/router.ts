@@ -71,7 +71,7 @@ function decodeSegment(segment: string): string {
   const text = percentDecoded(segment);
   if (text !== "." && text !== "..") return text;
   throw badRequest(
-    'a segment of a path cannot be . or ..; write such a key as JSON: "."?type=json',
+    'a path segment must not be "." or ".."; write such a key as JSON, as in "."?type=json',
   );
 }
 
@@ -84,6 +84,6 @@ export function percentDecoded(text: string): string {
       text.replaceAll(/[\u0080-\u00FF]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`),
     );
   } catch {
-    throw badRequest("the URL is not UTF-8 in percent-encoding; write %25 for a percent sign");
+    throw badRequest("the URL is not valid percent-encoded UTF-8; write %25 for a percent sign");
   }
 }

@@ -64,7 +64,7 @@ export function checked(schema: Schema, value: DocumentValue, at: string): unkno
   const { type, items, properties } = schema;
   if (type === undefined) return value;
   if (!(typeof type === "string" ? [type] : type).some((each) => isOfType(value, each))) {
-    throw badRequest(`${at} must be of the type ${[type].flat().join(" or ")}`);
+    throw badRequest(`${at} must be of type ${[type].flat().join(" or ")}`);
   }
   if (items !== undefined && Array.isArray(value)) {
     return value.map((item: DocumentValue, index) => checked(items, item, `${at}[${index}]`));
@@ -82,7 +82,7 @@ export function checked(schema: Schema, value: DocumentValue, at: string): unkno
 function inRange(schema: Schema, number: number, at: string): number {
   const { minimum = Number.MIN_SAFE_INTEGER, maximum = Number.MAX_SAFE_INTEGER } = schema;
   if (number >= minimum && number <= maximum) return number;
-  throw badRequest(`${at} must be from ${minimum} to ${maximum}`);
+  throw badRequest(`${at} must be between ${minimum} and ${maximum}`);
 }
 
 function checkedMembers(
@@ -93,11 +93,11 @@ function checkedMembers(
   const members: Record<string, unknown> = {};
   for (const [name, member] of entries) {
     if (!Object.hasOwn(properties, name))
-      throw unknownName(`${at} has no member`, name, properties);
+      throw unknownName(`${at} has an unknown field`, name, properties);
     members[name] = checked(properties[name]!, member, `${at}.${name}`);
   }
   const missing = required.find((name) => !Object.hasOwn(members, name));
-  if (missing !== undefined) throw badRequest(`${at} needs the member ${missing}`);
+  if (missing !== undefined) throw badRequest(`${at} is missing the required field "${missing}"`);
   return members;
 }
 
@@ -106,7 +106,7 @@ export function unknownName(problem: string, name: string, known: Fields): Error
   const shown = name.slice(0, 40);
   const nearest = closestName(shown, names);
   const advice =
-    nearest === undefined ? `it takes ${names.join(", ") || "none"}` : `did you mean ${nearest}?`;
+    nearest === undefined ? `expected ${names.join(", ") || "none"}` : `did you mean ${nearest}?`;
   return badRequest(`${problem} ${JSON.stringify(shown)}; ${advice}`);
 }
 

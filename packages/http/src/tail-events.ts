@@ -77,5 +77,5 @@ function positionOf(text = "0:0"): Position {
   const [, first, second, proof] = /^(\d{1,16}):(\d{1,16})(?::([\w.]{1,64}))?$/.exec(text) ?? [];
   const [id, after] = [Number(first), Number(second)];
   if (Number.isSafeInteger(id) && Number.isSafeInteger(after)) return { id, after, proof };
-  throw badRequest("Last-Event-ID takes the id of an earlier event of this route");
+  throw badRequest("Last-Event-ID must be the id of an earlier event from this route");
 }

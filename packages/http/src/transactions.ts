@@ -68,7 +68,7 @@ export class Transactions {
     if (hasRoom()) return;
     for (const id of this.held.idsOf(caller)) this.forgetIfEnded(caller, id);
     if (hasRoom()) return;
-    const message = `the caller has ${TRANSACTIONS_MAX} open transactions; commit or roll back some`;
+    const message = `the caller has reached its limit of ${TRANSACTIONS_MAX} open transactions; commit or roll back some`;
     throw protocolError("TOO_MANY_TRANSACTIONS", message);
   }
 }
@@ -90,8 +90,8 @@ export async function rollBack(executor: TransactionExecutor): Promise<void> {
 export function transactionGone(outcome: Outcome): KvsError {
   const advice =
     outcome === "none"
-      ? "begin another"
-      : "read the data to learn whether it was committed, and give commits an Idempotency-Key";
-  const message = `the caller has no such open transaction in this database: it has ended, timed out, or lost its leader; ${advice}`;
+      ? "begin a new transaction"
+      : "read the data to check whether it was committed, and send commits with an Idempotency-Key";
+  const message = `transaction not found for this caller and database: it has ended, timed out, or lost its leader; ${advice}`;
   return new KvsError("TXN_ENDED", message, { outcome });
 }

@@ -18,8 +18,8 @@ test("a long body is parsed with pauses, to the same value or refusal as a short
 
   for (const elements of [2, 50_000]) {
     expect(await read(elements, '{"$date":"1970-01-01T00:00:00Z"}')).toEqual([[1, 2], new Date(0)]);
-    await expect(read(elements, '{"a":1,"a":2}')).rejects.toThrow('"a" is there twice');
-    await expect(read(elements, "[")).rejects.toThrow("the body is not JSON");
+    await expect(read(elements, '{"a":1,"a":2}')).rejects.toThrow('"a" appears twice');
+    await expect(read(elements, "[")).rejects.toThrow("the body is not valid JSON");
     expect(pauses > 30).toBe(elements > 2);
   }
 });

@@ -488,20 +488,20 @@ test("a verification is started and polled, and a single server refuses a repair
 
 test.for([
   ["GET /nothing", undefined, 404, "openapi.json lists the routes"],
-  ["PUT /databases", undefined, 405, "takes GET"],
-  ["GET /databases/a.b/keys/k", undefined, 400, "name of a database"],
+  ["PUT /databases", undefined, 405, "supports GET"],
+  ["GET /databases/a.b/keys/k", undefined, 400, "invalid database name"],
   ["GET /databases/a/keys/%E9", undefined, 400, "UTF-8"],
-  ["GET /databases/a/keys/x/%2e%2e/y", undefined, 400, "cannot be . or .."],
+  ["GET /databases/a/keys/x/%2e%2e/y", undefined, 400, 'must not be "." or ".."'],
   ["GET /databases/a/keys?limt=1", undefined, 400, "did you mean limit?"],
-  ["GET /databases/a/keys?limit=1&limit=2", undefined, 400, "given twice"],
-  ["GET /databases/a/keys?__proto__=1", undefined, 400, "no parameter"],
-  ["PUT /databases/a/keys/k", undefined, 400, "needs a body"],
-  ["PUT /databases/a/keys/k", "a=1", 400, "not JSON"],
+  ["GET /databases/a/keys?limit=1&limit=2", undefined, 400, "given more than once"],
+  ["GET /databases/a/keys?__proto__=1", undefined, 400, "unknown query parameter"],
+  ["PUT /databases/a/keys/k", undefined, 400, "requires a JSON body"],
+  ["PUT /databases/a/keys/k", "a=1", 400, "not valid JSON"],
   ["PUT /databases/a/keys/k", '{"a":1,"a":2}', 400, "twice"],
   ["PUT /databases/a/keys/k", '{"$oid":"z"}', 400, "in the body"],
-  ["PUT /databases/a/keys/k", "[".repeat(100_000), 400, "not JSON"],
+  ["PUT /databases/a/keys/k", "[".repeat(100_000), 400, "not valid JSON"],
   ["PUT /databases/a/keys/k", `"${"x".repeat(4 << 20)}"`, 413, "split it"],
-  ["POST /databases/a/collections/c/find", '{"name":"Ada"}', 400, 'no member "name"'],
+  ["POST /databases/a/collections/c/find", '{"name":"Ada"}', 400, 'unknown field "name"'],
 ] as const)("%s is refused with its cause (case %#)", async ([line, body, status, words]) => {
   expect(await ask(line, body)).toMatchObject({
     status,
@@ -646,7 +646,7 @@ test("a node describes its health, its history and its lack of a backup", async 
   expect((await ask("GET /history?after=nonsense")).body).toMatchObject({ intervalMs: 5000 });
   expect((await ask("GET /backups")).body).toEqual({ node: "n1", state: "off" });
   expect(JSON.stringify((await ask("POST /cluster/takeBackup")).body)).toContain(
-    "has no continuous backup",
+    "continuous backup is not configured",
   );
 });
 

@@ -171,7 +171,7 @@ test("a JWT that asks another database than the ruled one is told which to name"
 
   for (const name of ["default", "other"]) {
     const { body } = await world.ask(`GET /databases/${name}/keys/k`, undefined, bearer(RED));
-    expect(body.error.message).toContain('name the database "app" in the URL');
+    expect(body.error.message).toContain('use the database "app" in the URL');
   }
 });
 

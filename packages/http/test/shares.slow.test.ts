@@ -87,7 +87,7 @@ test("an evicted account learns why it is locked out, and for how long", async (
     answer = await world.ask(`GET ${SHOP}/keys/k`, undefined, loud);
   }
 
-  expect(answer.body.error.message).toMatch(/out of memory.*may connect again in \d+ ms/);
+  expect(answer.body.error.message).toMatch(/out of memory.*can reconnect in \d+ ms/);
   expect(Number(answer.headers["retry-after"])).toBeGreaterThan(0);
 });
 
@@ -111,7 +111,9 @@ test("the requests of an account that wait take only its share of the places", a
   await until(() => memory.waitingCount === 384);
 
   const { body } = await world.ask(`GET ${SHOP}/keys/k`, undefined, loud);
-  expect(body.error.message).toContain('the API key "loud" has its share of 384 HTTP requests');
+  expect(body.error.message).toContain(
+    'the API key "loud" has reached its share of 384 concurrent HTTP requests',
+  );
   expect(outcomeOf(await world.ask(`PUT ${SHOP}/keys/k`, 1, ROOT))).toBe("200");
   memory.give(9 << 20, LOUD);
   await vi.waitUntil(
@@ -141,9 +143,9 @@ test("the uploads of an account hold only its share of the bodies, and those of 
 
   expect(outcomeOf(put)).toBe("200");
   expect(await Promise.all(ofLoud.map((end) => end()))).toContainEqual(
-    expect.stringMatching(/ 503 .*OVERLOADED.*the API key \\"loud\\" need more than its share/s),
+    expect.stringMatching(/ 503 .*OVERLOADED.*the API key \\"loud\\" exceed its limit/s),
   );
-  expect(await tooLong()).toMatch(/ 413 .*HTTP_TOO_LARGE.*the body has 16777216 bytes/s);
+  expect(await tooLong()).toMatch(/ 413 .*HTTP_TOO_LARGE.*the request body is 16777216 bytes/s);
   expect(await ofStrangers[0]!()).toMatch(/ 401 .*UNAUTHENTICATED/s);
 });
 
@@ -164,7 +166,9 @@ test("the accounts of a tenant have only its share of the streams", async () => 
 
   const [[, refused], [, served]] = [await open(last), await open(ROOT)];
 
-  expect(refused).toMatch(/ 429 .*the tenant \\"shop\\" has its share of 500 streams/s);
+  expect(refused).toMatch(
+    / 429 .*the tenant \\"shop\\" has reached its limit of 500 event streams/s,
+  );
   expect(served).toMatch(/^HTTP\/1\.1 200 /);
   for (const socket of sockets) socket.resetAndDestroy();
   await vi.waitUntil(async () => (await open(last))[1].startsWith("HTTP/1.1 200 "), 120_000);
@@ -216,7 +220,9 @@ test("the accounts of a tenant have only its share of the number of cursors", as
 
   for (let count = 0; count < 5000; count++) await open("the loud", `account ${count % 100}`);
 
-  await expect(open("the loud", "another")).rejects.toThrow("the loud has its share of 5000 open");
+  await expect(open("the loud", "another")).rejects.toThrow(
+    "the loud has reached its limit of 5000 open",
+  );
   await open("the loud", "account 0");
   await open("the quiet", "its account");
   expect(cursors.held.count).toBe(5001);

@@ -18,7 +18,7 @@ import {
 
 const ROLES = described(
   listOf(TEXT),
-  "Each is held everywhere, as write, or in one database, as write@shop.",
+  "Each role applies to all databases (write) or to one database (write@shop).",
 );
 const LIMITS: Schema = {
   title: "Limits",
@@ -39,7 +39,7 @@ const GRANTS = listOf({
     { database: TEXT, collection: TEXT, operations: listOf(TEXT) },
   ),
 });
-const TENANT = described(TEXT, "The tenant to which the account is bound.");
+const TENANT = described(TEXT, "The tenant that the account belongs to.");
 const ACCOUNT: Fields = { name: TEXT, roles: ROLES, limits: LIMITS, createdAtMs: NUMBER };
 const CHANGE: Fields = { grant: ROLES, revoke: ROLES, limits: LIMITS };
 
@@ -47,7 +47,7 @@ export const ACCOUNT_ROUTES: readonly Route[] = [
   {
     name: "getCaller",
     at: "GET /me",
-    summary: "Tells who the caller is.",
+    summary: "Returns the caller's identity.",
     requests: [],
     answers: {
       200: output({
@@ -89,7 +89,7 @@ export const ACCOUNT_ROUTES: readonly Route[] = [
     {
       name: "createUser",
       at: "PUT /users/{user}",
-      summary: "Creates a user. The first one needs a password and the role admin.",
+      summary: "Creates a user. The first user must have a password and the admin role.",
     },
     input({}, { password: TEXT, roles: ROLES, limits: LIMITS, tenant: TENANT }),
     (users, call) => users.create(call.parameter("user"), call.body<object>()),
@@ -138,7 +138,7 @@ export const ACCOUNT_ROUTES: readonly Route[] = [
   {
     name: "createApiKey",
     at: "PUT /apiKeys/{apiKey}",
-    summary: "Creates an API key. The answer is the only place where it is shown.",
+    summary: "Creates an API key. The key is shown only in this response.",
     requests: ["changeAccounts"],
     body: input({}, { roles: ROLES, limits: LIMITS, expiresAtMs: COUNT, tenant: TENANT }),
     answers: { 201: output({ key: TEXT }) },

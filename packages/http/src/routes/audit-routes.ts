@@ -6,15 +6,15 @@ export const AUDIT_ROUTES: readonly Route[] = [
   {
     name: "listAuditRecords",
     at: "GET /audit",
-    summary: "Finds up to 100 records in a node's audit log, the newest first.",
+    summary: "Returns up to 100 records from a node's audit log, newest first.",
     requests: ["auditRecords"],
     query: {
-      before: described(TEXT, "The `next` of an earlier answer."),
+      before: described(TEXT, "The `next` value from an earlier response."),
       user: TEXT,
       database: TEXT,
       category: choice("login", "admin", "write", "read", "server"),
       action: TEXT,
-      failed: described(FLAG, "Only failures and refusals."),
+      failed: described(FLAG, "Returns only failed and denied requests."),
     },
     answers: {
       200: output(
@@ -22,7 +22,7 @@ export const AUDIT_ROUTES: readonly Route[] = [
         {
           next: described(
             TEXT,
-            "Absent at the oldest record. An answer with few records or none may have it.",
+            "Absent once the oldest record is reached. May be present even if the response has few or no records.",
           ),
         },
       ),

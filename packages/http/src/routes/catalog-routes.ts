@@ -42,15 +42,15 @@ const VALIDATOR: Fields = {
   validationLevel: choice("strict", "moderate", "off"),
 };
 const CAP: Fields = {
-  size: described(COUNT, "The most bytes of a capped collection's documents."),
-  max: described(COUNT, "The most documents of a capped collection."),
+  size: described(COUNT, "The maximum total size of a capped collection's documents, in bytes."),
+  max: described(COUNT, "The maximum number of documents in a capped collection."),
 };
 const BUCKET_SPAN: Fields = {
   granularity: choice("seconds", "minutes", "hours"),
   bucketMaxSpanSeconds: COUNT,
   bucketRoundingSeconds: COUNT,
 };
-const RETENTION = "How long after its time a point of a time series is deleted.";
+const RETENTION = "How long a time series keeps each point, counted from the point's time.";
 const DESCRIPTION: Schema = {
   title: "Collection",
   ...output(
@@ -65,12 +65,12 @@ const DESCRIPTION: Schema = {
 const SIZES: Fields = {
   sizes: described(
     choice("counted", "estimated"),
-    "Adds the sizes that the caller may learn. Beyond 1,000 documents, an estimate is usually within a tenth.",
+    "Includes the sizes that the caller may see. Above 1,000 documents, an estimate is usually within 10 %.",
   ),
 };
 const INDEX_KEY = described(
   OBJECT,
-  'Fields with 1, -1, "hashed", "text", "search", "vector", "2dsphere" or "2d", the most significant first.',
+  'The fields to index, in order, each with 1, -1, "hashed", "text", "search", "vector", "2dsphere" or "2d".',
 );
 const INDEX_OPTIONS: Fields = {
   unique: FLAG,
@@ -108,7 +108,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     name: "listDatabases",
     at: "GET /databases",
-    summary: "Lists the databases that have a key or a collection, and that the caller may see.",
+    summary: "Lists the non-empty databases that the caller may see.",
     requests: ["databases"],
     answers: { 200: listOf(TEXT) },
     isAlone: true,
@@ -117,7 +117,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     name: "getDatabase",
     at: `GET ${DATABASE}`,
-    summary: "Gives the statistics of a database, on the node that is asked.",
+    summary: "Returns a database's statistics on the node that handles the request.",
     requests: ["stats"],
     answers: {
       200: output(
@@ -170,7 +170,8 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     name: "createCollection",
     at: `PUT ${COLLECTION}`,
-    summary: "Creates a collection with options. Any other is made by its first write.",
+    summary:
+      "Creates a collection with options. A collection without options is created by its first write.",
     requests: ["createCollection"],
     body: input(
       {},
@@ -206,7 +207,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
         timeseries: input({}, BUCKET_SPAN),
         expireAfterSeconds: {
           type: ["integer", "string"],
-          description: `${RETENTION} "off" keeps points for ever.`,
+          description: `${RETENTION} "off" keeps points forever.`,
         },
         index: input(
           {},
@@ -230,7 +231,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     name: "renameCollection",
     at: `POST ${COLLECTION}/rename`,
-    summary: "Gives a collection another name.",
+    summary: "Renames a collection.",
     requests: ["renameCollection"],
     body: input({ to: TEXT }, { dropTarget: FLAG }),
     answers: { 204: undefined },
@@ -253,7 +254,8 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     name: "createIndex",
     at: `POST ${COLLECTION}/indexes`,
-    summary: "Creates an index unless it exists, and waits up to 10 seconds for its build.",
+    summary:
+      "Creates an index if it does not exist, and waits up to 10 seconds for it to be built.",
     requests: ["createIndex", "awaitIndex"],
     body: input({ key: INDEX_KEY }, { name: TEXT, ...INDEX_OPTIONS }),
     answers: { 201: output(INDEX_STATE), 202: output(INDEX_STATE) },
@@ -270,7 +272,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     name: "getSchema",
     at: `GET ${COLLECTION}/schema`,
-    summary: "Gives the schema that a collection enforces.",
+    summary: "Returns the schema that a collection enforces.",
     requests: ["schema"],
     answers: { 200: output(JSON_SCHEMA, VALIDATION) },
     async run(call) {
@@ -282,7 +284,8 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     name: "setSchema",
     at: `PUT ${COLLECTION}/schema`,
-    summary: "Makes every later write keep a schema, and reports the documents that break it.",
+    summary:
+      "Enforces a schema on all later writes, and reports the existing documents that violate it.",
     requests: ["setSchema", "checkSchema"],
     body: input(JSON_SCHEMA, VALIDATION),
     answers: { 200: REPORT },
@@ -305,7 +308,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     name: "checkSchema",
     at: `POST ${COLLECTION}/schema/check`,
-    summary: "Reports the documents that break a schema, by default that of the collection.",
+    summary: "Reports the documents that violate a schema, by default the collection's own.",
     requests: ["checkSchema"],
     body: input({}, JSON_SCHEMA),
     answers: { 200: REPORT },

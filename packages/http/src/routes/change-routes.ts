@@ -41,7 +41,7 @@ const COMMIT: Schema = {
   title: "Commit",
   ...output(
     { token: TEXT, version: COUNT, changes: listOf(CHANGE) },
-    { isPartial: described(FLAG, "More changes of this commit may follow.") },
+    { isPartial: described(FLAG, "Whether more changes from this commit may follow.") },
   ),
 };
 const RETENTION: Fields = { mode: choice("auto", "on", "off"), maxAgeMs: COUNT, maxBytes: COUNT };
@@ -52,7 +52,7 @@ export const CHANGE_ROUTES: readonly Route[] = [
   {
     name: "getChangeRetention",
     at: "GET /changeRetention",
-    summary: "Tells what the store keeps of its changes.",
+    summary: "Returns the retention settings of the change log.",
     requests: ["changeRetention"],
     answers: { 200: output({ ...RETENTION, isOn: FLAG, bytes: COUNT }) },
     isOfLeader: true,
@@ -61,7 +61,7 @@ export const CHANGE_ROUTES: readonly Route[] = [
   {
     name: "setChangeRetention",
     at: "PUT /changeRetention",
-    summary: "Sets what the store keeps of its changes. What is left out gets its default.",
+    summary: "Sets the retention of the change log. Omitted settings are reset to their defaults.",
     requests: ["setChangeRetention"],
     body: input({}, RETENTION),
     answers: { 204: undefined },
@@ -78,7 +78,10 @@ function routesOf(what: string, path: typeof DATABASE | typeof COLLECTION, query
       requests: ["watch"],
       query: {
         ...query,
-        from: described(TEXT, "A token. Last-Event-ID overrides it. Default: now."),
+        from: described(
+          TEXT,
+          "The token to resume from. Last-Event-ID overrides it. Default: now.",
+        ),
       },
       answers: { 200: COMMIT },
       isAlone: true,
@@ -89,7 +92,7 @@ function routesOf(what: string, path: typeof DATABASE | typeof COLLECTION, query
     {
       name: `start${what}Changes`,
       at: `POST ${path}/changes`,
-      summary: "Turns the change log on, and gives the token of this moment.",
+      summary: "Turns the change log on, and returns a token for its current position.",
       requests: ["startChanges"],
       answers: { 200: output({ token: TEXT }) },
       isOfLeader: true,

@@ -34,7 +34,7 @@ export const CLUSTER_ROUTES: readonly Route[] = [
   {
     name: "getCluster",
     at: "GET /cluster",
-    summary: "Describes the cluster, as the node that is asked sees it.",
+    summary: "Describes the cluster, as seen by the node that handles the request.",
     requests: ["clusterStatus"],
     answers: {
       200: output(
@@ -61,9 +61,12 @@ export const CLUSTER_ROUTES: readonly Route[] = [
   {
     name: "transferLeadership",
     at: "POST /cluster/transferLeadership",
-    summary: "Lets another member lead.",
+    summary: "Transfers leadership to another member.",
     requests: ["transferLeadership"],
-    body: input({}, { to: described(TEXT, "Default: a member that is up to date.") }),
+    body: input(
+      {},
+      { to: described(TEXT, "The new leader. Default: a member that is up to date.") },
+    ),
     answers: { 200: output({ leaderName: TEXT }) },
     isOfLeader: true,
     async run(call) {
@@ -74,9 +77,12 @@ export const CLUSTER_ROUTES: readonly Route[] = [
   {
     name: "createJoinToken",
     at: "POST /cluster/joinTokens",
-    summary: "Makes the token with which one more node may join.",
+    summary: "Creates a token that lets one new node join.",
     requests: ["addNode"],
-    body: input({}, { name: TEXT, ttlMs: described(COUNT, "Default: an hour.") }),
+    body: input(
+      {},
+      { name: TEXT, ttlMs: described(COUNT, "How long the token is valid. Default: one hour.") },
+    ),
     answers: { 201: output({ token: TEXT, expiresAtMs: NUMBER }) },
     async run(call) {
       const { name, ttlMs = JOIN_TOKEN_MS } = call.body<{ name?: string; ttlMs?: number }>();
@@ -98,7 +104,7 @@ export const CLUSTER_ROUTES: readonly Route[] = [
     name: "getStandbyStatus",
     at: "GET /cluster/standby",
     summary:
-      "Tells whether the node that is asked belongs to a primary or a standby, and how far it is.",
+      "Returns whether a node belongs to a primary or a standby, and its replication progress.",
     requests: ["standbyStatus"],
     answers: {
       200: output(
@@ -125,16 +131,16 @@ export const CLUSTER_ROUTES: readonly Route[] = [
   {
     name: "promote",
     at: "POST /cluster/standby/promote",
-    summary: "Makes a standby the primary. It may be repeated.",
+    summary: "Promotes a standby to primary. Safe to retry.",
     requests: ["promote"],
     body: input(
       {},
       {
         force: described(
           FLAG,
-          "Also if the primary cannot be fenced, which may lose its last commits.",
+          "Promotes even if the primary cannot be fenced, which may lose its last commits.",
         ),
-        back: described(FLAG, "Lets a fenced cluster take writes again."),
+        back: described(FLAG, "Lets a fenced cluster accept writes again."),
       },
     ),
     answers: { 200: output({ timeline: TEXT, forkVersion: COUNT, isPlanned: FLAG }) },
@@ -147,7 +153,8 @@ export const CLUSTER_ROUTES: readonly Route[] = [
   {
     name: "discardDiverged",
     at: "POST /cluster/standby/discard",
-    summary: "Drops the commits that this site has and the primary lacks, and follows the primary.",
+    summary:
+      "Discards this site's commits that the primary does not have, and resumes following the primary.",
     requests: ["discardDiverged"],
     answers: { 200: output({ hasDiscarded: FLAG }) },
     run: async (call) =>
@@ -156,7 +163,7 @@ export const CLUSTER_ROUTES: readonly Route[] = [
   {
     name: "checkpoint",
     at: "POST /checkpoint",
-    summary: "Takes a checkpoint on the node that is asked.",
+    summary: "Runs a checkpoint on the node that handles the request.",
     requests: ["checkpoint"],
     answers: { 204: undefined },
     run: (call) => call.db.checkpoint().then(() => NO_CONTENT),
@@ -165,7 +172,7 @@ export const CLUSTER_ROUTES: readonly Route[] = [
     name: "compact",
     at: "POST /compact",
     summary:
-      "Gives unused disk space back. If it times out, what was done stays, and it may be repeated.",
+      "Reclaims unused disk space. If the request times out, its progress is kept, and you can retry.",
     requests: ["compact"],
     answers: { 200: output({ bytesFreed: COUNT, askedNodes: listOf(TEXT) }, { node: TEXT }) },
     isOfLeader: true,

@@ -41,9 +41,9 @@ const COUNTS: Fields = { matchedCount: COUNT, modifiedCount: COUNT, upsertedCoun
 const UPDATED: Schema = { title: "UpdateResult", ...output(COUNTS, { upsertedId: VALUE }) };
 const DELETED: Schema = { title: "DeleteResult", ...output({ deletedCount: COUNT }) };
 const RETURNED: Schema = output({
-  document: described({ type: ["object", "null"] }, "null if there is none."),
+  document: described({ type: ["object", "null"] }, "The document, or null if there is none."),
 });
-const BY_PLACE = described(OBJECT, "By the place of the operation in the list.");
+const BY_PLACE = described(OBJECT, "Keyed by the index of the operation in the list.");
 const BULK_RESULT: Schema = {
   title: "BulkResult",
   ...output({
@@ -59,7 +59,7 @@ const ONE: Fields = { ...MATCHING, sort: SORT, ifVersion: COUNT };
 const CHANGING: Fields = { upsert: FLAG, arrayFilters: listOf(OBJECT) };
 const BYPASS: Fields = { bypassValidation: FLAG };
 const ATOMIC: Fields = {
-  atomic: described(FLAG, "false allows several commits, for changes that are too large for one."),
+  atomic: described(FLAG, "If false, a change that is too large for one commit may use several."),
 };
 const PROJECTION: Fields = { projection: OBJECT };
 const RETURNING: Fields = { ...BYPASS, ...PROJECTION, returnDocument: choice("before", "after") };
@@ -84,7 +84,7 @@ const WRITES = {
 
 const BULK_OPERATION: Schema = {
   title: "BulkOperation",
-  description: "An object with one of these members.",
+  description: "An object with exactly one of these fields.",
   ...input(
     {},
     {
@@ -100,7 +100,7 @@ export const DOCUMENT_ROUTES: readonly Route[] = [
   {
     name: "insertDocuments",
     at: `POST ${COLLECTION}/documents`,
-    summary: "Inserts a document, or a list of documents: all or none.",
+    summary: "Inserts a document, or a list of documents atomically.",
     requests: ["insert"],
     body: {
       type: ["object", "array"],
@@ -159,7 +159,7 @@ export const DOCUMENT_ROUTES: readonly Route[] = [
       if (!(await call.collection.update(idOf(call), call.body<object>(), options))) {
         throw protocolError(
           "VERSION_MISMATCH",
-          "there is no such document, and If-Match demands one",
+          "If-Match requires an existing document, but the document does not exist",
         );
       }
       return nextTag(call, witness, 1);
@@ -216,7 +216,8 @@ export const DOCUMENT_ROUTES: readonly Route[] = [
   {
     name: "bulkWrite",
     at: `POST ${COLLECTION}/bulkWrite`,
-    summary: "Executes writes in their order, in one commit. Those that succeed are kept.",
+    summary:
+      "Executes writes in order, in one commit. Successful writes are kept even if others fail.",
     requests: ["modify"],
     body: input({ operations: listOf(BULK_OPERATION) }, { ordered: FLAG, ...BYPASS }),
     answers: {

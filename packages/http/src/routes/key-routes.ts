@@ -27,11 +27,11 @@ export const TYPE: Fields = {
 };
 export const KEY: Schema = {
   title: "Key",
-  description: "A text, a number, a boolean, null or bytes, or a list of those.",
+  description: "A string, a number, a boolean, null or bytes, or an array of these.",
 };
 export const COMMITTED: Schema = {
   title: "Committed",
-  ...output({ version: described(COUNT, "That of the commit; 0 within a transaction.") }),
+  ...output({ version: described(COUNT, "The version of the commit; 0 within a transaction.") }),
 };
 const TTL: Schema = {
   type: "integer",
@@ -47,13 +47,13 @@ export const KEY_ROUTES: readonly Route[] = [
     at: `GET ${DATABASE}/keys/{key}`,
     summary: "Reads the value of a key.",
     requests: ["get", "getForUpdate"],
-    query: { ...TYPE, forUpdate: described(FLAG, "Within a transaction: locks the key.") },
+    query: { ...TYPE, forUpdate: described(FLAG, "Locks the key. Requires a transaction.") },
     answers: { 200: VALUE, 304: undefined },
     hasVersion: true,
     async run(call) {
       const isLocking = call.asked.query["forUpdate"] === true;
       if (isLocking && !call.isInTransaction)
-        throw badRequest("forUpdate needs the parameter transaction");
+        throw badRequest('the parameter "forUpdate" requires the parameter "transaction"');
       const found = call.execute(
         { type: isLocking ? "getForUpdate" : "get", key: keyOf(call) },
         {},
@@ -65,7 +65,7 @@ export const KEY_ROUTES: readonly Route[] = [
   {
     name: "putKey",
     at: `PUT ${DATABASE}/keys/{key}`,
-    summary: "Puts the body under a key.",
+    summary: "Stores the request body as the value of a key.",
     requests: ["put"],
     query: { ...TYPE, ttlMs: TTL },
     body: VALUE,
@@ -74,7 +74,7 @@ export const KEY_ROUTES: readonly Route[] = [
     async run(call) {
       const { condition, query, body: value } = call.asked;
       if (condition?.isAny === true)
-        throw badRequest("the put of a key takes an ETag in If-Match, not *");
+        throw badRequest("If-Match must be an ETag, not *, when putting a key");
       const { ifVersion } = keyCondition(call);
       const ttlMs = query["ttlMs"] as number | undefined;
       return committed(
@@ -136,14 +136,14 @@ export const KEY_ROUTES: readonly Route[] = [
   {
     name: "batchKeys",
     at: `POST ${DATABASE}/keys`,
-    summary: "Puts and removes keys, all or none.",
+    summary: "Puts and removes several keys atomically.",
     requests: ["batch"],
     body: listOf(input({ type: choice("put", "delete"), key: KEY }, { value: VALUE, ttlMs: TTL })),
     answers: { 200: COMMITTED },
     async run(call) {
       const operations = call.body<KeyOperation[]>().map((operation, at) => {
         if (operation.type === "put" && operation.value === undefined) {
-          throw badRequest(`body[${at}] needs the member value`);
+          throw badRequest(`body[${at}] is missing the required field "value"`);
         }
         return { ...operation, key: toPlain(operation.key) as Key };
       });

@@ -7,7 +7,7 @@ export const LOGIN_ROUTES: readonly Route[] = [
     name: "logIn",
     at: "POST /login",
     summary:
-      "Exchanges the password in the header Authorization for a token that all nodes accept for eight hours.",
+      "Exchanges the password in the Authorization header for a token that all nodes accept for eight hours.",
     requests: [],
     answers: {
       200: output({ token: described(TEXT, "For Authorization: Bearer."), expiresAtMs: NUMBER }),
@@ -18,7 +18,7 @@ export const LOGIN_ROUTES: readonly Route[] = [
     name: "logOut",
     at: "POST /logout",
     summary:
-      "Ends the token in the header Authorization, on this node and on the others that it reaches.",
+      "Revokes the token in the Authorization header, on this node and on all nodes that it can reach.",
     requests: [],
     answers: { 204: undefined },
     // Otherwise the thief of a token could keep it alive by using up its account's rate.

@@ -39,7 +39,7 @@ export const MONITORING_ROUTES: readonly Route[] = [
   {
     name: "getHealth",
     at: "GET /health",
-    summary: "Gives a node's health checks. The status is 200 even if one fails.",
+    summary: "Returns a node's health checks. The status is 200 even if a check fails.",
     requests: ["health"],
     answers: {
       200: output(
@@ -59,9 +59,14 @@ export const MONITORING_ROUTES: readonly Route[] = [
   {
     name: "getHistory",
     at: "GET /history",
-    summary: "Gives a node's load in the last hour, and the elections that it has seen.",
+    summary: "Returns a node's load over the last hour, and the elections that it has seen.",
     requests: ["history"],
-    query: { after: described(TEXT, "The `next` of an earlier answer. Default: everything.") },
+    query: {
+      after: described(
+        TEXT,
+        "The `next` value from an earlier response. Default: return everything.",
+      ),
+    },
     answers: {
       200: output({
         node: TEXT,
@@ -103,7 +108,7 @@ export const MONITORING_ROUTES: readonly Route[] = [
   {
     name: "takeBackup",
     at: "POST /cluster/takeBackup",
-    summary: "Takes a full backup now. If the request times out, the backup goes on.",
+    summary: "Takes a full backup now. If the request times out, the backup continues.",
     requests: ["takeBackup"],
     answers: {
       200: output({

@@ -68,7 +68,10 @@ const SLOW_QUERY = output(
     lastAtMs: NUMBER,
     plan: TEXT,
   },
-  { text: described(TEXT, "The latest such query, with ? for each value."), ...INDEX_ADVICE },
+  {
+    text: described(TEXT, "The latest query of this shape, with ? in place of each value."),
+    ...INDEX_ADVICE,
+  },
 );
 
 export const OPERATION_ROUTES: readonly Route[] = [
@@ -95,9 +98,9 @@ export const OPERATION_ROUTES: readonly Route[] = [
     takesNode: true,
     async run(call) {
       const given = call.parameter("operation");
-      if (!/^\d{1,15}$/.test(given)) throw badRequest("the id of an operation is a whole number");
+      if (!/^\d{1,15}$/.test(given)) throw badRequest("the operation id must be an integer");
       if (await call.execute({ type: "killOperation", id: Number(given) }, {})) return NO_CONTENT;
-      throw notFound("operation on this node");
+      throw notFound("operation", " on this node");
     },
   },
   {
@@ -120,7 +123,7 @@ export const OPERATION_ROUTES: readonly Route[] = [
   {
     name: "getTop",
     at: "GET /top",
-    summary: "Gives the count and time of a node's requests to each collection.",
+    summary: "Returns the number and duration of a node's requests for each collection.",
     requests: ["top"],
     answers: {
       200: output({
@@ -143,9 +146,9 @@ export const OPERATION_ROUTES: readonly Route[] = [
   {
     name: "setSlowQueryThreshold",
     at: "PUT /slowQueries/threshold",
-    summary: "Sets the time from which a query is slow on a node, until the node restarts.",
+    summary: "Sets a node's slow query threshold until the node restarts.",
     requests: ["setSlowQueryThreshold"],
-    body: input({}, { thresholdMs: described(COUNT, "Without it, no query is slow.") }),
+    body: input({}, { thresholdMs: described(COUNT, "If omitted, no query counts as slow.") }),
     answers: { 204: undefined },
     takesNode: true,
     async run(call) {
@@ -157,7 +160,8 @@ export const OPERATION_ROUTES: readonly Route[] = [
   {
     name: "getSlowQueryExample",
     at: `POST ${COLLECTION}/slowQueryExample`,
-    summary: "Gives the latest slow query of a shape with its values, as a body for explain.",
+    summary:
+      "Returns the latest slow query of a shape with its values, as a request body for explain.",
     requests: ["slowQueryExample"],
     body: input({ shape: TEXT }),
     answers: { 200: OBJECT },
@@ -166,14 +170,14 @@ export const OPERATION_ROUTES: readonly Route[] = [
       const { shape } = call.body<{ shape: string }>();
       const collection = call.collectionName;
       const found = await call.execute({ type: "slowQueryExample", collection, shape }, {});
-      if (found === undefined) throw notFound("example of that shape on this node");
+      if (found === undefined) throw notFound("slow query of this shape", " on this node");
       return json(call.data(decodeExact(found.data)));
     },
   },
   {
     name: "getIndexUsage",
     at: `GET ${COLLECTION}/indexUsage`,
-    summary: "Gives the size of each index, its progress, and its reads on a node.",
+    summary: "Returns each index's size, build progress and number of reads on a node.",
     requests: ["indexUsage"],
     answers: {
       200: output({

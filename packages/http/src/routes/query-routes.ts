@@ -51,7 +51,7 @@ export const FILTER: Schema = {
 export const SORT: Schema = {
   title: "Sort",
   type: "object",
-  description: "Fields with 1 or -1, the most significant first.",
+  description: "The fields to sort by, in order, each with 1 (ascending) or -1 (descending).",
 };
 export const MATCHING: Fields = {
   collation: OBJECT,
@@ -64,7 +64,7 @@ const RANGE: Fields = { filter: FILTER, sort: SORT, projection: OBJECT, skip: CO
 const AFTER: Fields = {
   after: described(
     TEXT,
-    "Pages by tokens: empty for the first page, and then the next of the page before.",
+    "The pagination token: empty for the first page, then the `next` value from the previous page.",
   ),
 };
 const QUERY: Fields = { ...RANGE, ...AFTER, ...MATCHING };
@@ -74,13 +74,16 @@ const DOCUMENTS: Schema = {
   ...output(pageOf(DOCUMENT).properties!, {
     next: described(
       { type: ["string", "null"] },
-      "Answers a query with after: the token of the next page, or null after the last.",
+      "For a query with `after`: the token of the next page, or null after the last page.",
     ),
   }),
 };
 export const INDEX_ADVICE: Fields = {
   suggestedIndex: described(OBJECT, "The key of an index that would help."),
-  furtherIndexes: described(listOf(OBJECT), "Those that the other branches of an $or need."),
+  furtherIndexes: described(
+    listOf(OBJECT),
+    "Additional indexes that the other branches of an $or need.",
+  ),
   suggestedCollation: OBJECT,
 };
 const EXPLANATION: Schema = {
@@ -107,8 +110,11 @@ const LIVE_EVENT: Schema = {
   ...output(
     { version: COUNT },
     {
-      documents: described(listOf(DOCUMENT), "The whole result. It replaces the reader's."),
-      changes: described(listOf(LIVE_CHANGE), "They apply in order to the reader's result."),
+      documents: described(listOf(DOCUMENT), "The full result, which replaces the client's copy."),
+      changes: described(
+        listOf(LIVE_CHANGE),
+        "Changes to apply, in order, to the client's copy of the result.",
+      ),
     },
   ),
 };
@@ -135,7 +141,8 @@ export const QUERY_ROUTES: readonly Route[] = [
   {
     name: "liveQuery",
     at: `GET ${COLLECTION}/live`,
-    summary: "Streams the result of a query, and then its differences, as server-sent events.",
+    summary:
+      "Streams the result of a query, and then changes to that result, as server-sent events.",
     requests: ["live"],
     query: { ...RANGE, collation: OBJECT, ...CONSISTENCY },
     answers: { 200: LIVE_EVENT },
@@ -160,7 +167,7 @@ export const QUERY_ROUTES: readonly Route[] = [
   {
     name: "count",
     at: `POST ${COLLECTION}/count`,
-    summary: "Counts the documents that a query finds.",
+    summary: "Counts the documents that match a query.",
     requests: ["count"],
     body: input({}, { filter: FILTER, skip: COUNT, limit: COUNT, ...MATCHING }),
     answers: { 200: output({ count: COUNT }) },
@@ -170,7 +177,7 @@ export const QUERY_ROUTES: readonly Route[] = [
   {
     name: "explain",
     at: `POST ${COLLECTION}/explain`,
-    summary: "Runs a query, and tells how its documents were found.",
+    summary: "Runs a query, and explains how it was executed.",
     requests: ["explain"],
     body: input({}, QUERY),
     answers: { 200: EXPLANATION },
@@ -180,7 +187,7 @@ export const QUERY_ROUTES: readonly Route[] = [
   {
     name: "distinct",
     at: `POST ${COLLECTION}/distinct`,
-    summary: "Lists the different values of a field, in ascending order.",
+    summary: "Lists the distinct values of a field, in ascending order.",
     requests: ["distinct"],
     body: input({ field: TEXT }, { filter: FILTER, collation: OBJECT, ...PAGE_SIZE }),
     answers: { 200: pageOf(VALUE) },
@@ -198,7 +205,8 @@ export const QUERY_ROUTES: readonly Route[] = [
     name: "aggregate",
     at: `POST ${COLLECTION}/aggregate`,
     summary:
-      "Runs a pipeline. One that ends in $out or $merge writes, and answers with an empty page.",
+      "Runs an aggregation pipeline. A pipeline that ends in $out or " +
+      "$merge writes its result and returns an empty page.",
     requests: ["aggregate", "aggregateInto"],
     body: input(PIPELINE, { ...MATCHING, bypassValidation: FLAG, ...PAGE_SIZE }),
     answers: { 200: DOCUMENTS },
@@ -208,7 +216,7 @@ export const QUERY_ROUTES: readonly Route[] = [
       if (request.type === "aggregate") return documents(call, request);
       if (call.asked.exchange.request.headers.has("idempotency-key")) {
         throw badRequest(
-          "$out and $merge cannot be made to happen once; send them without an Idempotency-Key",
+          "Idempotency-Key is not supported with $out or $merge; send the request without this header",
         );
       }
       await call.execute(request, {});
@@ -218,7 +226,7 @@ export const QUERY_ROUTES: readonly Route[] = [
   {
     name: "explainPipeline",
     at: `POST ${COLLECTION}/aggregate/explain`,
-    summary: "Runs a pipeline without its $out or $merge, and tells what each stage did.",
+    summary: "Runs a pipeline without its $out or $merge, and reports what each stage did.",
     requests: ["aggregate"],
     body: input(PIPELINE, MATCHING),
     answers: {
@@ -249,7 +257,8 @@ export const QUERY_ROUTES: readonly Route[] = [
   {
     name: "nextPage",
     at: "POST /cursors/{cursor}",
-    summary: "Reads the next page. Each cursor works once, and the page has the next one.",
+    summary:
+      "Reads the next page. Each cursor can be used once; the response contains the next cursor.",
     requests: [],
     query: PAGE_SIZE,
     answers: { 200: pageOf(VALUE) },
@@ -258,7 +267,7 @@ export const QUERY_ROUTES: readonly Route[] = [
   {
     name: "closeCursor",
     at: "DELETE /cursors/{cursor}",
-    summary: "Closes a cursor before its end.",
+    summary: "Closes a cursor early.",
     requests: [],
     answers: { 204: undefined },
     kind: "release",
@@ -282,7 +291,9 @@ function find(call: Call, members: Members): Promise<Reply> {
 /** Unlike a cursor, a token holds nothing on this node, so the whole page is one answer. */
 async function pageByToken(call: Call, members: Members): Promise<Reply> {
   if (members["pageSize"] !== undefined)
-    throw badRequest("with after, limit is the size of a page; leave pageSize out");
+    throw badRequest(
+      '"pageSize" cannot be combined with "after"; use "limit" to set the page size',
+    );
   const limit = Math.min((members["limit"] ?? 0) as number, CURSOR_BATCH_MAX);
   const fields = { ...queryOf(call, { ...members, limit }), bytesMax: CURSOR_BATCH_BYTES };
   const batches = new OpenBatches(call.execute({ type: "page", ...fields }, {}));

@@ -39,7 +39,7 @@ const STATS: Fields = {
   delayed: COUNT,
   running: COUNT,
   failed: COUNT,
-  oldestMs: described(COUNT, "How long the first ready job has been due."),
+  oldestMs: described(COUNT, "How long the oldest ready job has been waiting."),
 };
 const DATE = described(VALUE, "A date, in Extended JSON.");
 const JOB: Schema = {
@@ -55,7 +55,8 @@ export const QUEUE_ROUTES: readonly Route[] = [
   {
     name: "listQueues",
     at: `GET ${DATABASE}/queues`,
-    summary: "Lists the queues that the caller may see, with the counts of those that it may read.",
+    summary:
+      "Lists the queues that the caller may see, with job counts for those that the caller may read.",
     requests: ["collections", "aggregate"],
     answers: { 200: listOf(output({ name: TEXT }, STATS)) },
     isAlone: true,
@@ -86,7 +87,7 @@ export const QUEUE_ROUTES: readonly Route[] = [
     name: "listJobs",
     at: `GET ${QUEUE}/jobs`,
     summary:
-      "Lists the jobs of one state: waiting ones in their order, and failed ones with the latest first.",
+      "Lists the jobs in one state: waiting jobs in queue order, and failed jobs newest first.",
     requests: ["find", "aggregate", "collections"],
     query: {
       state: described(choice("ready", "delayed", "running", "failed"), "Default: failed."),
@@ -95,7 +96,7 @@ export const QUEUE_ROUTES: readonly Route[] = [
     answers: {
       200: output({
         items: listOf(JOB),
-        isCut: described(FLAG, "Whether the list has ended early, after 4 MiB of jobs."),
+        isCut: described(FLAG, "Whether the list was truncated after 4 MiB of jobs."),
       }),
     },
     isAlone: true,
@@ -105,7 +106,8 @@ export const QUEUE_ROUTES: readonly Route[] = [
   {
     name: "addJob",
     at: `POST ${QUEUE}/jobs`,
-    summary: "Adds a job, unless the queue has one with its key. The first job creates the queue.",
+    summary:
+      "Adds a job, unless the queue already has a job with the same key. The first job creates the queue.",
     requests: ["addJobs"],
     body: input({ data: VALUE }, { key: TEXT, delayMs: COUNT }),
     answers: { 200: output({ added: FLAG }) },
@@ -117,7 +119,7 @@ export const QUEUE_ROUTES: readonly Route[] = [
   {
     name: "retryJobs",
     at: `POST ${QUEUE}/retry`,
-    summary: "Makes failed or delayed jobs due now, with all their attempts.",
+    summary: "Makes failed or delayed jobs ready to run now, and resets their attempts.",
     requests: ["modify", "aggregate", "collections"],
     body: selection("failed", "delayed"),
     answers: { 200: output({ retried: COUNT }) },
@@ -127,7 +129,7 @@ export const QUEUE_ROUTES: readonly Route[] = [
   {
     name: "purgeJobs",
     at: `POST ${QUEUE}/purge`,
-    summary: "Removes jobs that do not run.",
+    summary: "Removes jobs that are not running.",
     requests: ["modify", "aggregate", "collections"],
     body: selection("failed", "delayed", "ready", "all"),
     answers: { 200: output({ purged: COUNT }) },
@@ -137,8 +139,11 @@ export const QUEUE_ROUTES: readonly Route[] = [
 ];
 
 function selection(...states: string[]): Schema {
-  const state = described(choice(...states), "Default: failed, or with a key any of these.");
-  return input({}, { state, key: described(TEXT, "Only the job with this key.") });
+  const state = described(
+    choice(...states),
+    "The state of the jobs to select. Default: failed, or any of these states if a key is given.",
+  );
+  return input({}, { state, key: described(TEXT, "Selects only the job with this key.") });
 }
 
 function queueOf(call: Call, database = call.db): Promise<Queue> {

@@ -20,7 +20,7 @@ const RULES: Schema = {
   title: "Rules",
   ...described(
     OBJECT,
-    "The members let, read, write, insert, update, delete, fixed and past: docs/rules.md.",
+    "The rules, with the fields let, read, write, insert, update, delete, fixed and past. See docs/rules.md.",
   ),
 };
 const ADVICE: Schema = {
@@ -39,12 +39,12 @@ export const RULES_ROUTES: readonly Route[] = [
   {
     name: "getRules",
     at: `GET ${COLLECTION}/rules`,
-    summary: "Gives the rules of a collection.",
+    summary: "Returns the rules of a collection.",
     requests: ["collections"],
     answers: { 200: RULES },
     async run(call) {
       const [found] = await call.execute({ type: "collections", name: call.collectionName }, {});
-      if (found?.rules === undefined) throw notFound("collection with rules");
+      if (found?.rules === undefined) throw notFound("collection or its rules");
       return json(call.data(found.rules));
     },
   },
@@ -52,7 +52,7 @@ export const RULES_ROUTES: readonly Route[] = [
     name: "setRules",
     at: `PUT ${COLLECTION}/rules`,
     summary:
-      "Sets which documents ruled callers may read and write, and gives advice on the rules.",
+      "Sets the rules that decide which documents each user may read and write, and returns advice on them.",
     requests: ["setRules", "adviseRules"],
     body: RULES,
     answers: { 200: ADVICE },
@@ -61,15 +61,17 @@ export const RULES_ROUTES: readonly Route[] = [
   {
     name: "dropRules",
     at: `DELETE ${COLLECTION}/rules`,
-    summary: "Removes the rules of a collection, which closes it to ruled callers.",
+    summary:
+      "Removes the rules of a collection, which closes it to callers that are subject to rules.",
     requests: ["setRules"],
     answers: { 204: undefined },
-    run: (call) => removed(call.collection.dropRules(), "collection with rules"),
+    run: (call) => removed(call.collection.dropRules(), "collection or its rules"),
   },
   {
     name: "adviseRules",
     at: `GET ${COLLECTION}/rules/advice`,
-    summary: "Lists the indexes that the rules lack, and what the rules may allow by mistake.",
+    summary:
+      "Lists missing indexes that the rules need, and access that the rules may allow by mistake.",
     requests: ["adviseRules"],
     answers: { 200: ADVICE },
     isAlone: true,
@@ -84,7 +86,8 @@ export const RULES_ROUTES: readonly Route[] = [
   {
     name: "explainRules",
     at: `POST ${COLLECTION}/rules/explain`,
-    summary: "Tells whether a user with these claims may read and write a document, and why not.",
+    summary:
+      "Reports whether a user with these claims may read and write a document, and if not, why.",
     requests: ["explainRules"],
     body: input({ id: VALUE, claims: OBJECT }),
     answers: {

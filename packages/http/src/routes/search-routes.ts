@@ -26,12 +26,15 @@ const ANSWER_BYTES_MAX: number = 20 << 20;
 const BATCH_HITS = 500;
 
 const PATHS: Schema = { type: ["string", "array"], items: TEXT };
-const TYPED = described(TEXT, "What the user has typed.");
+const TYPED = described(TEXT, "The search text, as the user typed it.");
 
 const SHARED: Fields = {
   filter: FILTER,
   limit: COUNT,
-  index: described(TEXT, "Default: the index named default, or the only one of its kind."),
+  index: described(
+    TEXT,
+    "The index to use. Default: the index named default, or the only index of its kind.",
+  ),
   maxTimeMS: COUNT,
 };
 const BY_WORDS: Fields = {
@@ -41,15 +44,21 @@ const BY_WORDS: Fields = {
   projection: OBJECT,
   total: described(FLAG, "Whether to count all matches."),
   syntax: choice("simple", "lucene"),
-  match: described(choice("all", "any"), "Whether a document needs all words, or any of them."),
-  fuzzy: described(FLAG, "Whether to find words with typing errors."),
-  prefix: described(FLAG, "Whether the last word is a prefix."),
+  match: described(
+    choice("all", "any"),
+    "Whether a document must contain all of the words, or any of them.",
+  ),
+  fuzzy: described(FLAG, "Whether to tolerate typos."),
+  prefix: described(FLAG, "Whether to match the last word as a prefix."),
 };
 const BY_VECTOR: Fields = {
-  vector: described({ type: ["array", "object"] }, "Numbers, or a binary vector of BSON."),
+  vector: described({ type: ["array", "object"] }, "An array of numbers, or a BSON binary vector."),
   vectorIndex: TEXT,
   vectorField: TEXT,
-  nearest: described(COUNT, "How many documents match the vector. Default: 100."),
+  nearest: described(
+    COUNT,
+    "How many nearest neighbors of the vector count as matches. Default: 100.",
+  ),
   exhaustive: described(FLAG, "Whether to compare the vector with every document."),
   weights: input({}, { text: NUMBER, vector: NUMBER }),
 };
@@ -76,7 +85,7 @@ export const SEARCH_ROUTES: readonly Route[] = [
     name: "searchByWords",
     at: `GET ${COLLECTION}/search`,
     summary:
-      "Finds documents by the words in the URL, the best first. Without words, the filter alone decides.",
+      "Searches for the words in the URL, best match first. Without words, only the filter applies.",
     requests: ["search"],
     query: {
       q: TYPED,
@@ -94,7 +103,7 @@ export const SEARCH_ROUTES: readonly Route[] = [
   {
     name: "search",
     at: `POST ${COLLECTION}/search`,
-    summary: "Finds documents by words, by a vector, or by both, the best first.",
+    summary: "Searches by words, by a vector, or by both, best match first.",
     requests: ["search"],
     body: input(
       {},
@@ -105,7 +114,7 @@ export const SEARCH_ROUTES: readonly Route[] = [
         highlight: { type: ["boolean", "string", "array"], items: TEXT },
         facets: described(
           { type: ["array", "object"], items: TEXT },
-          "Fields, or for each field an object with limit or boundaries.",
+          "A list of fields, or an object with limit or boundaries for each field.",
         ),
         ...BY_VECTOR,
         collation: OBJECT,
@@ -118,13 +127,13 @@ export const SEARCH_ROUTES: readonly Route[] = [
   {
     name: "complete",
     at: `GET ${COLLECTION}/search/completions`,
-    summary: "Completes the last word of a text.",
+    summary: "Suggests completions for the last word of the search text.",
     requests: ["search"],
     query: {
       q: TYPED,
       ...SHARED,
       fields: FIELDS_IN_URL,
-      whole: described(FLAG, "Whether to give whole texts of the fields, such as titles."),
+      whole: described(FLAG, "Whether to return whole field values, such as titles."),
     },
     answers: { 200: output({ completions: listOf(output({ text: TEXT, count: COUNT })) }) },
     async run(call) {
@@ -186,6 +195,6 @@ async function answerTo(call: Call, options: Members): Promise<DocumentValue[]> 
 }
 
 function tooLarge(): Error {
-  const message = `the hits exceed the ${ANSWER_BYTES_MAX} bytes of an answer; lower the limit, or give a projection`;
+  const message = `the search results exceed the response limit of ${ANSWER_BYTES_MAX} bytes; lower the limit, or use a projection`;
   return new KvsError("QUERY_RESULT_TOO_LARGE", message, { outcome: "none" });
 }

@@ -34,10 +34,7 @@ const USAGE = output({
   bytesOut: NUMBER,
   storageByteHours: NUMBER,
 });
-const MOVED_TO = described(
-  TEXT,
-  "In the state moved: the address of the cluster that has the tenant.",
-);
+const MOVED_TO = described(TEXT, "If the tenant has moved, the address of its new cluster.");
 const TENANT: Schema = {
   title: "Tenant",
   ...output(
@@ -57,7 +54,7 @@ const CREDENTIALS: Schema = {
   title: "TenantCredentials",
   ...output({ database: TEXT, user: TEXT, password: TEXT, url: TEXT }, { mongodbUrl: TEXT }),
 };
-const PASSWORD = described(TEXT, "Default: a random one.");
+const PASSWORD = described(TEXT, "Default: a random password.");
 
 export const TENANT_ROUTES: readonly Route[] = [
   {
@@ -72,7 +69,7 @@ export const TENANT_ROUTES: readonly Route[] = [
   {
     name: "getTenant",
     at: "GET /tenants/{tenant}",
-    summary: "Describes a tenant, and measures its storage anew.",
+    summary: "Describes a tenant, and measures its current storage use.",
     requests: ["tenants"],
     isOfLeader: true,
     answers: { 200: TENANT },
@@ -81,7 +78,7 @@ export const TENANT_ROUTES: readonly Route[] = [
   {
     name: "getOwnTenant",
     at: "GET /me/tenant",
-    summary: "Describes the tenant to which the caller is bound.",
+    summary: "Describes the tenant that the caller belongs to.",
     requests: ["tenants"],
     answers: { 200: TENANT },
     run: async (call) => json(await tenantsOf(call).own()),
@@ -89,7 +86,7 @@ export const TENANT_ROUTES: readonly Route[] = [
   {
     name: "createTenant",
     at: "PUT /tenants/{tenant}",
-    summary: "Creates a tenant and its first user. With a password, the request can be repeated.",
+    summary: "Creates a tenant and its first user. Safe to retry if a password is given.",
     requests: ["changeTenant"],
     body: input(
       {},
@@ -97,7 +94,7 @@ export const TENANT_ROUTES: readonly Route[] = [
         password: PASSWORD,
         quotas: QUOTAS,
         state: choice("active", "readOnly", "suspended"),
-        adopt: described(FLAG, "Whether a database that already has data becomes the tenant's."),
+        adopt: described(FLAG, "Whether the tenant takes over an existing database that has data."),
       },
     ),
     answers: { 201: CREDENTIALS },
@@ -109,7 +106,7 @@ export const TENANT_ROUTES: readonly Route[] = [
   {
     name: "setTenantQuotas",
     at: "PATCH /tenants/{tenant}/quotas",
-    summary: "Replaces the quotas that are given. 0 removes one.",
+    summary: "Replaces the given quotas. A value of 0 removes that quota.",
     requests: ["changeTenant"],
     body: QUOTAS,
     answers: { 204: undefined },
@@ -121,7 +118,7 @@ export const TENANT_ROUTES: readonly Route[] = [
   {
     name: "setTenantState",
     at: "PUT /tenants/{tenant}/state",
-    summary: "Suspends or resumes a tenant, or stops its writes.",
+    summary: "Suspends or resumes a tenant, or makes it read-only.",
     requests: ["changeTenant"],
     body: input(
       { state: choice("active", "readOnly", "suspended", "moved") },
@@ -137,7 +134,7 @@ export const TENANT_ROUTES: readonly Route[] = [
   {
     name: "newTenantPassword",
     at: "POST /tenants/{tenant}/password",
-    summary: "Gives the tenant's first user another password, and ends that user's connections.",
+    summary: "Changes the password of the tenant's first user, and closes that user's connections.",
     requests: ["changeTenant"],
     body: input({}, { password: PASSWORD }),
     answers: { 200: CREDENTIALS },

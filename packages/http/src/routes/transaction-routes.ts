@@ -15,7 +15,8 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
   {
     name: "begin",
     at: `POST ${DATABASE}/transactions`,
-    summary: "Begins a transaction. Requests take part in it with the parameter transaction.",
+    summary:
+      "Begins a transaction. To run a request in it, pass its id in the `transaction` parameter.",
     requests: [],
     query: AS,
     body: input(
@@ -28,7 +29,8 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
           type: "integer",
           minimum: 1,
           maximum: TRANSACTION_TIMEOUT_MS_MAX,
-          description: "The idle time after which it is rolled back. Default: 60,000.",
+          description:
+            "The idle time in milliseconds after which the transaction is rolled back. Default: 60,000.",
         },
       },
     ),
@@ -54,7 +56,7 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
   {
     name: "rollback",
     at: `POST ${TRANSACTION}/rollback`,
-    summary: "Ends a transaction without any effect.",
+    summary: "Rolls back a transaction.",
     requests: ["rollback"],
     answers: { 204: undefined },
     kind: "release",
@@ -66,7 +68,7 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
   {
     name: "savepoint",
     at: `POST ${TRANSACTION}/savepoint`,
-    summary: "Marks a moment of a transaction.",
+    summary: "Creates a savepoint in a transaction.",
     requests: ["savepoint"],
     answers: { 200: output({ savepoint: COUNT }) },
     run: async (call) => json({ savepoint: await call.execute({ type: "savepoint" }, {}) }),
@@ -89,7 +91,7 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
   {
     name: "prepare",
     at: `POST ${TRANSACTION}/prepare`,
-    summary: "Ends a transaction with the first phase of a two-phase commit.",
+    summary: "Prepares a transaction, as the first phase of a two-phase commit.",
     requests: ["prepare"],
     body: input({ globalId: TEXT }, { coordinator: TEXT }),
     answers: { 204: undefined },
@@ -108,7 +110,7 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
   {
     name: "listPrepared",
     at: "GET /prepared",
-    summary: "Lists the transactions that are prepared and not decided.",
+    summary: "Lists the prepared transactions that are not yet committed or rolled back.",
     requests: ["inDoubt"],
     answers: {
       200: listOf(
@@ -121,10 +123,12 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
   {
     name: "decidePrepared",
     at: "POST /prepared/{globalId}",
-    summary: "Commits or rolls back a prepared transaction. It may be repeated.",
+    summary: "Commits or rolls back a prepared transaction. Safe to retry.",
     requests: ["decidePrepared"],
     body: input({ decision: choice("commit", "rollback") }),
-    answers: { 200: output({ version: described(COUNT, "0 after a rollback.") }) },
+    answers: {
+      200: output({ version: described(COUNT, "The version of the commit; 0 after a rollback.") }),
+    },
     async run(call) {
       const globalId = call.parameter("globalId");
       const isCommit = call.body()["decision"] === "commit";

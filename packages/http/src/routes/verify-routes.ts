@@ -31,7 +31,7 @@ const COPY = output(
     kind: choice("folder", "voter", "learner", "read-replica", "standby"),
     isLeader: FLAG,
     state: choice("agrees", "differs", "damaged", "not-compared", "undecided"),
-    damagedPages: described(listOf(COUNT), "The first 100."),
+    damagedPages: described(listOf(COUNT), "The first 100 damaged pages."),
     damagedPageCount: COUNT,
     rowsRead: COUNT,
     pagesRead: COUNT,
@@ -58,7 +58,10 @@ const REPORT: Schema = {
     },
     {
       endedMs: NUMBER,
-      verdict: described(choice("ok", "failed", "incomplete"), "Absent while the run goes on."),
+      verdict: described(
+        choice("ok", "failed", "incomplete"),
+        "Absent while the run is in progress.",
+      ),
       backup: output({}, { lastProofMs: NUMBER }),
     },
   ),
@@ -68,7 +71,8 @@ export const VERIFY_ROUTES: readonly Route[] = [
   {
     name: "verify",
     at: "POST /cluster/verify",
-    summary: "Starts a verification of all copies, or joins the running one. It does not wait.",
+    summary:
+      "Starts a verification of all copies, or joins the running one. Does not wait for the result.",
     requests: ["verify"],
     body: input({}, { runId: described(TEXT, "Reports this run instead, if it is still known.") }),
     answers: { 200: REPORT, 202: REPORT },
@@ -82,7 +86,7 @@ export const VERIFY_ROUTES: readonly Route[] = [
   {
     name: "getVerifyStatus",
     at: "GET /cluster/verify",
-    summary: "Reports the running verification or repair, and the one that ended last.",
+    summary: "Reports the running verification or repair, and the last finished one.",
     requests: ["verifyStatus"],
     answers: { 200: output({}, { running: REPORT, last: REPORT }) },
     run: async (call) => json(await call.execute({ type: "verifyStatus" }, {})),
@@ -91,7 +95,8 @@ export const VERIFY_ROUTES: readonly Route[] = [
     name: "repairNode",
     at: "POST /cluster/members/{member}/repair",
     summary:
-      "Starts to replace the data of a member, read replica or standby node, and then verifies. It does not wait.",
+      "Starts replacing the data of a member, read replica or standby node, " +
+      "and then verifies it. Does not wait for the result.",
     requests: ["repairNode"],
     answers: { 202: REPORT },
     isOfLeader: true,
