@@ -8,65 +8,65 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: No node of {{ $labels.job }} answers Prometheus.
-          description: Check that the servers run and that Prometheus can reach them. With a login, its account needs the role monitor.
+          summary: Prometheus cannot scrape any node of {{ $labels.job }}.
+          description: Check that the servers are running and that Prometheus can reach them. If login is required, its account needs the monitor role.
       - alert: KvsNoLeader
         # The nodes of a standby elect no leader, and have no count of elections.
         expr: max by (job) (kvs_cluster_leader_known and kvs_cluster_elections_total) == 0
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} has no leader and takes no writes."
-          description: Start or reconnect a majority of the voters. If their data are lost, follow "After the loss of a majority" in cluster.md.
+          summary: "{{ $labels.job }} has no leader and cannot accept writes."
+          description: Start or reconnect a majority of the voters. If their data is lost, follow "After the loss of a majority" in cluster.md.
       - alert: KvsNodeDown
         expr: up{job=~"kvs.*"} == 0
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not answer Prometheus."
-          description: Read the end of its log and start it again. If its disk is lost, follow "Replace a node" in cluster.md.
+          summary: Prometheus cannot scrape {{ $labels.instance }}.
+          description: Check the end of the node's log, and restart the node. If its disk is lost, follow "Replace a node" in cluster.md.
       - alert: KvsMemberSilent
         expr: max by (job, member) (kvs_cluster_member_up) == 0
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.member }} does not answer the leader of {{ $labels.job }}."
-          description: If the node runs, check the network and the certificates between it and the leader. Stop no other node until it is back.
+          summary: "{{ $labels.member }} is unreachable from the leader of {{ $labels.job }}."
+          description: If the node is running, check the network and the certificates between it and the leader. Do not stop any other node until it is back.
       - alert: KvsMemberLags
         expr: max by (job, member) (kvs_cluster_member_lag_entries) > 10000
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.member }} is more than 10,000 entries behind the leader."
-          description: Compare its processor, disk and network with those of the other nodes, and give it what it lacks.
+          description: Compare the node's CPU, disk and network with those of the other nodes, and add capacity where it falls short.
       - alert: KvsFrequentElections
         expr: max by (job) (increase(kvs_cluster_elections_total[15m])) > 5
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} had more than five elections in 15 minutes."
-          description: Search the logs for "starts an election" and "steps down", which give the cause.
+          description: Search the logs for "is starting an election" and "is stepping down", which give the cause.
       - alert: KvsSurvivalReduced
         expr: max by (job) (kvs_cluster_survival_reduced) == 1
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} survives less than its zones and regions allow."
-          description: Run kvsctl cluster status, and bring back or replace the nodes that do not answer.
+          summary: "{{ $labels.job }} tolerates fewer failures than its zones and regions would allow."
+          description: Run kvsctl cluster status, and bring back or replace the unreachable nodes.
       - alert: KvsFollowerFailing
         expr: kvs_follower_failing == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} gets no commits from its source, or lags."
-          description: Read the state under follower in its /health, and check its network to the source and its credentials.
+          summary: "{{ $labels.instance }} is lagging, or is receiving no commits from its source."
+          description: Check follower.state in the node's /health, its network connection to the source, and its credentials.
       - alert: KvsStandbyFailing
         expr: kvs_standby_failing == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: The site of {{ $labels.instance }} is neither active nor following.
-          description: Run kvsctl standby status, which names the cause, and see "A standby cluster" in regions.md.
+          summary: The site of {{ $labels.instance }} is neither an active primary nor following one.
+          description: Run kvsctl standby status, which shows the cause, and see "A standby cluster" in regions.md.
 
   - name: kvs-storage
     rules:
@@ -75,7 +75,7 @@ groups:
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: New commits of {{ $labels.job }} do not reach the backup target.
+          summary: New commits of {{ $labels.job }} are not reaching the backup target.
           description: Read the error in the leader's log, and check the target's credentials, space and network.
       - alert: KvsDiskAlmostFull
         expr: kvs_filesystem_avail_bytes / kvs_filesystem_size_bytes < 0.05
@@ -83,27 +83,27 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Less than 5 % of the disk of {{ $labels.instance }} is free.
-          description: Enlarge the volume, or delete data and run kvsctl compact. A full disk refuses writes. See disk-space.md.
+          description: Expand the volume, or delete data and run kvsctl compact. Writes fail when the disk is full. See disk-space.md.
       - alert: KvsDiskFillsUp
         expr: predict_linear(kvs_filesystem_avail_bytes[6h], 24 * 3600) < 0
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: At its present rate, the disk of {{ $labels.instance }} is full within a day.
-          description: Enlarge the volume. If the data have not grown, see "If space does not come back" in disk-space.md.
+          summary: At the current rate, the disk of {{ $labels.instance }} will be full within a day.
+          description: Expand the volume. If the data has not grown, see "If space does not come back" in disk-space.md.
       - alert: KvsDamagedPages
         expr: kvs_storage_damaged_pages > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has read damaged pages from its disk."
-          description: Check the disk. In a cluster, follow "Repair a node" in verify.md. Restore a single server from its backup.
+          description: Check the disk. In a cluster, follow "Repair a node" in verify.md. On a single server, restore from a backup.
       - alert: KvsSlowDisk
         expr: rate(kvs_storage_log_sync_seconds_total{log="raft"}[5m]) / rate(kvs_storage_log_syncs_total{log="raft"}[5m]) > 0.1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: A log sync on {{ $labels.instance }} takes more than 100 ms.
-          description: Look for other users of the disk and for a limit on the volume's operations, or move the node to a faster disk.
+          summary: Log syncs on {{ $labels.instance }} take more than 100 ms on average.
+          description: Look for other processes using the disk and for an IOPS limit on the volume, or move the node to a faster disk.
 
   - name: kvs-verification
     rules:
@@ -111,7 +111,7 @@ groups:
         expr: max by (job) (kvs_verify_verdict{verdict="failed"}) == 1
         labels: { severity: critical }
         annotations:
-          summary: The last verification of {{ $labels.job }} found wrong data, or a repair failed.
+          summary: The last verification of {{ $labels.job }} found incorrect data, or a repair failed.
           description: Run kvsctl cluster verify --last, which names the node or the index and says what to do. See verify.md.
       - alert: KvsVerifyIncomplete
         expr: max by (job) (kvs_verify_verdict{verdict="incomplete"}) == 1
@@ -126,8 +126,8 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: No verification of {{ $labels.job }} has ended for two of its intervals.
-          description: Run kvsctl cluster verify --last, which shows how far a run is. See "The schedule" in verify.md.
+          summary: No verification of {{ $labels.job }} has finished for twice the scheduled interval.
+          description: Run kvsctl cluster verify --last, which shows the progress of the current run. See "The schedule" in verify.md.
       - alert: KvsNodeQuarantined
         expr: kvs_node_quarantined == 1
         for: 1m
@@ -140,7 +140,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has found damage in its own store."
-          description: Check the disk. In a cluster, follow "Repair a node" in verify.md. Restore a single server from its backup.
+          description: Check the disk. In a cluster, follow "Repair a node" in verify.md. On a single server, restore from a backup.
 
   - name: kvs-operations
     rules:
@@ -149,27 +149,27 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} refuses requests because too many wait."
-          description: Find the cause with kvsctl top and kvsctl operations. Limit that client's rate, or raise storage.total_memory.
+          summary: "{{ $labels.instance }} is rejecting requests because too many are waiting."
+          description: Find the cause with kvsctl top and kvsctl operation list. Limit that client's rate, or raise storage.total_memory.
       - alert: KvsSlowRequests
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(kvs_request_duration_seconds_bucket{request=~"get|put"}[5m]))) > 0.5
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: More than 1 % of the gets and puts on {{ $labels.instance }} take over 500 ms.
-          description: Look for lock waits with kvsctl operations, then at the cache hits, the log syncs and the main thread.
+          description: Look for lock waits with kvsctl operation list, then check the cache hit rate, log sync times and main thread load.
       - alert: KvsLongTransaction
         expr: kvs_transaction_oldest_seconds > 900
         labels: { severity: warning }
         annotations:
           summary: A transaction on {{ $labels.instance }} has been open for more than 15 minutes.
-          description: It keeps its locks and old versions. Find it with kvsctl operations, and end it with kvsctl operations kill.
+          description: The transaction holds its locks and prevents cleanup of old versions. Find it with kvsctl operation list, and end it with kvsctl operation kill.
       - alert: KvsTransactionInDoubt
         expr: max by (job) (kvs_transaction_in_doubt_oldest_seconds) > 300
         labels: { severity: warning }
         annotations:
           summary: A prepared transaction of {{ $labels.job }} has waited for its decision for more than 5 minutes.
-          description: It keeps its locks. Restart its coordinator, or list and decide it with kvsctl txn in-doubt.
+          description: The transaction holds its locks. Restart its coordinator, or find it with kvsctl txn list and commit it or roll it back.
       - alert: KvsQueueStalled
         expr: max by (job) (kvs_queue_oldest_seconds) > 900
         labels: { severity: warning }
@@ -185,7 +185,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The main thread of {{ $labels.instance }} is busy more than 90 % of the time.
-          description: Build the indexes that kvsctl slow-queries suggests, or send reads to other nodes.
+          description: Build the indexes that kvsctl slow-query list suggests, or send reads to other nodes.
       - alert: KvsMemoryAlmostFull
         expr: process_resident_memory_bytes / kvs_machine_memory_bytes > 0.9
         for: 10m
@@ -199,12 +199,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} uses more than 80 % of its file descriptors."
-          description: Look for a client that leaks connections with kvsctl connections, or raise the limit with ulimit -n.
+          description: Use kvsctl connection list to find a client that leaks connections, or raise the limit with ulimit -n.
       - alert: KvsCertificateExpires
         expr: kvs_tls_certificate_expiry_timestamp_seconds - time() < 604800
         labels: { severity: warning }
         annotations:
-          summary: The certificate of {{ $labels.instance }}, or its authority, expires within a week.
+          summary: The certificate of {{ $labels.instance }}, or of its CA, expires within a week.
           description: Follow "Renew and revoke" in tls.md. The server reads the new files without a restart.
       - alert: KvsAuditFailing
         expr: kvs_audit_failing == 1
@@ -212,4 +212,4 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} cannot write its audit log."
-          description: Free space in the audit folder, or restore its rights. See "When the log cannot be written" in audit.md.
+          description: Free up space in the audit folder, or fix its permissions. See "When the log cannot be written" in audit.md.
