@@ -114,14 +114,14 @@ export class DecodingMemory {
 
 function tooLarge(bytes: number, limitBytes: number): KvsError<"MEMORY_LIMIT"> {
   const message =
-    `the fields that the query reads take ${bytes} bytes of memory in one document, and ${limitBytes} ` +
-    "are allowed; query other fields, split the document, or give the server or the query more memory";
+    `the fields that the query reads from one document need ${bytes} bytes of memory, but the limit is ${limitBytes}; ` +
+    "query other fields, split the document, or give the server or the query more memory";
   return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { bytes, limitBytes } });
 }
 
 function noRoom(bytes: number, limitBytes: number): KvsError<"MEMORY_LIMIT"> {
   const message =
-    `a computed result takes ${bytes} bytes of memory, and the ${limitBytes} of all requests leave no room for it; ` +
-    "compute less, or fewer at once";
+    `a computed result needs ${bytes} bytes, but too little of the request memory (${limitBytes} bytes) is free; ` +
+    "compute smaller results, or run fewer queries at once";
   return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { bytes, limitBytes } });
 }

@@ -84,7 +84,7 @@ export type ScoreName = (typeof SCORE_NAMES)[number];
 export const SEARCH_META = "SEARCH_META";
 
 function lacks(name: string, source: string): never {
-  const message = `there is no ${name} here; it comes from ${source} earlier in the pipeline`;
+  const message = `the metadata "${name}" is not available; it requires ${source} earlier in the pipeline`;
   throw queryError("QUERY_BAD_OPERAND", message, { mongoCode: 40_218 });
 }
 
@@ -119,6 +119,7 @@ export function asksForMeta(part: unknown): boolean {
 }
 
 export function noScore(): Error {
-  const message = "there is no text score here; begin the query or the pipeline with $text";
+  const message =
+    "the text score is not available; use $text in the query's filter, or in the pipeline's first $match";
   return queryError("QUERY_BAD_OPERAND", message, { mongoCode: 40_218 });
 }

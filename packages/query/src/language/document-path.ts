@@ -60,15 +60,15 @@ export function parsePath(text: string, at = "path", mongoCode?: number): Docume
   if (names.includes("") || !text.isWellFormed()) {
     throw queryError(
       "QUERY_BAD_PATH",
-      `the path ${JSON.stringify(text)} at ${at} has an empty name or a lone surrogate; ` +
-        "write names joined by single dots",
+      `the path ${JSON.stringify(text)} at ${at} contains an empty field name or invalid Unicode (a lone surrogate); ` +
+        "separate field names with single dots",
       mongoCode === undefined ? {} : { mongoCode },
     );
   }
   if (names.length > PATH_NAMES_MAX) {
     throw queryError(
       "QUERY_TOO_DEEP",
-      `a path at ${at} has ${names.length} names; documents nest at most ${PATH_NAMES_MAX - 1} levels`,
+      `a path at ${at} has ${names.length} parts, but documents can be nested at most ${PATH_NAMES_MAX - 1} levels deep`,
       { names: names.length, namesMax: PATH_NAMES_MAX },
     );
   }

@@ -54,8 +54,10 @@ export class FilterMemory {
     const limitBytes =
       owner === undefined ? this.#filters.limitBytes : this.#filters.shareOf(owner);
     const message =
-      `the filter takes ${bytes} bytes of memory, and those of all open queries${owner === undefined ? "" : ` of ${owner}`} ` +
-      `may hold ${limitBytes}; close cursors, use smaller shapes and lists, or give the server more memory`;
+      `the filter needs ${bytes} bytes of memory, ` +
+      `but the filters of all open queries${owner === undefined ? "" : ` of ${owner}`} ` +
+      `are limited to ${limitBytes} bytes in total; ` +
+      "close cursors, use smaller shapes and lists, or give the server more memory";
     const details = { bytes, limitBytes, mongoCode: 146 };
     return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details });
   }

@@ -58,7 +58,7 @@ export function parseCollation(options: unknown): Collation | undefined {
   const name = given.get("locale");
   if (given.size === 0 || name === "simple") return undefined;
   if (typeof name !== "string")
-    throw badCollation("locale", 'it is missing; write locale: "en"', 40_414);
+    throw badCollation("locale", 'this option is required, for example locale: "en"', 40_414);
   const locale = LOCALES.get(name);
   if (locale === undefined) throw unknownLocale(name);
   const defaults: Settings = { ...DEFAULTS, ...locale.defaults };
@@ -127,7 +127,9 @@ const CHOICES: ReadonlyMap<string, readonly DocumentValue[]> = new Map<string, D
 
 function checkedOptions(options: unknown): ReadonlyMap<string, DocumentValue> {
   if (!isDocument(options)) {
-    const message = `at collation: ${describeValue(options)} is no collation; write {locale: "en", strength: 2}`;
+    const message =
+      'at collation: must be an object such as {locale: "en", ' +
+      `strength: 2}, but got ${describeValue(options)}`;
     throw queryError("QUERY_BAD_OPERAND", message, { mongoCode: 14 });
   }
   const given = new Map<string, DocumentValue>();
@@ -136,18 +138,22 @@ function checkedOptions(options: unknown): ReadonlyMap<string, DocumentValue> {
     const choices = CHOICES.get(name);
     if (name === "locale") {
       if (typeof value !== "string")
-        throw badCollation(name, `${describeValue(value)} is no locale; write "en"`, 14);
+        throw badCollation(
+          name,
+          `must be a string such as "en", but got ${describeValue(value)}`,
+          14,
+        );
     } else if (choices === undefined) {
       const known = ["locale", ...CHOICES.keys()];
       const nearest = closestName(name, known);
       const advice =
-        nearest === undefined ? `known are ${known.join(", ")}` : `did you mean ${nearest}?`;
-      throw badCollation(name, `there is no such option; ${advice}`, 40_415);
+        nearest === undefined ? `expected one of ${known.join(", ")}` : `did you mean ${nearest}?`;
+      throw badCollation(name, `unknown option; ${advice}`, 40_415);
     } else if (!choices.includes(value as DocumentValue)) {
       const shown = choices.map((choice) => JSON.stringify(choice)).join(", ");
       throw badCollation(
         name,
-        `${describeValue(value)} is not valid; write one of ${shown}`,
+        `must be one of ${shown}, but got ${describeValue(value)}`,
         typeof value === typeof choices[0] ? 2 : 14,
       );
     }
@@ -167,12 +173,15 @@ function isWrappedNumber(value: unknown): value is { toString(): string } {
 function refuseIdleOptions(settings: Settings, given: ReadonlyMap<string, unknown>): void {
   const { strength, backwards, caseFirst, caseLevel } = settings;
   if (given.has("backwards") && backwards && strength === 1) {
-    throw badCollation("backwards", "strength 1 compares no accents; raise it");
+    throw badCollation(
+      "backwards",
+      "has no effect at strength 1, which ignores accents; use a higher strength",
+    );
   }
   if (given.has("caseFirst") && caseFirst !== "off" && strength < 3 && !caseLevel) {
     throw badCollation(
       "caseFirst",
-      "this strength compares no case; raise it to 3, or set caseLevel",
+      "has no effect at strength 1 or 2, which ignore case; use strength 3, or set caseLevel",
     );
   }
 }
@@ -185,7 +194,7 @@ function badCollation(name: string, problem: string, mongoCode = 2): Error {
 
 function unknownLocale(name: string): Error {
   const known = [...LOCALES.keys()].toSorted().join(", ");
-  const message = `at collation.locale: there are no rules for ${quote(name)}; use "simple" or one of ${known}`;
+  const message = `at collation.locale: the locale ${quote(name)} is not supported; use "simple" or one of ${known}`;
   return queryError("QUERY_UNSUPPORTED", message, { mongoCode: 2 });
 }
 

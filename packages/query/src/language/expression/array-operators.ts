@@ -164,7 +164,7 @@ function zip(call: Call): Evaluator {
     const written = members.has(name) ? members.get(name) : [];
     if (!isArray(written))
       throw call.malformed(
-        `${name} is no array; write its elements out`,
+        `"${name}" must be an array literal, such as ["$a", "$b"]`,
         name === "inputs" ? 34_461 : 34_462,
       );
     return written.map((argument, position) => call.compile(argument, `${name}[${position}]`));
@@ -172,11 +172,11 @@ function zip(call: Call): Evaluator {
   const [inputs, defaults] = [listed("inputs"), listed("defaults")];
   const isLongest = members.has("useLongestLength") ? members.get("useLongestLength") : false;
   if (typeof isLongest !== "boolean")
-    throw call.malformed("useLongestLength is no boolean; give one", 34_463);
-  if (inputs.length === 0) throw call.malformed("inputs is empty; give at least one", 34_465);
+    throw call.malformed('"useLongestLength" must be true or false', 34_463);
+  if (inputs.length === 0) throw call.malformed('"inputs" must not be empty', 34_465);
   if (defaults.length > 0 && (!isLongest || defaults.length !== inputs.length)) {
     throw call.malformed(
-      "defaults do not fit; give one for each input, and useLongestLength: true",
+      '"defaults" must have one value for each input, and requires useLongestLength: true',
       isLongest ? 34_467 : 34_466,
     );
   }
@@ -207,7 +207,7 @@ function some(take: (array: List, count: number, call: Call, run: Evaluation) =>
       const count = exactLong(given) ?? 0n;
       if (count < 1n)
         throw call.needs(
-          "a positive integer as n",
+          'a positive integer for "n"',
           given,
           exactLong(given) === undefined ? 5_787_902 : 5_787_908,
         );
@@ -273,7 +273,7 @@ function sortKeys(
   ) {
     const ofPlain = isNumber(sortBy) ? 2_942_506 : 2_942_507;
     throw call.malformed(
-      "sortBy is no order; give 1, -1, or an object of paths with 1 or -1",
+      '"sortBy" must be 1, -1, or an object that maps field paths to 1 or -1',
       isDocument(sortBy) ? 2_942_505 : ofPlain,
     );
   }

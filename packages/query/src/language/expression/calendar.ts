@@ -41,7 +41,7 @@ export function zoneOf(value: Value, call: Call, run: Evaluation): Zone {
     throw errorAt(
       "QUERY_UNSUPPORTED",
       call.at,
-      'names of time zones are unknown here; give an offset such as "+01:00"',
+      'time zone names are not supported here; use an offset such as "+01:00"',
     );
   }
   const offsetMs = (utcMs: number): number => {
@@ -52,7 +52,7 @@ export function zoneOf(value: Value, call: Call, run: Evaluation): Zone {
       : undefined;
     if (seconds === undefined) {
       throw call.failed(
-        `${quote(name)} is no time zone; give a name such as "Europe/Berlin", or "+01:00"`,
+        `unknown time zone ${quote(name)}; use a name such as "Europe/Berlin", or an offset such as "+01:00"`,
         40_485,
       );
     }
@@ -85,7 +85,7 @@ export function fromLocal(localMs: number, zone: Zone, nearMs: number = localMs)
 
 export function checkedDate(ms: number, call: Call): Date {
   if (Math.abs(ms) <= DATE_MAX_MS) return toDate(ms);
-  throw call.failed("the date is more than 100,000,000 days from 1970; compute a nearer one", 15);
+  throw call.failed("the date is out of range: it must be within 100,000,000 days of 1970", 15);
 }
 
 /** The beginning of a day; months and days beyond their range carry over. NaN beyond the range of dates. */

@@ -73,7 +73,7 @@ function branches(call: Call): Evaluator {
   const written = members.get("branches");
   if (!isArray(written) || written.length === 0) {
     throw call.malformed(
-      "branches is no array or is empty; give at least one { case, then }",
+      '"branches" must be an array with at least one { case, then }',
       isArray(written) ? 40_068 : 40_061,
     );
   }
@@ -85,7 +85,8 @@ function branches(call: Call): Evaluator {
   const otherwise = optional(call, members, "default");
   return (run) => {
     for (const [test, result] of cases) if (isTruthy(test(run))) return result(run);
-    if (otherwise === undefined) throw call.failed("no branch matches; add a default", 40_066);
+    if (otherwise === undefined)
+      throw call.failed('no branch of $switch matched; add a "default"', 40_066);
     return otherwise(run);
   };
 }
@@ -95,7 +96,7 @@ function letVariables(call: Call): Evaluator {
   const variables = members.get("vars")!;
   if (!isDocument(variables))
     throw call.malformed(
-      `vars is ${describe(variables)}; give an object`,
+      `"vars" must be an object, but got ${describe(variables)}`,
       isArray(variables) ? 9 : 10_065,
     );
   const entries = entriesOf(variables);
@@ -186,8 +187,8 @@ function variableName(call: Call, name: Value): string {
   const isValid = typeof name === "string" && /^[a-z\P{ASCII}][\w\P{ASCII}]*$/u.test(name);
   if (isValid || name === "CURRENT") return name;
   throw call.malformed(
-    `${typeof name === "string" ? quote(name) : describe(name)} cannot name a variable; ` +
-      "begin with a small letter, and go on with letters, digits and _",
+    `invalid variable name (${typeof name === "string" ? quote(name) : describe(name)}): ` +
+      "it must start with a lowercase letter and contain only letters, digits and _",
     9,
   );
 }

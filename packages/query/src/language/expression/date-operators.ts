@@ -114,7 +114,9 @@ function datePart(name: string, read: (local: Date) => number): Operator {
   const partOf = (local: Date, call: Call): Value => {
     const part = read(local);
     if (Number.isNaN(part))
-      throw call.failed("the year begins or ends beyond the range of dates; give a nearer date");
+      throw call.failed(
+        "the date is out of range: its year begins or ends outside the supported range of dates",
+      );
     return name === "isoWeekYear" ? BigInt(part) : part;
   };
   const zoned = dated(["date"], [], (given, zone, call) =>
@@ -125,7 +127,7 @@ function datePart(name: string, read: (local: Date) => number): Operator {
     const isNamed =
       isDocument(call.operand) && entriesOf(call.operand)[0]?.[0].startsWith("$") !== true;
     if (isArray(call.operand) && call.operand.length !== 1)
-      throw call.malformed(`the number of arguments is ${call.operand.length}; give 1`, 40_536);
+      throw call.malformed(`expected 1 argument, but got ${call.operand.length}`, 40_536);
     call.compiler.addSteps(4);
     return isNamed ? zoned(call) : plain(call);
   };
@@ -133,7 +135,7 @@ function datePart(name: string, read: (local: Date) => number): Operator {
 
 function toParts(given: Given, zone: Zone, call: Call): Value {
   const isIso = given.get("iso8601") ?? false;
-  if (typeof isIso !== "boolean") throw call.needs("a boolean as iso8601", isIso, 40_521);
+  if (typeof isIso !== "boolean") throw call.needs('a boolean for "iso8601"', isIso, 40_521);
   const local = localOf(msOf(given.get("date"), call), zone, call);
   const day = isIso
     ? (["isoWeekYear", "isoWeek", "isoDayOfWeek"] as const)
@@ -158,7 +160,7 @@ function fromParts(call: Call): Evaluator {
       if (value >= min && value <= max) return value;
       const outOfRange = name === "year" ? 40_523 : name === year ? 31_095 : 31_034;
       throw call.needs(
-        `an integer from ${min} to ${max} as ${name}`,
+        `an integer from ${min} to ${max} for "${name}"`,
         given.get(name),
         Number.isNaN(value) ? 40_515 : outOfRange,
       );
@@ -197,7 +199,7 @@ function formatFrom(
   const unknown = unknownSpecifier(text, call.name === "$dateToString" ? "write" : "read");
   if (unknown !== undefined) {
     throw call.failed(
-      `${quote(unknown)} is no specifier of this format; write %% for a percent sign`,
+      `invalid format specifier ${quote(unknown)}; use %% for a literal percent sign`,
       unknown === "%" ? 18_535 : 18_536,
     );
   }
@@ -222,7 +224,7 @@ function toText(call: Call): Evaluator {
       written ?? (zone.isUtc ? ISO_FORMAT : ISO_FORMAT.slice(0, -1)),
       offsetMs,
     );
-    if (text === undefined) throw call.needs("a date of the years 0 to 9999", value, 18_537);
+    if (text === undefined) throw call.needs("a date in the years 0 to 9999", value, 18_537);
     return text;
   };
 }
@@ -246,7 +248,7 @@ function fromText(call: Call): Evaluator {
       if (ms !== undefined) return checkedDate(ms, call);
     }
     if (onError !== undefined) return onError(run);
-    throw call.needs("a text that is a date, with no zone in it if timezone is given", value, 241);
+    throw call.needs('a valid date string (without a time zone if "timezone" is set)', value, 241);
   };
 }
 
@@ -254,7 +256,10 @@ function unitOf(given: Given, call: Call): Unit {
   const name = call.text(given.get("unit"), 5_439_013);
   const unit = UNITS.get(name);
   if (unit === undefined)
-    throw call.failed(`${quote(name)} is no unit; known are ${[...UNITS.keys()].join(", ")}`, 9);
+    throw call.failed(
+      `unknown time unit ${quote(name)}; expected one of ${[...UNITS.keys()].join(", ")}`,
+      9,
+    );
   return unit;
 }
 
@@ -267,7 +272,7 @@ function shifting(sign: 1 | -1): Operator {
     const [start, unit] = [msOf(given.get("startDate"), call), unitOf(given, call)];
     const amount = sign * Number(exactLong(given.get("amount")));
     if (Number.isNaN(amount))
-      throw call.needs("an integer as amount", given.get("amount"), 5_166_405);
+      throw call.needs('an integer for "amount"', given.get("amount"), 5_166_405);
     if (isOfClock(unit)) return checkedDate(start + amount * unit.ms, call);
     const local = localOf(start, zone, call);
     const shifted =
@@ -286,7 +291,10 @@ function originOf(given: Given, unit: Unit, call: Call): number {
   const wanted = name.slice(0, 10).toLowerCase();
   const day = DAY_NAMES.findIndex((each) => each === wanted || each.slice(0, 3) === wanted);
   if (day < 0)
-    throw call.failed(`${quote(name)} is no day of the week; give one such as "monday"`, 5_439_016);
+    throw call.failed(
+      `unknown day of the week ${quote(name)}; use a name such as "monday"`,
+      5_439_016,
+    );
   return saturday + ((day + 1) % 7) * DAY_MS;
 }
 
@@ -314,7 +322,7 @@ function truncate(given: Given, zone: Zone, call: Call): Value {
   const size = Number(exactLong(given.get("binSize") ?? 1));
   if (!(size >= 1))
     throw call.needs(
-      "a positive integer as binSize",
+      'a positive integer for "binSize"',
       given.get("binSize"),
       size < 1 ? 5_439_018 : 5_439_017,
     );

@@ -79,7 +79,7 @@ export class Evaluation {
   spendOnText(length: number): void {
     if (length > DOCUMENT_MAX_BYTES) {
       throw beyondLimit(
-        `makes a text of more than ${DOCUMENT_MAX_BYTES} characters`,
+        `produces a string of more than ${DOCUMENT_MAX_BYTES} characters`,
         DOCUMENT_MAX_BYTES,
         10_334,
       );
@@ -135,7 +135,7 @@ function leafSteps(value: object): number {
 function beyondLimit(what: string, max: number, mongoCode = 146): Error {
   return queryError(
     "QUERY_EXPRESSION_LIMIT",
-    `for one document an expression ${what}; compute less in it, or work on shorter arrays and texts`,
+    `an expression ${what} for one document; simplify the expression, or use shorter arrays and strings`,
     { max, mongoCode },
   );
 }

@@ -94,7 +94,7 @@ export class ExpressionCompiler implements Compiler {
     if (entries[0]?.[0].startsWith("$") !== true) return this.#object(entries, at);
     const [name, operand] = entries[0];
     if (entries.length > 1) {
-      const problem = `${quote(name)} has other members beside it; give each operator an object of its own`;
+      const problem = `the operator ${quote(name)} must be the only field in its object`;
       throw errorAt("QUERY_BAD_OPERAND", at, problem, 15_983);
     }
     if (name === "$literal" || name === "$const") return this.#constant(operand);
@@ -171,7 +171,7 @@ export class ExpressionCompiler implements Compiler {
   #object(entries: readonly [string, DocumentValue][], at: string): Evaluator {
     const members = entries.map(([name, member]) => {
       if (name.includes(".")) {
-        const problem = `the name ${quote(name)} has a dot; nest objects, or use $setField`;
+        const problem = `the field name ${quote(name)} must not contain a dot; use nested objects or $setField`;
         throw errorAt("QUERY_BAD_PATH", at, problem, 16_412);
       }
       fieldNames(name, at);
@@ -195,7 +195,7 @@ export class ExpressionCompiler implements Compiler {
       throw errorAt(
         "QUERY_BAD_PATH",
         at,
-        'the path is empty; write "$field", or use $literal',
+        'the field path is empty; use "$field" for a field, or $literal for a dollar sign',
         16_872,
       );
     const full = text.startsWith("$$") ? text.slice(2) : `CURRENT.${text.slice(1)}`;
@@ -228,7 +228,7 @@ export class ExpressionCompiler implements Compiler {
     if (name === "NOW") return (run) => toDate(run.scope.nowMs);
     if (name === "CLUSTER_TIME") return (run) => clusterTimeOf(run.scope.nowMs);
     if (name === SEARCH_META) {
-      const problem = "$$SEARCH_META needs a pipeline that begins with $search";
+      const problem = "$$SEARCH_META requires a pipeline that begins with $search";
       throw errorAt("QUERY_BAD_OPERAND", at, problem, 6_347_902);
     }
     if (name === "USER_ROLES") {
@@ -245,11 +245,11 @@ export class ExpressionCompiler implements Compiler {
       ...this.#outerVariables,
       ...SYSTEM_VARIABLES,
     ]);
-    const advice = nearest === undefined ? "bind it with $let" : `did you mean $$${nearest}?`;
+    const advice = nearest === undefined ? "define it with $let" : `did you mean $$${nearest}?`;
     throw errorAt(
       "QUERY_BAD_OPERAND",
       at,
-      `there is no variable ${quote(name)}; ${advice}`,
+      `undefined variable ${quote(name)}; ${advice}`,
       /^[A-Za-z\P{ASCII}][\w\P{ASCII}]*$/u.test(name) ? 17_276 : 9,
     );
   }
@@ -320,7 +320,9 @@ export function fieldNames(path: string, at: string): readonly string[] {
     (name) => name.includes("\0") || (name.startsWith("$") && !REFERENCE_NAMES.has(name)),
   );
   if (bad === undefined) return names;
-  const problem = `the name ${quote(bad)} begins with $ or holds U+0000; use $getField or $setField for such names`;
+  const problem =
+    `the field name ${quote(bad)} must not start with $ or contain a null character (U+0000); ` +
+    "use $getField or $setField for such names";
   throw errorAt("QUERY_BAD_PATH", at, problem, bad.startsWith("$") ? 16_410 : 16_411);
 }
 
@@ -338,7 +340,7 @@ export function readExpression(expression: unknown, at: string): DocumentValue {
       throw errorAt(
         "QUERY_BAD_OPERAND",
         here(),
-        'the value is undefined; write null or "$$REMOVE"',
+        'undefined is not allowed in an expression; use null or "$$REMOVE"',
       );
     }
     if (++values > EXPRESSION_VALUES_MAX) {
@@ -347,7 +349,9 @@ export function readExpression(expression: unknown, at: string): DocumentValue {
     }
     const parts = partsOf(value);
     if (parts !== undefined && place.length >= DOCUMENT_DEPTH_MAX) {
-      const problem = `the expression nests deeper than the ${DOCUMENT_DEPTH_MAX} levels allowed, or in a cycle`;
+      const problem =
+        `the expression is nested more than ${DOCUMENT_DEPTH_MAX} levels deep, ` +
+        "or contains a circular reference";
       throw errorAt("QUERY_TOO_DEEP", here(), problem);
     }
     for (const [name, part] of parts ?? []) {

@@ -66,10 +66,10 @@ function hashing(show: (digest: Uint8Array) => Value): Operator {
       const [value, name] = [input(run), call.text(algorithm(run), 10_754_001)];
       const hash = ALGORITHMS.get(name);
       if (hash === undefined)
-        throw call.failed("the algorithm is unknown; give md5, sha256 or xxh64", 10_754_002);
+        throw call.failed("unknown hash algorithm; use md5, sha256 or xxh64", 10_754_002);
       if (isNullish(value)) return null;
       const bytes = typeof value === "string" ? encodeUtf8(value) : binaryFrom(value)?.bytes;
-      if (bytes === undefined) throw call.needs("a text or bytes", value, 10_754_000);
+      if (bytes === undefined) throw call.needs("a string or binary data", value, 10_754_000);
       run.spend(HASH_STEPS + bytes.length);
       return show(hash(bytes));
     };

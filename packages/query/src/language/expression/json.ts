@@ -30,7 +30,7 @@ export const JSON_OPERATORS: Operators = {
     const { input, relaxed } = call.named(["input"], ["relaxed", "onError"]);
     return (run) => {
       const isRelaxed = relaxed === undefined || relaxed(run);
-      if (typeof isRelaxed !== "boolean") throw call.needs("a boolean as relaxed", isRelaxed, 2);
+      if (typeof isRelaxed !== "boolean") throw call.needs('a boolean for "relaxed"', isRelaxed, 2);
       return serialized(run.weigh(input(run) ?? null), isRelaxed, run);
     };
   },
@@ -40,7 +40,10 @@ export const JSON_OPERATORS: Operators = {
       const value = deserialized(run.weigh(input(run) ?? null), run);
       if (value !== undefined) return value;
       if (onError === undefined)
-        throw call.failed("the input is no Extended JSON; give onError", 241);
+        throw call.failed(
+          'the input is not valid Extended JSON; set "onError" to handle such input',
+          241,
+        );
       return onError(run);
     };
   },
@@ -141,6 +144,6 @@ const JSON_RULES: JsonRules = {
   },
   checkText: (text, isName) => {
     if (!text.isWellFormed() || (isName && text.includes("\0")))
-      throw new SyntaxError("a text cannot be stored");
+      throw new SyntaxError("a string contains characters that cannot be stored");
   },
 };

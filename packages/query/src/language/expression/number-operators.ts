@@ -164,7 +164,10 @@ function add(call: Call): Evaluator {
       if (isNullish(value)) return null;
       if (isDate(value)) {
         if (dateMs !== undefined)
-          throw call.failed("two dates cannot be added; add milliseconds to one", 16_612);
+          throw call.failed(
+            "cannot add two dates; add a number of milliseconds to a date instead",
+            16_612,
+          );
         dateMs = wholeMs(sum, call) + BigInt(value.getTime());
       } else if (dateMs === undefined) {
         const number = numberOf(value, call, run);
@@ -180,7 +183,8 @@ function add(call: Call): Evaluator {
 
 function wholeMs(value: NumberValue, call: Call): bigint {
   const ms = roundedLong(value, value instanceof Decimal128 ? "even" : "away");
-  if (ms === undefined) throw call.needs("milliseconds that fit a date", value, 15);
+  if (ms === undefined)
+    throw call.needs("a number of milliseconds within the range of dates", value, 15);
   return ms;
 }
 
@@ -213,7 +217,8 @@ function multiply(call: Call): Evaluator {
 }
 
 function divide(left: NumberValue, right: NumberValue, call: Call): Value {
-  if (!isTruthy(right)) throw call.failed("the divisor is zero; rule that out with $cond", 2);
+  if (!isTruthy(right))
+    throw call.failed("division by zero; check the divisor with $cond first", 2);
   return quotient(left, right);
 }
 
@@ -221,7 +226,7 @@ function remainder(left: NumberValue, right: NumberValue, call: Call): Value {
   const type = widerType(left, right);
   if (!isTruthy(right))
     throw call.failed(
-      "the divisor is zero; rule that out with $cond",
+      "division by zero; check the divisor with $cond first",
       type === "decimal" ? 5_733_415 : 16_610,
     );
   if (type === "decimal") return decimalRemainder(toDecimal(left), toDecimal(right));
@@ -232,7 +237,10 @@ function remainder(left: NumberValue, right: NumberValue, call: Call): Value {
 
 function power(base: NumberValue, exponent: NumberValue, call: Call, run: Evaluation): Value {
   if (!isTruthy(base) && toDouble(exponent) < 0) {
-    throw call.failed("zero has no negative power; rule that out with $cond", 28_764);
+    throw call.failed(
+      "cannot raise zero to a negative power; check the base with $cond first",
+      28_764,
+    );
   }
   const type = widerType(base, exponent);
   if (type === "decimal") {
@@ -278,7 +286,8 @@ function absolute(value: NumberValue, call: Call): Value {
   if (isInt(value)) return intOrLong(Math.abs(value));
   if (typeof value !== "bigint") return asDouble(Math.abs(toDouble(value)));
   const magnitude = checkedLong(value < 0n ? -value : value);
-  if (magnitude === undefined) throw call.needs("a long whose magnitude is a long", value, 28_680);
+  if (magnitude === undefined)
+    throw call.needs("a number whose absolute value fits in a long", value, 28_680);
   return magnitude;
 }
 
@@ -314,20 +323,21 @@ function toPlace(rounding: Rounding): Operator {
 function placeOf(given: Value, call: Call): number {
   const isLong = isNumber(given) && roundedLong(given, "zero") !== undefined;
   const place = call.int(given, [16_004, isLong ? 51_082 : 31_109]);
-  if (place < -20 || place > 100) throw call.needs("a place from -20 to 100", given, 51_083);
+  if (place < -20 || place > 100)
+    throw call.needs("a number of decimal places from -20 to 100", given, 51_083);
   return place;
 }
 
 function roundInteger(value: NumberValue, place: number, rounding: Rounding, call: Call): Value {
   const rounded = roundedLong(quantize(toDecimal(value), -place, rounding)!, "zero");
   if (rounded === undefined)
-    throw call.needs("a number that fits a long when it is rounded", value, 51_080);
+    throw call.needs("a number that fits in a long after rounding", value, 51_080);
   return isInt(value) ? intOrLong(rounded) : rounded;
 }
 
 function squareRoot(value: NumberValue, call: Call, run: Evaluation): Value {
   if (!isNotANumber(value) && compareValues(value, 0) < 0) {
-    throw call.needs("a number that is not negative", value, 28_714);
+    throw call.needs("a non-negative number", value, 28_714);
   }
   if (!(value instanceof Decimal128)) return asDouble(Math.sqrt(toDouble(value)));
   run.spend(2 * DECIMAL_STEPS);

@@ -61,7 +61,7 @@ function fromPairs(value: DocumentValue, call: Call, run: Evaluation): Value {
   for (const pair of pairs) {
     const refusal = (mongoCode: number): Error =>
       call.needs(
-        "only pairs [name, value] or only { k: name, v: value }, with texts as names",
+        "either all [name, value] pairs or all { k: name, v: value } objects, with string names",
         pair,
         mongoCode,
       );
@@ -114,7 +114,7 @@ function changeField(call: Call, field: Evaluator, input: Evaluator, value: Eval
     const ofComputed = isPath ? 4_161_108 : 4_161_106;
     const ofConstant = typeof name === "string" ? 9_534_700 : 4_161_107;
     throw call.malformed(
-      "field is no literal text; give one, within $literal if it begins with $",
+      '"field" must be a constant string; wrap it in $literal if it starts with $',
       constant === undefined ? ofComputed : ofConstant,
     );
   }

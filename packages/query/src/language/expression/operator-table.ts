@@ -38,10 +38,10 @@ export const OPERATORS: ReadonlyMap<string, Operator> = new Map(
 export const UNSUPPORTED_OPERATORS: ReadonlyMap<string, string> = new Map(
   (
     [
-      ["$function $accumulator", "no JavaScript runs in the database; use other operators"],
+      ["$function $accumulator", "the database does not run JavaScript; use other operators"],
       [
         "$encStrContains $encStrEndsWith $encStrNormalizedEq $encStrStartsWith",
-        "fields are not encrypted one by one",
+        "KVS has no field-level encryption",
       ],
     ] as const
   ).flatMap(([names, advice]) => names.split(" ").map((name) => [name, advice] as const)),
@@ -57,7 +57,7 @@ export function operatorNamed(name: string, at: string): Operator {
   }
   const nearest = closestName(name, ["$literal", ...OPERATORS.keys()]);
   const advice = nearest === undefined ? "see docs/expressions.md" : `did you mean ${nearest}?`;
-  const problem = `${quote(name)} is no operator of expressions; ${advice}`;
+  const problem = `unknown expression operator ${quote(name)}; ${advice}`;
   throw errorAt("QUERY_UNKNOWN_OPERATOR", at, problem, 168);
 }
 
@@ -65,5 +65,5 @@ function meta({ operand, at }: Call): Evaluator {
   const read = Object.entries(META_READERS).find(([name]) => name === operand)?.[1];
   if (read !== undefined) return (run) => read(run.root);
   const names = Object.keys(META_READERS).join(", ");
-  throw errorAt("QUERY_UNSUPPORTED", at, `$meta takes one of ${names}`, 17_308);
+  throw errorAt("QUERY_UNSUPPORTED", at, `$meta must be one of ${names}`, 17_308);
 }

@@ -66,7 +66,10 @@ export class Call {
     if (count < min || count > max) {
       const range = max === Infinity ? `at least ${min}` : `${min} to ${max}`;
       const wanted = min === max ? String(min) : range;
-      throw this.malformed(`the number of arguments is ${count}; give ${wanted}`, mongoCode);
+      throw this.malformed(
+        `wrong number of arguments: expected ${wanted}, but got ${count}`,
+        mongoCode,
+      );
     }
     if (!isArray(operand)) return [compiler.compile(operand, at)];
     return operand.map((argument, position) => compiler.compile(argument, `${at}[${position}]`));
@@ -81,7 +84,7 @@ export class Call {
     const { noObject, unknown, missing } = argumentCodes(this.name);
     if (!isDocument(this.operand)) {
       throw this.malformed(
-        `the operand is ${describe(this.operand)}; give an object with ${known.join(", ")}`,
+        `the operand must be an object with the fields ${known.join(", ")}, but got ${describe(this.operand)}`,
         noObject,
       );
     }
@@ -90,13 +93,13 @@ export class Call {
       if (known.includes(name)) continue;
       const nearest = closestName(name, known);
       const advice =
-        nearest === undefined ? `known are ${known.join(", ")}` : `did you mean ${nearest}?`;
-      throw this.malformed(`${quote(name)} is no argument; ${advice}`, unknown);
+        nearest === undefined ? `expected one of ${known.join(", ")}` : `did you mean ${nearest}?`;
+      throw this.malformed(`unknown argument ${quote(name)}; ${advice}`, unknown);
     }
     const absent = required.find((name) => !members.has(name));
     if (absent === undefined) return members;
     const mongoCode = typeof missing === "number" ? missing : missing[required.indexOf(absent)];
-    throw this.malformed(`the argument ${absent} is missing; add it`, mongoCode);
+    throw this.malformed(`the required argument "${absent}" is missing`, mongoCode);
   }
 
   /** The arguments of an operator that takes them by name, compiled. */
@@ -121,13 +124,13 @@ export class Call {
         : 1;
     if (count === 0) return;
     const mongoCode = isDocument(operand) || isArray(operand) ? 3_040_501 : 10_065;
-    throw this.malformed(`${this.name} takes no arguments; give {}`, mongoCode);
+    throw this.malformed(`${this.name} takes no arguments; pass {}`, mongoCode);
   }
 
   /** The source of chance of an evaluation. */
   random({ scope }: Evaluation): Random {
     if (scope.random !== undefined) return scope.random;
-    throw this.failed(`there is no source of chance here; leave ${this.name} out`);
+    throw this.failed(`random numbers are not available here; remove ${this.name}`);
   }
 
   compile(argument: DocumentValue, name: string): Evaluator {
@@ -147,7 +150,7 @@ export class Call {
   /** @param wanted With its article: "an array". */
   needs(wanted: string, value: Value, mongoCode?: number): Error {
     return this.failed(
-      `${this.name} needs ${wanted} and got ${describe(value)}; convert the value, or rule it out with $cond`,
+      `${this.name} requires ${wanted}, but got ${describe(value)}; convert the value, or check it with $cond first`,
       mongoCode,
     );
   }
@@ -158,7 +161,7 @@ export class Call {
   }
 
   text(value: Value, mongoCode?: number): string {
-    if (typeof value !== "string") throw this.needs("a text", value, mongoCode);
+    if (typeof value !== "string") throw this.needs("a string", value, mongoCode);
     return value;
   }
 
@@ -166,14 +169,14 @@ export class Call {
   int(value: Value, mongoCodes: IntCodes = []): number {
     const int = exactInt(value);
     if (int === undefined)
-      throw this.needs("an integer of 32 bits", value, mongoCodes[isNumber(value) ? 1 : 0]);
+      throw this.needs("a 32-bit integer", value, mongoCodes[isNumber(value) ? 1 : 0]);
     return int;
   }
 
   /** As `int`, and not negative. */
   index(value: Value, mongoCodes: IntCodes = []): number {
     const int = this.int(value, mongoCodes);
-    if (int < 0) throw this.needs("an integer that is not negative", value, mongoCodes[2]);
+    if (int < 0) throw this.needs("a non-negative integer", value, mongoCodes[2]);
     return int;
   }
 }

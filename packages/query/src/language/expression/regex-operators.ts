@@ -74,7 +74,10 @@ export class LastRegex {
     run?.spendOnText(pattern.length + options.length);
     if (this.#last?.pattern === pattern && this.#last.options === options) return this.#last.regex;
     if (pattern.includes("\0"))
-      throw this.#call.failed("the pattern holds U+0000; write \\x00", 51_109);
+      throw this.#call.failed(
+        "the pattern must not contain a null character (U+0000); use \\x00 instead",
+        51_109,
+      );
     const classSteps = stepsOfClasses(pattern, options);
     if (run === undefined && classSteps > WIDE_RANGE_STEPS) return undefined;
     run?.spend(classSteps);
@@ -101,9 +104,12 @@ export class LastRegex {
     if (typeof written === "string") return [written, options ?? ""];
     const regex = written instanceof RegExp ? toExact(written) : written;
     if (!(regex instanceof RegularExpression))
-      throw call.needs("a text or a regular expression", regex, 51_105);
+      throw call.needs("a string or a regular expression", regex, 51_105);
     if (options !== undefined && regex.options !== "") {
-      throw call.failed("both regex and options have options; give them once", 51_107);
+      throw call.failed(
+        'flags are set in both "regex" and "options"; set them in only one place',
+        51_107,
+      );
     }
     return [regex.pattern, options ?? regex.options];
   }

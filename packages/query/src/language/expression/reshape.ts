@@ -39,7 +39,7 @@ export function compileReshape(
     throw errorAt(
       "QUERY_BAD_OPERAND",
       at,
-      "a stage is an object with one member, such as { $set: … }",
+      "a stage must be an object with exactly one field, such as { $set: … }",
       40_323,
     );
   }
@@ -49,11 +49,11 @@ export function compileReshape(
     const known = [...STAGES.keys()];
     const nearest = closestName(name, known);
     const advice =
-      nearest === undefined ? `known here are ${known.join(", ")}` : `did you mean ${nearest}?`;
+      nearest === undefined ? `expected one of ${known.join(", ")}` : `did you mean ${nearest}?`;
     throw errorAt(
       "QUERY_UNKNOWN_OPERATOR",
       at,
-      `${quote(name)} is no stage here; ${advice}`,
+      `the stage ${quote(name)} is unknown or not allowed here; ${advice}`,
       40_324,
     );
   }
@@ -114,7 +114,7 @@ function unset(call: Call): Reshaping {
   const paths = isArray(call.operand) ? call.operand : [call.operand];
   if (paths.length === 0 || !paths.every((path) => typeof path === "string")) {
     throw call.malformed(
-      "the operand is no path; give a text, or an array of at least one",
+      "the operand must be a field path (a string), or a non-empty array of field paths",
       isArray(call.operand) ? (paths.length === 0 ? 31_119 : 31_120) : 31_002,
     );
   }
@@ -131,7 +131,7 @@ function project(call: Call): Reshaping {
       throw errorAt(
         "QUERY_BAD_PROJECTION",
         at,
-        "the object is empty; name a field, or use $literal",
+        "an empty object is not allowed here; specify a field, or use {$literal: {}}",
         51_270,
       );
     }
@@ -154,14 +154,14 @@ function mixed({ at }: Call, value: DocumentValue): Error {
     isTruthy(value) ? 31_253 : 31_254,
     isDocument(value) ? 31_252 : 31_310,
   ];
-  const problem = "fields are both excluded and included or computed; use two stages";
+  const problem = "cannot mix excluded fields with included or computed fields; use two stages";
   return errorAt("QUERY_BAD_PROJECTION", at, problem, isFlag ? ofFlag : ofComputed);
 }
 
 /** @param kinds What the fields beside `_id` ask for. */
 function othersOf(shape: Shape, kinds: ReadonlySet<Others>, { at }: Call): Others {
   if (shape.members.size === 0)
-    throw errorAt("QUERY_BAD_PROJECTION", at, "there is no field; name one", 51_272);
+    throw errorAt("QUERY_BAD_PROJECTION", at, "at least one field must be specified", 51_272);
   const [others = shape.isComputed || shape.members.get("_id") === true ? "dropped" : "kept"] =
     kinds;
   return others;
@@ -190,7 +190,7 @@ interface Leaf {
 function leavesOf(call: Call, object: DocumentValue, above: readonly string[]): Leaf[] {
   if (!isDocument(object))
     throw call.malformed(
-      `the operand is ${describe(object)}; give an object`,
+      `the operand must be an object, but got ${describe(object)}`,
       call.name === "$project" ? 15_969 : 40_272,
     );
   return entriesOf(object).flatMap(([path, value]) => {
@@ -198,7 +198,7 @@ function leavesOf(call: Call, object: DocumentValue, above: readonly string[]): 
       throw errorAt(
         "QUERY_BAD_PATH",
         call.at,
-        `${quote(path)} has a dot within an object; write the whole path with dots`,
+        `the dotted name ${quote(path)} is not allowed in a nested object; write the whole path in dot notation`,
         40_183,
       );
     }
@@ -235,7 +235,7 @@ function add(
 
 /** @param isOuter Whether the other path lies within this one, or equals it. */
 function overlap({ name, at }: Call, names: readonly string[], isOuter: boolean): Error {
-  const problem = `${quote(names.join("."))} and another path overlap; name each field once`;
+  const problem = `the path ${quote(names.join("."))} overlaps another path; specify each field only once`;
   const ofProjection = isOuter ? 31_250 : 31_249;
   return errorAt(
     "QUERY_BAD_PROJECTION",

@@ -242,7 +242,7 @@ export function percentileOptions(
 ): { input: Evaluator; fractions: number[] } {
   const { input, method, p } = call.named(isList ? ["input", "method", "p"] : ["input", "method"]);
   if (call.compiler.constantOf(method)?.value !== "approximate") {
-    throw call.malformed('the method is unknown; give "approximate"', 2);
+    throw call.malformed('"method" must be "approximate"', 2);
   }
   return {
     input,
@@ -251,7 +251,7 @@ export function percentileOptions(
 }
 
 function fractionsOf(written: Value, call: Call): number[] {
-  const problem = "p is no literal array of numbers from 0 to 1; give one";
+  const problem = '"p" must be a non-empty constant array of numbers from 0 to 1';
   if (!isArray(written) || written.length === 0) throw call.malformed(problem, 7_750_301);
   if (written.every(isFraction)) return written.map(toDouble);
   throw call.malformed(problem, written.every(isNumber) ? 7_750_303 : 7_750_302);

@@ -72,10 +72,10 @@ function coerced(value: Value, call: Call, run: Evaluation): string {
   if (typeof value === "string") return scanned(value, run);
   if (isNullish(value)) return "";
   if (value instanceof Timestamp) return timestampText(value, run);
-  if (!isNumber(value) && !isDate(value)) throw call.needs("a text", value, 16_007);
+  if (!isNumber(value) && !isDate(value)) throw call.needs("a string", value, 16_007);
   run.spend(DECIMAL_STEPS);
   const text = textOf(value, { doubleDigits: 6 });
-  if (text === undefined) throw call.needs("a date of the years 0 to 9999", value, 18_537);
+  if (text === undefined) throw call.needs("a date in the years 0 to 9999", value, 18_537);
   return text;
 }
 
@@ -131,15 +131,18 @@ function substringOfBytes(values: readonly Value[], call: Call, run: Evaluation)
       number instanceof Decimal128
         ? (roundedLong(number, "even") ?? -1n)
         : roundedLong(number, "zero");
-    if (long === undefined) throw call.needs("a number that fits a long", value, 31_109);
+    if (long === undefined) throw call.needs("a number that fits in a long", value, 31_109);
     return Number(long);
   };
   const [start, length] = [whole(values[1], 16_034), whole(values[2], 16_035)];
-  if (start < 0) throw call.needs("a start that is not negative", values[1], 50_752);
+  if (start < 0) throw call.needs("a non-negative start index", values[1], 50_752);
   const end = length < 0 ? bytes.length : start + length;
   const cut = [start, end].findIndex((at) => ((bytes[at] ?? 0) & 0xc0) === 0x80);
   if (cut >= 0)
-    throw call.failed("the range cuts a character of UTF-8; use $substrCP", 28_656 + cut);
+    throw call.failed(
+      "the byte range starts or ends in the middle of a UTF-8 character; use $substrCP",
+      28_656 + cut,
+    );
   return decodeUtf8(bytes.subarray(start, end));
 }
 
@@ -243,8 +246,7 @@ function split(call: Call): Evaluator {
       return pieces.flatMap((piece, at) => [piece, ...(groups[at] ?? [])]);
     }
     const part = call.text(separator, 40_086);
-    if (part === "")
-      throw call.failed("the separator is empty; give at least one character", 40_087);
+    if (part === "") throw call.failed("the separator must not be an empty string", 40_087);
     return piecesOf(text, part, Infinity, run);
   };
 }

@@ -106,7 +106,7 @@ const TYPES: ReadonlyMap<string, readonly [code: number, bytes?: number]> = new 
 
 function binaryOf(value: DocumentValue, call: Call): Binary {
   const binary = binaryFrom(value);
-  if (binary === undefined) throw call.needs("bytes", value);
+  if (binary === undefined) throw call.needs("binary data", value);
   return binary;
 }
 
@@ -208,7 +208,7 @@ function typeOf(to: Value, call: Call): [type?: string, subtype?: Value] {
   const type = code === undefined ? written : [...TYPES].find(([, [each]]) => each === code)?.[0];
   if (typeof type === "string" && TYPES.has(type)) return [type, subtype];
   throw call.needs(
-    "the name or number of a type as to",
+    'a type name or type number for "to"',
     written,
     typeof written === "string" ? 2 : 9,
   );
@@ -217,7 +217,7 @@ function typeOf(to: Value, call: Call): [type?: string, subtype?: Value] {
 function subtypeOf(value: DocumentValue, call: Call): number {
   const subtype = call.index(value, [4_341_108, 4_341_106, 4_341_107]);
   if (subtype > 255 || (subtype > 9 && subtype < 128))
-    throw call.needs("a subtype of binary data", value, 4_341_107);
+    throw call.needs("a valid binary subtype (0 to 9, or 128 to 255)", value, 4_341_107);
   return subtype;
 }
 
@@ -248,10 +248,7 @@ function stepsOf(value: DocumentValue, from: BsonType, type: string): number {
 function checkPossible(from: BsonType, { type, format }: Target, call: Call): void {
   const pair = `${from} to ${type}`;
   if (format === undefined && (pair === "string to binData" || pair === "binData to string")) {
-    throw call.failed(
-      `a conversion from ${pair} has no format; give one, such as "base64"`,
-      4_341_115,
-    );
+    throw call.failed(`a conversion from ${pair} requires a "format", such as "base64"`, 4_341_115);
   }
 }
 

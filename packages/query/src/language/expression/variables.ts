@@ -22,19 +22,21 @@ export class Variables {
     const exact = readExpression(given, "let");
     const entries = isDocument(exact) ? entriesOf(exact) : undefined;
     if (entries === undefined || entries.length > VARIABLES_MAX) {
-      const problem = `write an object of at most ${VARIABLES_MAX} names and their values`;
+      const problem = `must be an object with at most ${VARIABLES_MAX} variables`;
       throw errorAt("QUERY_BAD_OPERAND", "let", problem, 14);
     }
     for (const [name, expression] of entries) {
       if (!NAME.test(name)) {
-        const problem = `${quote(name)} is no name of a variable; begin with a small letter, and use letters, digits and _`;
+        const problem =
+          `invalid variable name ${quote(name)}: it must start with ` +
+          "a lowercase letter and contain only letters, digits and _";
         throw errorAt("QUERY_BAD_OPERAND", "let", problem, 9);
       }
       const at = `let.${name}`;
       const compiled = compileExpression(expression, at, { collation, variables: this.names });
       if (compiled.fields === "all" || compiled.fields.size > 0) {
         const problem =
-          "there is no document here; write a text that begins with $ as {$literal: …}";
+          'a variable in "let" cannot refer to document fields; for a string that starts with $, use {$literal: …}';
         throw errorAt("QUERY_BAD_OPERAND", at, problem, 4_890_500);
       }
       this.#expressions.push(compiled);

@@ -51,18 +51,18 @@ function similarity(
     ];
     if (!isArray(vectors) || vectors.length !== 2)
       throw call.malformed(
-        "give a list of two vectors",
+        "expected an array of two vectors",
         members !== undefined || isArray(vectors) ? 10_413_209 : 10_413_208,
       );
     if (typeof isScore !== "boolean")
-      throw call.malformed("score is no boolean; give one", 10_413_206);
+      throw call.malformed('"score" must be true or false', 10_413_206);
     const both = vectors.map((vector) => call.compile(vector, "vectors"));
     return (run) => {
       const values = both.map((evaluate) => evaluate(run));
       if (values.some(isNullish)) return null;
       const [left, right] = values.map((value, at) => doublesOf(value, 10_413_203 + at, call, run));
       if (left!.length !== right!.length)
-        throw call.failed("the vectors differ in length; give two of one length", 10_413_202);
+        throw call.failed("the two vectors must have the same length", 10_413_202);
       const result = measure(left!, right!);
       return asDouble(isScore ? scoreOf(result) : result);
     };
@@ -73,12 +73,12 @@ function doublesOf(value: Value, mongoCode: number, call: Call, run: Evaluation)
   const binary = binaryFrom(value);
   run.spend(8 * (binary?.bytes.length ?? 0));
   const elements = binary === undefined ? value : vectorToArray(binary);
-  if (!isArray(elements))
-    throw call.needs("an array, or the bytes of a vector,", value, 10_413_200);
+  if (!isArray(elements)) throw call.needs("an array or a binary vector", value, 10_413_200);
   run.spend(elements.length);
   return elements.map((element) => {
     if (binary !== undefined && typeof element === "boolean") return Number(element);
-    if (!isNumber(element)) throw call.needs("numbers in a vector", element, mongoCode);
+    if (!isNumber(element))
+      throw call.needs("vector elements that are numbers", element, mongoCode);
     if (numberType(element) === "decimal") run.spend(DECIMAL_STEPS);
     return toDouble(element);
   });

@@ -67,7 +67,7 @@ export function compileUnindexed(
 /** The scope of a filter that must always give the same answer, such as that of a partial index. */
 export const TIMELESS: ExpressionScope = {
   get nowMs(): number {
-    throw queryError("QUERY_UNSUPPORTED", "$$NOW is not known here; write a date");
+    throw queryError("QUERY_UNSUPPORTED", "$$NOW is not available here; use a literal date");
   },
 };
 

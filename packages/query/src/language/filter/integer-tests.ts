@@ -40,10 +40,14 @@ export function parseMod(operand: DocumentValue, at: string): ModTest {
   const [divisor, remainder] =
     isArray(operand) && operand.length === 2 ? operand.map((each) => truncated(each)?.integer) : [];
   if (divisor === undefined || remainder === undefined) {
-    throw badOperand(at, "$mod takes two numbers that fit 64 bits", "write [divisor, remainder]");
+    throw badOperand(
+      at,
+      "$mod must be an array of two numbers that fit in 64 bits",
+      "use [divisor, remainder]",
+    );
   }
   if (divisor === 0n)
-    throw badOperand(at, "the divisor is 0 without its fraction", "write another");
+    throw badOperand(at, "the divisor is 0 when truncated to an integer", "use a nonzero integer");
   return { type: "mod", divisor, remainder };
 }
 
@@ -79,8 +83,8 @@ export function parseBits(
       if (position < 0n || position >= 2n ** 31n) {
         throw badOperand(
           `${at}[${place}]`,
-          "this is no position of a bit",
-          "write an integer from 0 to 2^31 - 1",
+          "invalid bit position",
+          "it must be an integer from 0 to 2^31 - 1",
         );
       }
       positions.add(Number(position));
@@ -88,7 +92,9 @@ export function parseBits(
   } else {
     const mask = integerOf(operand) ?? -1n;
     if (mask < 0n) {
-      const problem = `this is no mask for ${operator}; write an integer from 0 to 2^63 - 1, bytes, or a list of positions`;
+      const problem =
+        `the bitmask of ${operator} must be an integer from 0 to 2^63 - 1, ` +
+        "binary data, or an array of bit positions";
       throw queryError("QUERY_BAD_OPERAND", `at ${at}: ${problem}`, {
         mongoCode: isNumber(operand) ? 9 : 2,
       });

@@ -29,7 +29,7 @@ export const REFERENCE_NAMES: readonly string[] = ["$ref", "$id", "$db"];
 
 /** MongoDB's operators that KVS lacks, with the reason. Their names are no spelling mistakes. */
 const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
-  ["$where", "the server runs no JavaScript; use $expr"],
+  ["$where", "the database does not run JavaScript; use $expr"],
 ]);
 
 /**
@@ -49,22 +49,23 @@ export function unknownOperator(
     return queryError("QUERY_UNKNOWN_OPERATOR", message, { mongoCode: 2 });
   }
   const nearest = closestName(name, known);
-  let advice = `known here are ${known.join(", ")}`;
+  let advice = `expected one of ${known.join(", ")}`;
   if (NEAR_OPERATORS.includes(name)) {
-    advice = `it stands directly beside a field, outside of $not and $elemMatch: {field: {${name}: …}}`;
+    advice = `it must be applied directly to a field, outside of $not and $elemMatch: {field: {${name}: …}}`;
   } else if (name === "$minDistance" || name === "$maxDistance") {
-    advice = "it belongs to $near or $nearSphere";
+    advice = "it must be used with $near or $nearSphere";
   } else if (elsewhere.includes(name)) {
     advice =
       elsewhere === TOP_OPERATORS
-        ? `it ${LOGICAL_OPERATORS.includes(name) ? "combines whole filters" : "concerns the whole document"} and stands outside of fields`
-        : `it stands beside a field: {field: {${name}: …}}`;
+        ? `it ${LOGICAL_OPERATORS.includes(name) ? "combines whole filters" : "applies to the whole document"}, ` +
+          "so it cannot be applied to a field"
+        : `it must be applied to a field: {field: {${name}: …}}`;
   } else if (nearest !== undefined) {
     advice = `did you mean ${nearest}?`;
   }
   return queryError(
     "QUERY_UNKNOWN_OPERATOR",
-    `at ${at}: ${JSON.stringify(name.slice(0, 40))} is no operator here; ${advice}`,
+    `at ${at}: ${JSON.stringify(name.slice(0, 40))} is not a valid operator here; ${advice}`,
     { mongoCode: 2 },
   );
 }

@@ -104,8 +104,8 @@ function parseWhole(reader: QueryReader, { name, operand, at, isInElement }: Mem
   if (isInElement && name !== "$jsonSchema") {
     throw badOperand(
       at,
-      `${name} cannot stand within $elemMatch`,
-      "move it out, and use $filter or $map in it",
+      `${name} cannot be used inside $elemMatch`,
+      "move it to the top level, and use $filter or $map to test the elements",
     );
   }
   reader.countWhole();
@@ -131,7 +131,7 @@ function takeOut(
   const { takeIndexOperator } = reader;
   const isAtTop = !isInElement && /^filter(?:\.\$and\[\d+\])*\.$/.test(at.slice(0, -name.length));
   if (takeIndexOperator === undefined || !isAtTop) {
-    const problem = `${operator} is supported only at the top of a query's filter, or in $and; move it there`;
+    const problem = `${operator} is supported only at the top level of a query's filter, or in a top-level $and`;
     throw errorAt("QUERY_UNSUPPORTED", at, problem, 2);
   }
   takeIndexOperator(operator, reader.value(operand, at), at);
@@ -142,7 +142,7 @@ function takeOut(
 function sampling(rate: DocumentValue, at: string): DocumentValue {
   if (isNumber(rate) && toDouble(rate) >= 0 && toDouble(rate) <= 1)
     return { $lt: [{ $rand: {} }, rate] };
-  throw badOperand(at, "$sampleRate takes a number from 0 to 1", "change it");
+  throw badOperand(at, "$sampleRate must be a number from 0 to 1");
 }
 
 function parseLogical(
@@ -150,7 +150,7 @@ function parseLogical(
   { name, operand, at, depth, isInElement }: Member,
 ): FilterNode {
   if (!Array.isArray(operand) || operand.length === 0) {
-    throw badOperand(at, `${name} takes a list of at least one filter`, "write [{…}, {…}]");
+    throw badOperand(at, `${name} must be a non-empty array of filters`, "use [{…}, {…}]");
   }
   const filters = Array.from(operand, (filter: unknown, position) => {
     reader.countTest();
@@ -198,8 +198,8 @@ function hasOperators(members: readonly GivenMember[], at: string): boolean {
   if (operators.length > 0 && operators.length < names.length) {
     throw badOperand(
       at,
-      "operators and fields stand beside each other",
-      "write either operators, or with $eq the document to equal",
+      "cannot mix operators and field names in one object",
+      "use only operators, or use $eq to match a whole document",
     );
   }
   return operators.length > 0;

@@ -48,7 +48,7 @@ export function parseOperators(
     } else if (name !== "$options") {
       throw unknownOperator(name, `${at}.${name}`, FIELD_OPERATORS, TOP_OPERATORS);
     } else if (!operators.some(([other]) => other === "$regex")) {
-      throw badOperand(`${at}.$options`, "$options stands without $regex", "add a $regex");
+      throw badOperand(`${at}.$options`, "$options requires $regex");
     }
   }
   return filters;
@@ -79,7 +79,11 @@ const PARSERS: ReadonlyMap<string, Parser> = new Map<string, Parser>([
     operator,
     ({ reader, ask }, operand, at, beside) => {
       if (beside.length > 1)
-        throw badOperand(at, `${operator} stands beside other operators`, "join them with $and");
+        throw badOperand(
+          at,
+          `${operator} cannot share an object with other operators`,
+          "combine the conditions with $and",
+        );
       return ask(parseGeo(reader, relation, operand, at));
     },
   ]),
@@ -117,8 +121,8 @@ function parseComparison(
   if (operator !== "$eq" && isExpression(operand)) {
     throw badOperand(
       at,
-      `${operator} takes no regular expression`,
-      "to search a text write $regex, $in, or $not",
+      `${operator} does not accept a regular expression`,
+      "to match a pattern, use $regex, $in or $not",
     );
   }
   return ask({
@@ -156,8 +160,8 @@ function parseAll(context: OperandContext, operand: unknown, at: string): Filter
   if (isElemMatch.includes(true) && isElemMatch.includes(false)) {
     throw badOperand(
       at,
-      "$elemMatch stands beside values",
-      "write only $elemMatch, or only values",
+      "$all cannot mix $elemMatch with plain values",
+      "use only $elemMatch, or only values",
     );
   }
   const filters = Array.from(elements, (element, position) => {
@@ -174,7 +178,11 @@ function parseAll(context: OperandContext, operand: unknown, at: string): Filter
 
 function parseLoneElemMatch(context: OperandContext, element: Operands, at: string): FilterNode {
   if (element.length > 1) {
-    throw badOperand(at, "$elemMatch stands beside other names", "write {$elemMatch: {…}} alone");
+    throw badOperand(
+      at,
+      "$elemMatch must be the only field in its object",
+      "use {$elemMatch: {…}}",
+    );
   }
   return parseOperators(context, element, at)[0]!;
 }
@@ -230,17 +238,17 @@ function parseRegex(
   beside: Operands,
 ): FilterNode {
   const [, options] = beside.find(([name]) => name === "$options") ?? ["", ""];
-  if (typeof options !== "string") throw wrongType("$options", "a text", options, at);
+  if (typeof options !== "string") throw wrongType("$options", "a string", options, at);
   if (typeof operand === "string")
     return ask(reader.expression(() => fromPattern(operand, options, at)));
   if (!isExpression(operand)) {
-    throw wrongType("$regex", "a text or a regular expression", operand, at);
+    throw wrongType("$regex", "a string or a regular expression", operand, at);
   }
   if (options !== "" && (operand instanceof RegExp ? operand.flags : operand.options) !== "") {
     throw badOperand(
       at,
-      "$options stands beside a regular expression, which has flags of its own",
-      "write the flags in one place",
+      "flags are set in both $options and the regular expression",
+      "set them in only one place",
       51_075,
     );
   }
@@ -250,7 +258,7 @@ function parseRegex(
 function parseSize({ reader, ask }: OperandContext, operand: unknown, at: string): FilterNode {
   const size = Number(integerIn(reader, operand, at));
   if (!Number.isSafeInteger(size) || size < 0) {
-    throw wrongType("$size", "an integer of at least 0", operand, at);
+    throw wrongType("$size", "a non-negative integer", operand, at);
   }
   return ask({ type: "size", size });
 }
@@ -258,7 +266,7 @@ function parseSize({ reader, ask }: OperandContext, operand: unknown, at: string
 function list(operand: unknown, at: string): readonly unknown[] {
   if (Array.isArray(operand)) return operand;
   if (operand instanceof Set || operand instanceof Promise) throw noDocumentValue(at, operand);
-  throw badOperand(at, "a list is needed", "write […]");
+  throw badOperand(at, `expected an array, but got ${describeKind(operand)}`);
 }
 
 /** Whether an object is a DBRef, which is a document to equal. */
@@ -274,11 +282,11 @@ function refuseOperators(element: unknown, at: string, position: number): void {
   if (operator === undefined) return;
   throw badOperand(
     `${at}[${position}]`,
-    `${JSON.stringify(operator.slice(0, 40))} stands in a list of values`,
+    `the operator ${JSON.stringify(operator.slice(0, 40))} is not allowed in an array of values`,
     "combine conditions with $or or $and",
   );
 }
 
 function wrongType(operator: string, needed: string, operand: unknown, at: string): Error {
-  return badOperand(at, `${operator} takes ${needed}, not ${describeKind(operand)}`, "change it");
+  return badOperand(at, `${operator} must be ${needed}, but got ${describeKind(operand)}`);
 }

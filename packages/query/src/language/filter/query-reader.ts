@@ -88,7 +88,8 @@ export class QueryReader {
   /** As `countTest`, for `$expr` and `$jsonSchema`. */
   countWhole(): void {
     this.countTest();
-    if (++this.#wholes > WHOLE_TESTS_MAX) throw tooLarge("$expr and $jsonSchema", WHOLE_TESTS_MAX);
+    if (++this.#wholes > WHOLE_TESTS_MAX)
+      throw tooLarge("$expr and $jsonSchema conditions", WHOLE_TESTS_MAX);
   }
 
   /** @throws {KvsError} `QUERY_TOO_DEEP`. */
@@ -147,13 +148,13 @@ export class QueryReader {
   countValue(): void {
     if (this.#isInShape) {
       if (++this.#shapeValues > QUERY_VALUES_MAX)
-        throw tooLarge("values in shapes", QUERY_VALUES_MAX);
+        throw tooLarge("values in geo shapes", QUERY_VALUES_MAX);
     } else if (++this.#values > FILTER_VALUES_MAX) throw tooLarge("values", FILTER_VALUES_MAX);
   }
 
   #countBytes(bytes: number): void {
     this.#bytes += bytes;
-    if (this.#bytes > QUERY_BYTES_MAX) throw tooLarge("bytes of texts", QUERY_BYTES_MAX);
+    if (this.#bytes > QUERY_BYTES_MAX) throw tooLarge("bytes of strings", QUERY_BYTES_MAX);
   }
 
   #compound(value: object, at: string, depth: number): DocumentValue {
@@ -163,7 +164,7 @@ export class QueryReader {
       return new Uint8Array(value);
     }
     if (isDate(value)) {
-      if (Number.isNaN(value.getTime())) throw badOperand(at, "the date is invalid", "mend it");
+      if (Number.isNaN(value.getTime())) throw badOperand(at, "the date is invalid");
       return copyDate(value);
     }
     const members = givenMembers(value);
@@ -225,26 +226,28 @@ class DeferredRegex implements RegexTest {
 }
 
 function text(value: string, at: string): string {
-  if (!value.isWellFormed()) throw badOperand(at, "a text has a lone surrogate", "mend it");
+  if (!value.isWellFormed())
+    throw badOperand(at, "a string contains invalid Unicode (a lone surrogate)");
   return value;
 }
 
 function integer(value: bigint, at: string): DocumentValue {
   if (BigInt.asIntN(64, value) !== value && BigInt.asUintN(64, value) !== value) {
-    throw badOperand(at, "an integer has more than 64 bits", "write a number instead");
+    throw badOperand(at, "the bigint does not fit in 64 bits", "use a number instead");
   }
   return value;
 }
 
 /** `QUERY_BAD_OPERAND` with the place in the query, what is wrong, and what to do. */
-export function badOperand(at: string, problem: string, advice: string, mongoCode = 2): Error {
-  return queryError("QUERY_BAD_OPERAND", `at ${at}: ${problem}; ${advice}`, { mongoCode });
+export function badOperand(at: string, problem: string, advice?: string, mongoCode = 2): Error {
+  const message = `at ${at}: ${problem}${advice === undefined ? "" : `; ${advice}`}`;
+  return queryError("QUERY_BAD_OPERAND", message, { mongoCode });
 }
 
 function tooLarge(what: string, max: number): Error {
   return queryError(
     "QUERY_TOO_LARGE",
-    `a filter has more than the ${max} ${what} allowed; split it into several queries`,
+    `the filter exceeds the limit of ${max} ${what}; split it into several queries`,
     { max },
   );
 }
@@ -252,7 +255,7 @@ function tooLarge(what: string, max: number): Error {
 function tooDeep(at: string, depthMax: number): Error {
   return queryError(
     "QUERY_TOO_DEEP",
-    `at ${shortened(at)}: the filter nests deeper than the ${depthMax} levels allowed, or in a cycle`,
+    `at ${shortened(at)}: the filter is nested more than ${depthMax} levels deep, or contains a circular reference`,
     { depthMax },
   );
 }

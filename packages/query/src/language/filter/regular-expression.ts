@@ -48,14 +48,15 @@ export function fromPattern(
     if (!"imsxu".includes(option)) {
       throw badOperand(
         `${at} with $options`,
-        `${JSON.stringify(option)} is no option`,
-        "known are i, m, s, x and u",
+        `unknown regular expression flag ${JSON.stringify(option)}`,
+        "the valid flags are i, m, s, x and u",
         51_108,
       );
     }
   }
   if (pattern.length > REGEX_PATTERN_MAX) throw tooLong(pattern, at);
-  if (!pattern.isWellFormed()) throw badRegex(at, "it has a lone surrogate", "mend it");
+  if (!pattern.isWellFormed())
+    throw badRegex(at, "it contains a lone surrogate", "use valid Unicode");
   const translation = translatePcre(pattern, options, isLiteral);
   return {
     ...checked(translation.pattern, sortedOptions(options), at),
@@ -100,7 +101,7 @@ export function fromExpression(
 
 function refuseSetOperations({ flags }: RegExp, at: string): void {
   if (flags.includes("v"))
-    throw badRegex(at, "the flag v is not supported", "write it without set operations, as u");
+    throw badRegex(at, "the flag v is not supported", "use the flag u, without set operations");
 }
 
 /**
@@ -270,7 +271,11 @@ export interface Matcher {
 
 function matcherAround(regex: LookaroundRegex, text: string): Matcher {
   if (regex.hasHiddenGroup)
-    throw badRegex("regex", "a group within a lookaround captures nothing here", "write (?:…)");
+    throw badRegex(
+      "regex",
+      "a capturing group inside a lookaround is not supported here",
+      "use (?:…)",
+    );
   const holding = atOnce(regex.holdingIn(text));
   let found: Places | undefined;
   return {
@@ -402,14 +407,15 @@ export function wideRangesOf(pattern: string, options: string): number {
 }
 
 function checked(pattern: string, options: string, at: string): RegexTest {
-  if (!pattern.isWellFormed()) throw badRegex(at, "it has a lone surrogate", "mend it");
+  if (!pattern.isWellFormed())
+    throw badRegex(at, "it contains a lone surrogate", "use valid Unicode");
   if (wideRangesOf(pattern, options) > WIDE_RANGES_MAX) {
-    const problem = `it ignores case in more than ${WIDE_RANGES_MAX} ranges that reach beyond U+1000`;
-    throw badRegex(at, problem, "use a class such as \\p{L}, or leave out the option i");
+    const problem = `it has more than ${WIDE_RANGES_MAX} case-insensitive ranges that extend beyond U+1000`;
+    throw badRegex(at, problem, "use a class such as \\p{L}, or remove the flag i");
   }
   const { pattern: plain, lookarounds } = withGroups(pattern);
   if (lookarounds.length > LOOKAROUNDS_MAX) {
-    const problem = `it has ${lookarounds.length} lookarounds, at most ${LOOKAROUNDS_MAX} are allowed`;
+    const problem = `it has ${lookarounds.length} lookarounds, but at most ${LOOKAROUNDS_MAX} are allowed`;
     throw badRegex(at, problem, "split it into several conditions");
   }
   let instructions: number;
@@ -421,8 +427,8 @@ function checked(pattern: string, options: string, at: string): RegexTest {
   if (instructions > REGEX_INSTRUCTIONS_MAX) {
     throw badRegex(
       at,
-      `it compiles to ${instructions} instructions, at most ${REGEX_INSTRUCTIONS_MAX} are allowed`,
-      "repeat fewer times",
+      `it compiles to ${instructions} instructions, but at most ${REGEX_INSTRUCTIONS_MAX} are allowed`,
+      "use smaller repetition counts",
     );
   }
   return { type: "regex", pattern, options };
@@ -432,15 +438,19 @@ type Unsupported = readonly [start: RegExp, what: string, advice: string];
 
 /** What JavaScript has and linear time does not allow. */
 const UNSUPPORTED_IN_JAVASCRIPT: readonly Unsupported[] = [
-  [/^\\(?:[1-9]|k[<{'])/, "a back-reference", "compare the parts outside of the database"],
+  [/^\\(?:[1-9]|k[<{'])/, "a back-reference", "compare the matched parts in your application"],
 ];
 
 /** What PCRE has beyond that, or RE2 does not know. */
 const UNSUPPORTED: readonly Unsupported[] = [
   ...UNSUPPORTED_IN_JAVASCRIPT,
-  [/^\(\?P=/, "a back-reference", "compare the parts outside of the database"],
-  [/^\(\?>|^[*+?}]\+/, "an atomic or possessive group", "leave it plain: nothing backtracks here"],
-  [/^\(\?(?:R|[0-9+]|&|P>)/, "recursion", "write the levels out"],
+  [/^\(\?P=/, "a back-reference", "compare the matched parts in your application"],
+  [
+    /^\(\?>|^[*+?}]\+/,
+    "an atomic or possessive group",
+    "use a plain group or quantifier, since matching never backtracks",
+  ],
+  [/^\(\?(?:R|[0-9+]|&|P>)/, "recursion", "write out each level of nesting"],
   [/^\(\?\(/, "a conditional", "write both cases with |"],
 ];
 
@@ -466,9 +476,9 @@ function problemOf(pattern: string, error: unknown): readonly [problem: string, 
   if (property !== undefined)
     return [
       `the property ${property} is unknown`,
-      "name a category such as Lu, or a script such as Han",
+      "use a category such as Lu, or a script such as Han",
     ];
-  const problem = /regexp: ([^:]*)/.exec(words)?.[1] ?? "it is not a regular expression of RE2";
+  const problem = /regexp: ([^:]*)/.exec(words)?.[1] ?? "it is not valid RE2 syntax";
   const advice = "see docs/query-language.md for the syntax";
   return findUnsupported(pattern, UNSUPPORTED) ?? [problem, advice];
 }
@@ -476,8 +486,8 @@ function problemOf(pattern: string, error: unknown): readonly [problem: string, 
 function tooLong(pattern: string, at: string): Error {
   return badRegex(
     at,
-    `it has ${pattern.length} characters, at most ${REGEX_PATTERN_MAX} are allowed`,
-    "use $in for lists of texts",
+    `it has ${pattern.length} characters, but at most ${REGEX_PATTERN_MAX} are allowed`,
+    "use $in to match a list of strings",
   );
 }
 
@@ -485,14 +495,18 @@ function tooLong(pattern: string, at: string): Error {
 function textTooLong(characters: number, charactersMax: number): Error {
   return queryError(
     "QUERY_TEXT_TOO_LONG",
-    `a document holds a text of ${characters} characters, and this regular expression is tried on at ` +
-      `most ${charactersMax}; make the expression smaller, or rule such documents out by an earlier condition`,
+    `a document contains a string of ${characters} characters, but this regular expression can search at ` +
+      `most ${charactersMax}; simplify the pattern, or exclude such documents with an earlier condition`,
     { characters, charactersMax },
   );
 }
 
 function badRegex(at: string, problem: string, advice: string): Error {
-  return queryError("QUERY_BAD_REGEX", `at ${at}: the regular expression: ${problem}; ${advice}`, {
-    mongoCode: 51_091,
-  });
+  return queryError(
+    "QUERY_BAD_REGEX",
+    `at ${at}: invalid regular expression: ${problem}; ${advice}`,
+    {
+      mongoCode: 51_091,
+    },
+  );
 }

@@ -43,7 +43,7 @@ const NOT_HELD: ReadonlySet<string> = new Set([
 export function parseTypes(operand: DocumentValue, at: string): readonly TypeName[] {
   const wanted: readonly DocumentValue[] = Array.isArray(operand) ? operand : [operand];
   if (wanted.length === 0) {
-    const message = `at ${at}: $type takes at least one type; name it`;
+    const message = `at ${at}: $type must list at least one type`;
     throw queryError("QUERY_BAD_OPERAND", message, { mongoCode: 9 });
   }
   const names = wanted.flatMap((type, position) =>
@@ -60,8 +60,8 @@ function parseType(type: DocumentValue, at: string): readonly string[] {
   if (name !== undefined) return [name];
   const known = `number, ${[...TYPE_NUMBERS.values()].join(", ")}`;
   if (typeof type === "string" || isNumber(type)) {
-    throw queryError("QUERY_BAD_OPERAND", `at ${at}: no such type; known are ${known}`);
+    throw queryError("QUERY_BAD_OPERAND", `at ${at}: unknown type; expected one of ${known}`);
   }
-  const problem = `$type takes names or numbers, not ${describeKind(type)}; known are ${known}`;
+  const problem = `$type must be a type name or number, but got ${describeKind(type)}; the valid names are ${known}`;
   throw queryError("QUERY_BAD_OPERAND", `at ${at}: ${problem}`, { mongoCode: 14 });
 }

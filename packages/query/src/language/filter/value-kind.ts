@@ -41,7 +41,7 @@ export function describeKind(value: unknown): string {
   if (typeof value === "object" && !isPlainObject(value)) return "an instance of a class";
   const names: Readonly<Record<string, string>> = {
     undefined: "undefined",
-    string: "a text",
+    string: "a string",
     object: "an object",
   };
   return names[typeof value] ?? `a ${typeof value}`;

@@ -205,7 +205,9 @@ function withElement(
   if (!isArray(value))
     return withMember(value, names, (member, rest) => withElement(member, rest, position, rule));
   if (position !== undefined && position < value.length) return [value[position]!];
-  const message = `at projection.${rule.names.join(".")}.$: no condition of the filter picks an element of this array; add one, or use $elemMatch`;
+  const message =
+    `at projection.${rule.names.join(".")}.$: the positional $ requires the filter to ` +
+    "match an element of this array; add a condition on the array, or use $elemMatch";
   throw queryError("QUERY_BAD_PROJECTION", message, {
     mongoCode: position === undefined ? 51_246 : 51_247,
   });

@@ -44,7 +44,10 @@ export const PROJECTION_FIELDS_MAX = 1000;
 export function parseProjection(projection: unknown, context: ProjectionContext = {}): Projection {
   const members = Array.isArray(projection) ? listedMembers(projection) : givenMembers(projection);
   if (members === undefined)
-    throw badOperand("projection", `${describeKind(projection)} is no projection`);
+    throw badOperand(
+      "projection",
+      `must be an object or an array of field names, but got ${describeKind(projection)}`,
+    );
   const reader = new ProjectionReader();
   reader.readMembers(members, [], "projection");
   return reader.finish(context);
@@ -56,7 +59,7 @@ function listedMembers(names: readonly unknown[]): readonly GivenMember[] {
     if (typeof name === "string") return [name, 1];
     throw badOperand(
       `projection[${names.indexOf(name)}]`,
-      `${describeKind(name)} is no name of a field`,
+      `a field name must be a string, but got ${describeKind(name)}`,
     );
   });
 }
@@ -83,9 +86,13 @@ class ProjectionReader {
       const names = [...above, ...parsePath(path, place, emptyNameCode(path)).names];
       refuseOperator(names, place);
       if (names.length > PATH_NAMES_MAX) {
-        throw queryError("QUERY_TOO_DEEP", "a projection nests deeper than documents can", {
-          namesMax: PATH_NAMES_MAX,
-        });
+        throw queryError(
+          "QUERY_TOO_DEEP",
+          "the projection is nested deeper than a document can be",
+          {
+            namesMax: PATH_NAMES_MAX,
+          },
+        );
       }
       if (isPositional) this.#readPositional(value, names, place);
       else this.#readMember(value, names, place);
@@ -98,7 +105,7 @@ class ProjectionReader {
     if (has("position") && has("elemMatch")) {
       throw badProjection(
         "projection",
-        "the positional $ stands beside $elemMatch; keep one of them",
+        "the positional $ and $elemMatch cannot be used in the same projection",
         31_255,
       );
     }
@@ -120,7 +127,8 @@ class ProjectionReader {
 
   #readMember(given: unknown, names: readonly string[], at: string): void {
     const members = givenMembers(given);
-    if (members?.length === 0) throw badOperand(at, "an empty object says nothing", 51_270);
+    if (members?.length === 0)
+      throw badOperand(at, "an empty object is not a valid projection value", 51_270);
     if (members !== undefined && !isOperator(members[0]![0])) {
       this.readMembers(members, names, at);
       return;
@@ -147,9 +155,17 @@ class ProjectionReader {
     }
     if (operator === "$elemMatch") {
       if (names.length > 1)
-        throw badProjection(at, "$elemMatch takes a top-level field; use $filter", 31_275);
+        throw badProjection(
+          at,
+          "$elemMatch can only project a top-level field; use $filter for a nested field",
+          31_275,
+        );
       if (givenMembers(operand) === undefined)
-        throw badOperand(at, `$elemMatch takes an object, not ${describeKind(operand)}`, 31_274);
+        throw badOperand(
+          at,
+          `$elemMatch must be an object, but got ${describeKind(operand)}`,
+          31_274,
+        );
       this.#addRule(
         { type: "elemMatch", names, condition: parseElementCondition(this.#values, operand, at) },
         at,
@@ -180,12 +196,16 @@ class ProjectionReader {
       const ofOthers = givenMembers(given) === undefined ? 31_308 : 31_271;
       throw badProjection(
         at,
-        "the positional $ can only be included; write 1",
+        "the positional $ can only be used to include a field; set the value to 1",
         isFlag ? 31_395 : ofOthers,
       );
     }
     if (this.#rules.some(({ type }) => type === "position")) {
-      throw badProjection(at, "a second positional $; keep one, or use $elemMatch", 31_276);
+      throw badProjection(
+        at,
+        "a projection can have only one positional $; remove one, or use $elemMatch",
+        31_276,
+      );
     }
     this.#setType("include", at);
     this.#addRule({ type: "position", names }, at);
@@ -195,7 +215,7 @@ class ProjectionReader {
     if (++this.#fields <= PROJECTION_FIELDS_MAX) return;
     throw queryError(
       "QUERY_TOO_LARGE",
-      `a projection names more than the ${PROJECTION_FIELDS_MAX} fields allowed`,
+      `the projection exceeds the limit of ${PROJECTION_FIELDS_MAX} fields`,
       { fieldsMax: PROJECTION_FIELDS_MAX },
     );
   }
@@ -204,7 +224,7 @@ class ProjectionReader {
     this.#type ??= type;
     if (this.#type === type) return;
     const problem =
-      "inclusion and exclusion stand beside each other; name only what to give, or only what to leave out; _id alone may differ";
+      "cannot mix inclusion and exclusion, except for _id; list only the fields to include, or only the fields to exclude";
     throw badProjection(at, problem, type === "exclude" ? 31_254 : 31_253);
   }
 
@@ -267,11 +287,11 @@ function refuseOperator(names: readonly string[], at: string): void {
   if (operator === undefined) return;
   const advice =
     operator === "$"
-      ? 'it ends a path, as in "items.$"'
-      : "an operator stands alone in the value of a field";
+      ? 'the positional $ must be at the end of a path, as in "items.$"'
+      : "an operator must be the only key in a field's value";
   throw badProjection(
     at,
-    `${operator.slice(0, 40)} is no name of a field; ${advice}`,
+    `${operator.slice(0, 40)} is not a valid field name; ${advice}`,
     operator === "$" && names.at(-1) !== "$" ? 31_394 : 16_410,
   );
 }
@@ -280,7 +300,7 @@ function refuseOperator(names: readonly string[], at: string): void {
 function collision(at: string, mongoCode = 31_250): Error {
   return badProjection(
     at,
-    "the path lies within another one or equals it; name only one of them",
+    "the path overlaps another path in the projection; specify only one of them",
     mongoCode,
   );
 }

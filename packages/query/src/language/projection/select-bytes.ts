@@ -306,6 +306,7 @@ const shared = new Selector();
 const results = new ByteSlabs();
 
 function damaged(): Error {
-  const message = "a stored document ends within one of its values; restore it from a copy";
+  const message =
+    "a stored document is corrupt: it ends in the middle of a value; restore it from a backup";
   return queryError("QUERY_DAMAGED_ROW", message);
 }

@@ -98,16 +98,20 @@ export class CompiledRules {
     if (encoded.length > RULES_BYTES_MAX)
       throw badArgument(
         "rules",
-        `the rules take ${encoded.length} bytes, of at most ${RULES_BYTES_MAX}; keep long lists in a collection, and look them up`,
+        `the rules take ${encoded.length} bytes, but the limit is ${RULES_BYTES_MAX}; ` +
+          "store long lists in a collection, and read them with a lookup",
       );
     const given = Object.fromEntries(membersOf(decodeExact(encoded), "rules", "{ read: {} }"));
     const { let: named = {}, fixed = [], past = false } = RULES.read(given) as typeof given;
     const all = membersOf(named, "let", "{ teams: { from, match, field } }").map(lookupOf);
     if (all.length > LOOKUPS_MAX)
-      throw badArgument("let", `rules have at most ${LOOKUPS_MAX} lookups`);
+      throw badArgument(
+        "let",
+        `rules can have at most ${LOOKUPS_MAX} lookups, but got ${all.length}`,
+      );
     this.fixed = fixedPaths(fixed);
     if (typeof past !== "boolean")
-      throw badArgument("past", `past is true or false, not ${showValue(past)}`);
+      throw badArgument("past", `"past" must be true or false, but got ${showValue(past)}`);
     const names = all.map(({ name }) => name);
     const read = ruleOf("read", given["read"], names);
     const write = ruleOf("write", given["write"], names);
@@ -205,7 +209,10 @@ function claimAt(claims: DocumentValue | undefined, path: string): DocumentValue
 function fixedPaths(fixed: DocumentValue): DocumentPath[] {
   if (isArray(fixed) && fixed.every((path) => typeof path === "string"))
     return fixed.map((path) => parsePath(path, "fixed"));
-  throw badArgument("fixed", `fixed is a list of paths such as ["owner"], not ${showValue(fixed)}`);
+  throw badArgument(
+    "fixed",
+    `"fixed" must be an array of paths such as ["owner"], but got ${showValue(fixed)}`,
+  );
 }
 
 function ruleOf(
@@ -237,7 +244,8 @@ function lookupOf([name, given]: readonly [string, DocumentValue]): Lookup {
   if (name === "user" || !/^\p{L}[\p{L}\d_]*$/u.test(name))
     throw badArgument(
       "let",
-      `the name of a lookup has letters, digits and "_", and is not "user"; rename ${quote(name)}`,
+      `invalid lookup name ${quote(name)}: it must start with a letter, ` +
+        'contain only letters, digits and "_", and not be "user"',
     );
   const [at, example] = [
     `let.${name}`,
@@ -247,7 +255,7 @@ function lookupOf([name, given]: readonly [string, DocumentValue]): Lookup {
     Object.fromEntries(membersOf(given, at, example)) as never,
   );
   if (typeof from !== "string" || !isDocument(match) || typeof field !== "string")
-    throw badArgument("let", `${at} needs from, match and field, as in ${example}`);
+    throw badArgument("let", `${at} must have "from", "match" and "field", as in ${example}`);
   checkCollectionName(from);
   return {
     name: `$$${name}`,
@@ -259,5 +267,8 @@ function lookupOf([name, given]: readonly [string, DocumentValue]): Lookup {
 
 function membersOf(value: DocumentValue, at: string, example: string): [string, DocumentValue][] {
   if (isDocument(value)) return entriesIn(value);
-  throw badArgument(at, `${at} is ${showValue(value)}; write an object such as ${example}`);
+  throw badArgument(
+    at,
+    `"${at}" must be an object, but got ${showValue(value)}; for example, use ${example}`,
+  );
 }

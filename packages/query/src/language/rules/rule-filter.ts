@@ -127,7 +127,8 @@ export class RuleFilter {
     if (only?.[0] === "$toObjectId" && others.length === 0 && isVariable(only[1]))
       return this.#noteConversion(only[1]);
     const members = entriesOf(part).map(([name, given]): [string, DocumentValue] => {
-      if (name.startsWith(TESTED)) throw this.#malformed("a path begins with a control character");
+      if (name.startsWith(TESTED))
+        throw this.#malformed("a path must not start with a control character");
       if (REFUSED_OPERATORS.test(name))
         throw this.#malformed(`a rule cannot use ${name}; compare fields with values`);
       const key = isVariable(name) ? TESTED + this.#note(name) : name;
@@ -161,9 +162,9 @@ export class RuleFilter {
       const nearest = closestName(name, known);
       const advice =
         nearest === undefined
-          ? `write a name such as ${known.join(" or ")}`
+          ? `use a name such as ${known.join(" or ")}`
           : `did you mean ${nearest}?`;
-      throw this.#malformed(`${quote(name)} is not known here; ${advice}`);
+      throw this.#malformed(`unknown variable ${quote(name)}; ${advice}`);
     }
     if (!this.variables.includes(name)) this.variables.push(name);
     return this.variables.indexOf(name);
@@ -194,11 +195,14 @@ export class RuleFilter {
     const values = operandsOf(test);
     if (values.some((value) => !isVariable(value) && holdsVariable(value)))
       throw this.#malformed(
-        'a variable stands within an object or an array; name the field by its path, as in {"owner.id": "$$user.sub"}',
+        "a variable cannot be nested in an object or array; " +
+          'refer to the field by its dotted path, as in {"owner.id": "$$user.sub"}',
       );
     const variable = values.find(isVariable);
     if (test.type === "compare" && this.#lookups.includes(variable!))
-      throw this.#malformed(`${variable} is a list; write {$in: ${quote(variable!)}}`);
+      throw this.#malformed(
+        `${variable} is a list, so it must be matched with {$in: ${quote(variable!)}}`,
+      );
     if (isPlain) this.#notePath(node);
   }
 

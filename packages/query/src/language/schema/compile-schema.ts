@@ -120,7 +120,7 @@ function readAnnotations(schema: SchemaReader): void {
 }
 
 function readSchema(schema: unknown, at: string): DocumentValue {
-  if (!isDocument(schema)) throw badSchema(at, "a schema is an object", TYPE_MISMATCH);
+  if (!isDocument(schema)) throw badSchema(at, "a schema must be an object", TYPE_MISMATCH);
   let bytes: Uint8Array;
   try {
     bytes = encodeDocument(schema);
@@ -128,7 +128,9 @@ function readSchema(schema: unknown, at: string): DocumentValue {
     throw error instanceof KvsError ? badSchema(at, error.message) : error;
   }
   if (bytes.length <= SCHEMA_MAX_BYTES) return decodeExact(bytes);
-  const message = `at ${at}: the schema takes ${bytes.length} bytes, and ${SCHEMA_MAX_BYTES} are allowed; share equal parts with $ref`;
+  const message =
+    `at ${at}: the schema takes ${bytes.length} bytes, but the limit is ${SCHEMA_MAX_BYTES}; ` +
+    "use $ref for repeated parts";
   throw queryError("QUERY_TOO_LARGE", message);
 }
 
@@ -144,7 +146,10 @@ function refuseCycles(nodes: readonly SchemaNode[], at: string): void {
     }
   }
   if (free.length < nodes.length)
-    throw badSchema(at, "a $ref leads back to itself without entering a member or element");
+    throw badSchema(
+      at,
+      "circular $ref: it refers back to itself without descending into a property or array element",
+    );
 }
 
 /** A name in a document may be megabytes long. */

@@ -77,7 +77,11 @@ function readOtherProperties(schema: SchemaReader, named: ReadonlySet<string>): 
     pattern: schema.compilation.pattern(source, `${schema.at}.patternProperties`),
     node: schema.compile(each, "patternProperties", source),
   }));
-  const others = readRest(schema, "additionalProperties", "be absent: the schema does not name it");
+  const others = readRest(
+    schema,
+    "additionalProperties",
+    "be absent: the schema does not allow additional properties",
+  );
   const ofNames = schema.subschema("propertyNames");
   if (patterns.length === 0 && others === undefined && ofNames === undefined) return;
   const badName = schema.keyword("propertyNames", "have a name that the schema allows");
@@ -127,7 +131,8 @@ export function readDependencies(schema: SchemaReader): void {
     for (const [trigger, needed] of schema.members(name)) {
       const isList = name === "dependencies" ? Array.isArray(needed) : name === "dependentRequired";
       let rule: Rule<AnyDocument>;
-      if (isList) rule = requiring(schema, name, needed, `be present beside ${showValue(trigger)}`);
+      if (isList)
+        rule = requiring(schema, name, needed, `be present when ${showValue(trigger)} is present`);
       else {
         const node = schema.compile(needed, name, trigger);
         schema.node.inPlace.push(node);
@@ -177,7 +182,7 @@ export function readItems(schema: SchemaReader): void {
   const rest = readRest(
     schema,
     restName,
-    `be absent: the list has at most ${first.length} elements`,
+    `be absent: the array can have at most ${first.length} elements`,
   );
   if (first.length === 0 && rest === undefined) return;
   forArrays(schema, function* (array, validation) {
@@ -214,7 +219,7 @@ export function readContains(schema: SchemaReader): void {
   if (node === undefined) return;
   const [least, most] = [schema.count("minContains") ?? 1, schema.count("maxContains") ?? Infinity];
   const range = most === Infinity ? `at least ${least}` : `${least} to ${most}`;
-  const keyword = schema.keyword("contains", `have ${range} elements that fit the subschema`);
+  const keyword = schema.keyword("contains", `have ${range} elements that match the subschema`);
   forArrays(schema, function* (array, validation) {
     let count = 0;
     for (const element of array)

@@ -11,7 +11,7 @@ export function readCombinations(schema: SchemaReader): void {
   readAlternatives(schema, "oneOf");
   const forbidden = readPart(schema, "not");
   if (forbidden === undefined) return;
-  const keyword = schema.keyword("not", "not fit the subschema");
+  const keyword = schema.keyword("not", "not match the subschema");
   schema.node.deep.push(function* (value, validation) {
     return (yield* validation.apply(forbidden, value)) === undefined
       ? failure(keyword, value)
@@ -22,8 +22,8 @@ export function readCombinations(schema: SchemaReader): void {
 function readAlternatives(schema: SchemaReader, name: "anyOf" | "oneOf"): void {
   const nodes = readParts(schema, name);
   if (nodes === undefined) return;
-  const none = schema.keyword(name, `fit one of ${nodes.length} alternatives`);
-  const several = schema.keyword(name, "fit only one of the alternatives");
+  const none = schema.keyword(name, `match one of ${nodes.length} alternatives`);
+  const several = schema.keyword(name, "match only one of the alternatives");
   schema.node.deep.push(function* (value, validation) {
     const failures: Failure[] = [];
     for (const node of nodes) {
@@ -69,7 +69,7 @@ export function readReferences(schema: SchemaReader): void {
     if (target === undefined) {
       throw badSchema(
         `${schema.at}.$ref`,
-        `${showValue(pointer)} is no subschema of this schema, as "#/$defs/name" is`,
+        `must point to a subschema of this schema, such as "#/$defs/name", but got ${showValue(pointer)}`,
       );
     }
     schema.node.inPlace.push(target);
@@ -85,7 +85,7 @@ function readPart(schema: SchemaReader, name: string): SchemaNode | undefined {
 
 function readParts(schema: SchemaReader, name: string): SchemaNode[] | undefined {
   const nodes = schema.list(name)?.map((each, at) => schema.compile(each, name, String(at)));
-  if (nodes?.length === 0) throw schema.wrong(name, "one or more subschemas");
+  if (nodes?.length === 0) throw schema.wrong(name, "a non-empty array of subschemas");
   schema.node.inPlace.push(...(nodes ?? []));
   return nodes;
 }

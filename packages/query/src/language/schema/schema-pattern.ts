@@ -67,7 +67,7 @@ function parsed(source: string, flags: string, at: string): RegExp {
   } catch {
     throw queryError(
       "QUERY_BAD_REGEX",
-      `at ${at}: the pattern is no regular expression of JavaScript; mend it`,
+      `at ${at}: the pattern is not a valid JavaScript regular expression`,
     );
   }
 }

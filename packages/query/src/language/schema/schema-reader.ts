@@ -45,7 +45,11 @@ export class Compilation {
       return node;
     }
     if (!isDocument(schema))
-      throw badSchema(at, `a schema is an object, not ${showValue(schema)}`, TYPE_MISMATCH);
+      throw badSchema(
+        at,
+        `a schema must be an object, but got ${showValue(schema)}`,
+        TYPE_MISMATCH,
+      );
     const reader = new SchemaReader(this, node, new Map(entriesOf(schema)));
     for (const group of this.#groups) group(reader);
     reader.refuseUnread();
@@ -66,7 +70,9 @@ export class Compilation {
       new SchemaPattern(source, syntax, at, (instructions) => {
         this.#instructions += instructions;
         if (this.#instructions <= SCHEMA_INSTRUCTIONS_MAX) return;
-        throw this.#tooLarge(`${SCHEMA_INSTRUCTIONS_MAX} instructions in its patterns`);
+        throw this.#tooLarge(
+          `${SCHEMA_INSTRUCTIONS_MAX} compiled instructions for its regular expressions`,
+        );
       });
     this.#patterns.set(key, pattern);
     return pattern;
@@ -75,7 +81,7 @@ export class Compilation {
   #tooLarge(what: string): Error {
     return queryError(
       "QUERY_TOO_LARGE",
-      `at ${this.#at}: a schema has at most ${what}; share equal parts with $ref`,
+      `at ${this.#at}: the schema exceeds the limit of ${what}; use $ref for repeated parts`,
     );
   }
 }
@@ -127,19 +133,19 @@ export class SchemaReader {
   }
 
   text(name: string): string | undefined {
-    return this.takeIf(name, "a text", (value) => typeof value === "string");
+    return this.takeIf(name, "a string", (value) => typeof value === "string");
   }
 
   count(name: string): number | undefined {
     const value = this.take(name);
     if (value === undefined) return undefined;
     const count = exactLong(value);
-    if (count === undefined || count < 0n) throw this.wrong(name, "a whole number from 0");
+    if (count === undefined || count < 0n) throw this.wrong(name, "a non-negative integer");
     return Number(count);
   }
 
   list(name: string): readonly DocumentValue[] | undefined {
-    return this.takeIf(name, "a list", (value): value is DocumentValue[] => Array.isArray(value));
+    return this.takeIf(name, "an array", (value): value is DocumentValue[] => Array.isArray(value));
   }
 
   /** @param value Of the keyword, or of one of its members. */
@@ -148,7 +154,7 @@ export class SchemaReader {
     if (isList && value.length > 0 && new Set(value).size === value.length) return value;
     throw badSchema(
       `${this.at}.${name}`,
-      `it takes one or more different names, not ${showValue(value)}`,
+      `must be a non-empty array of unique strings, but got ${showValue(value)}`,
       isList ? undefined : TYPE_MISMATCH,
     );
   }
@@ -178,14 +184,14 @@ export class SchemaReader {
   wrong(name: string, expected: string, mongoCode?: number): Error {
     return badSchema(
       `${this.at}.${name}`,
-      `it takes ${expected}, not ${showValue(this.peek(name))}`,
+      `must be ${expected}, but got ${showValue(this.peek(name))}`,
       mongoCode,
     );
   }
 
   refuseUnread(): void {
     for (const name of this.#unread) {
-      const problem = `the keyword ${showValue(name)} is unknown, or has no effect beside the others`;
+      const problem = `the keyword ${showValue(name)} is unknown, or has no effect in combination with the other keywords`;
       throw badSchema(this.at, problem);
     }
   }

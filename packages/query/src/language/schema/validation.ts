@@ -83,7 +83,7 @@ export class Validation {
     if (pause !== undefined) yield pause;
     for (const rule of node.quick) if (!rule.holds(value)) return failure(rule, value);
     if (++this.#nesting > NESTING_MAX)
-      throw limit(`applies more than ${NESTING_MAX} subschemas within each other`);
+      throw limit(`applies more than ${NESTING_MAX} nested subschemas`);
     let found: Failure | undefined;
     for (let at = 0; found === undefined && at < node.deep.length; at++) {
       found = yield* node.deep[at]!(value, this);
@@ -145,6 +145,6 @@ export function withoutTurns<T>(work: Steps<T>): T {
 }
 
 function limit(problem: string): Error {
-  const message = `for one document the schema ${problem}; use fewer alternatives, or split the document`;
+  const message = `validating one document against the schema ${problem}; use fewer alternatives, or split the document`;
   return queryError("QUERY_SCHEMA_LIMIT", message);
 }

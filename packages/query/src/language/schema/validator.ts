@@ -95,6 +95,6 @@ async function problemOf(matches: () => Soon<boolean>): Promise<string | undefin
 function unmet(node: FilterNode, what: string): SchemaViolation {
   const fields = node.type === "field" ? [node.path] : fieldsOf(node);
   const path = fields === "all" ? "" : [...new Set(fields)].join(", ");
-  const message = `the condition of the validator on ${path || "the document"} ${what}`;
+  const message = `the validator's condition on ${path || "the document"} ${what}`;
   return { path, rule: "validator", value: undefined, message, schemaPath: "validator" };
 }

@@ -45,7 +45,7 @@ export function readType(schema: SchemaReader): void {
   const wanted = schema.names(name, typeof given === "string" ? [given] : given);
   const known = TYPES[name];
   if (!wanted.every((type) => known.has(type)))
-    throw schema.wrong(name, `some of ${[...known.keys()].join(", ")}`, 2);
+    throw schema.wrong(name, `one or more of ${[...known.keys()].join(", ")}`, 2);
   const types = new Set(wanted.flatMap((type) => known.get(type)!));
   const takesWhole = wanted.includes("integer");
   schema.demand(
@@ -74,7 +74,7 @@ function demandOneOf(
   choices: readonly DocumentValue[],
   demand: string,
 ): void {
-  if (choices.length === 0) throw schema.wrong(name, "one or more different values");
+  if (choices.length === 0) throw schema.wrong(name, "a non-empty array of unique values");
   if (choices.every((choice) => typeof choice === "string")) {
     const texts = new Set<DocumentValue>(schema.names(name, choices));
     schema.demand(name, demand, (value) => texts.has(value));
@@ -82,7 +82,7 @@ function demandOneOf(
   }
   const [set, building] = [new ValueSet(choices.length), new Validation()];
   if (!choices.every((choice) => withoutTurns(set.add(choice, building))))
-    throw schema.wrong(name, "different values");
+    throw schema.wrong(name, "an array of unique values");
   const keyword = schema.keyword(name, demand);
   schema.node.deep.push(function* (value, validation) {
     return (yield* set.has(value, validation)) ? undefined : failure(keyword, value);
@@ -96,7 +96,7 @@ export function readNumberLimits(schema: SchemaReader): void {
   if (divisor === undefined) return;
   const isFinite = toDecimal(divisor).toParts().kind === "finite";
   if (!isFinite || compareValues(divisor, 0) <= 0)
-    throw schema.wrong("multipleOf", "a number above 0");
+    throw schema.wrong("multipleOf", "a number greater than 0");
   const demand = `be a multiple of ${showValue(divisor)}`;
   schema.demand("multipleOf", demand, (value) => !isNumber(value) || isMultiple(value, divisor));
 }
@@ -150,7 +150,10 @@ export function readTextLimits(schema: SchemaReader): void {
     const keyword = schema.keyword("format", `have the format ${format}`);
     const known = FORMATS.get(format);
     if (known === undefined)
-      throw badSchema(keyword.at, `${showValue(format)} needs a pattern beside it`);
+      throw badSchema(
+        keyword.at,
+        `unknown format ${showValue(format)}; add a "pattern" that defines it`,
+      );
     demandMatch(schema, keyword, schema.compilation.pattern(known, keyword.at, "javascript"));
   }
 }

@@ -102,7 +102,7 @@ export class DocumentSorter<T extends DocumentObject> {
   #tooLarge(): Error {
     return queryError(
       "QUERY_SORT_TOO_LARGE",
-      `the sort would hold more than the ${this.#maxBytes} bytes allowed; ` +
+      `the sort exceeds its memory limit of ${this.#maxBytes} bytes; ` +
         "set a smaller limit, or sort fewer documents",
       { maxBytes: this.#maxBytes },
     );

@@ -329,7 +329,7 @@ export class ExternalSorter extends ManyFields {
     this.#keyBytes = 0;
     const maxBytes = this.#options.space.decoding?.maxBytes ?? Infinity;
     if (this.#runKeyBytes.reduce((sum, bytes) => sum + bytes) <= maxBytes) return;
-    const message = `the values that are sorted by need more than ${maxBytes} bytes of memory at once; sort by a shorter field`;
+    const message = `the sort keys need more than ${maxBytes} bytes of memory at once; sort by a shorter field`;
     throw queryError("QUERY_SORT_TOO_LARGE", message, { maxBytes });
   }
 
@@ -414,16 +414,16 @@ function sizeOfAll(values: readonly DocumentValue[]): number {
 
 function filesTooLarge(maxBytes: number): KvsError {
   const message =
-    `the sorts of this tenant need more than the ${maxBytes} bytes of temporary files that its quota of storage allows; ` +
-    "run fewer at once, set a limit, or filter more";
+    `this tenant's sorts need more than the ${maxBytes} bytes of temporary files that its storage quota allows; ` +
+    "run fewer sorts at once, set a limit, or use a narrower filter";
   return queryError("QUERY_SORT_TOO_LARGE", message, { maxBytes });
 }
 
 function tooLarge(maxBytes: number, where: "memory" | "disk"): KvsError {
   return queryError(
     "QUERY_SORT_TOO_LARGE",
-    `the sort needs more than the ${maxBytes} bytes of ${where} that one may take; ` +
-      "set a limit, filter more, or sort by _id, which is the order of the documents",
+    `the sort exceeds its ${where} limit of ${maxBytes} bytes; ` +
+      "set a limit, use a narrower filter, or sort by _id, the order in which documents are stored",
     { maxBytes },
   );
 }

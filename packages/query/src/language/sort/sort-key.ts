@@ -319,6 +319,6 @@ function parallelArrays(fields: SortSpec): Error {
   const names = fields.map(({ path }) => JSON.stringify(path.text)).join(" and ");
   return queryError(
     "QUERY_SORT_PARALLEL_ARRAYS",
-    `one document has different arrays at ${names}; sort by one of these fields only`,
+    `cannot sort by parallel arrays: a document has separate arrays at ${names}; sort by only one of these fields`,
   );
 }

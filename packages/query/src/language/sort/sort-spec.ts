@@ -45,7 +45,8 @@ export function parseSort(sort: unknown, collation?: Collation, takesScore = fal
   const seen = new Set<string>();
   return members.map(([name, direction]) => {
     const at = `sort.${name.slice(0, 100)}`;
-    if (name.startsWith("$")) throw badSort(at, "a name begins with $", "name a field");
+    if (name.startsWith("$"))
+      throw badSort(at, "a sort field must not start with $", "use a field name");
     if (typeof direction === "object") {
       if (takesScore) return byScore("textScore");
       throw queryError(
@@ -53,7 +54,7 @@ export function parseSort(sort: unknown, collation?: Collation, takesScore = fal
         `at ${at}: $meta is not supported in this sort; sort by a field`,
       );
     }
-    if (seen.has(name)) throw badSort(at, "the field stands twice", "name it once");
+    if (seen.has(name)) throw badSort(at, "duplicate sort field", "list each field only once");
     seen.add(name);
     const path = parsePath(name, at);
     return collation === undefined ? { path, direction } : { path, direction, collation };

@@ -131,8 +131,8 @@ function encodeKey(key: SortKey, meta: DocumentMeta | undefined): Uint8Array {
     if (!isKvsError(error, "CODEC_TOO_LARGE")) throw error;
     const { maxBytes } = KEY_LIMITS;
     const message =
-      `the fields of one document that the sort compares exceed ${maxBytes} bytes; ` +
-      "sort by shorter fields, or by fewer";
+      `the sort fields of one document exceed ${maxBytes} bytes; ` +
+      "sort by fewer or shorter fields";
     throw queryError("QUERY_SORT_TOO_LARGE", message, { maxBytes });
   }
 }

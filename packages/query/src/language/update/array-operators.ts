@@ -93,7 +93,7 @@ function* copySection(rewrite: Rewrite, { array, from, to }: Section): Steps {
 export function parsePop(operand: Operand): Operation {
   const end = integerOf(operand.exact(operand.value));
   if (end !== 1 && end !== -1) {
-    const problem = "$pop takes 1 or -1; write 1 for the last element, -1 for the first";
+    const problem = "$pop must be 1 (remove the last element) or -1 (remove the first)";
     throw operand.malformed(problem, Mongo.FAILED_TO_PARSE);
   }
   return onArray(operand, "edit", (rewrite, array) => {
@@ -118,7 +118,7 @@ export function parsePush(operand: Operand): Operation {
   for (const name of clauses.keys()) {
     if (PUSH_CLAUSES.includes(name)) continue;
     throw operand.malformed(
-      `${JSON.stringify(name.slice(0, 40))} stands beside $each; write only ${PUSH_CLAUSES.join(", ")}`,
+      `unknown $push modifier ${JSON.stringify(name.slice(0, 40))}; expected one of ${PUSH_CLAUSES.join(", ")}`,
     );
   }
   const added = whole(encodeEach(operand, clauses.get("$each"), Mongo.BAD_VALUE));
@@ -144,7 +144,7 @@ const PUSH_CLAUSES: readonly string[] = ["$each", "$position", "$sort", "$slice"
 
 function encodeEach(operand: Operand, each: unknown, mongoCode: number): Uint8Array {
   if (Array.isArray(each)) return operand.encode(each);
-  throw operand.malformed(`$each takes an array, not ${describeGiven(each)}; write […]`, mongoCode);
+  throw operand.malformed(`$each must be an array, but got ${describeGiven(each)}`, mongoCode);
 }
 
 function integerClause(operand: Operand, name: string, given: unknown): number | undefined {
@@ -152,9 +152,7 @@ function integerClause(operand: Operand, name: string, given: unknown): number |
   const value = operand.exact(given);
   const integer = integerOf(value);
   if (integer !== undefined) return integer;
-  throw operand.malformed(
-    `${name} takes an integer, not ${describeType(value)}; write a whole number`,
-  );
+  throw operand.malformed(`${name} must be an integer, but got ${describeType(value)}`);
 }
 
 /** How `$sort` orders elements. */
@@ -174,9 +172,7 @@ function parseOrder(operand: Operand, given: unknown): Order {
     };
   }
   if (clauses.length === 0 || clauses.length > SORT_FIELDS_MAX) {
-    throw operand.malformed(
-      `$sort takes 1 to ${SORT_FIELDS_MAX} fields; write for example {score: -1}`,
-    );
+    throw operand.malformed(`$sort must have 1 to ${SORT_FIELDS_MAX} fields, as in {score: -1}`);
   }
   const fields = clauses.map((clause) => parseSortField(operand, clause));
   return {
@@ -196,7 +192,9 @@ function parseSortField(
   [path, given]: GivenMember,
 ): { readonly names: readonly string[]; readonly direction: number } {
   if (path.split(".").includes("")) {
-    throw operand.malformed("a path of $sort has an empty name; write names joined by single dots");
+    throw operand.malformed(
+      "a $sort path contains an empty field name; separate field names with single dots",
+    );
   }
   return { names: parsePath(path, operand.at).names, direction: directionOf(operand, given) };
 }
@@ -204,7 +202,9 @@ function parseSortField(
 function directionOf(operand: Operand, given: unknown): number {
   const direction = integerOf(operand.exact(given));
   if (direction === 1 || direction === -1) return direction;
-  throw operand.malformed("a direction of $sort is 1 or -1; write one of them, or {field: 1}");
+  throw operand.malformed(
+    "a $sort direction must be 1 or -1, as in {$sort: 1} or {$sort: {field: 1}}",
+  );
 }
 
 /** Unlike the sort of a query, this one compares arrays as wholes, and enters them only by a position. */
@@ -254,7 +254,8 @@ function* checkSortable(rewrite: Effort, arrays: readonly Uint8Array[]): Steps {
     throw updateError(
       "UPDATE_TOO_LARGE",
       Mongo.EXCEEDED_MEMORY_LIMIT,
-      `the update would sort ${count} elements, and ${UPDATE_SORTED_MAX} are allowed; keep the array shorter, or split the update`,
+      `the update would sort ${count} elements, but the limit is ${UPDATE_SORTED_MAX}; ` +
+        "keep the array shorter, or split the update",
     );
   }
   yield* rewrite.checkDecodedSize(arrays);
@@ -376,7 +377,9 @@ export function parseAddToSet(operand: Operand): Operation {
     : [["$each", [operand.value]]];
   const each = encodeEach(operand, clauses[0]![1], Mongo.TYPE_MISMATCH);
   if (clauses.length > 1) {
-    throw operand.malformed("$addToSet takes nothing beside $each; use $push to sort or slice");
+    throw operand.malformed(
+      "$addToSet accepts no modifier other than $each; use $push to sort or slice",
+    );
   }
   const list = new ValueList(each, operand.scope.collation);
   return onArray(operand, "write", (rewrite, array) => addToSet(rewrite, array, list));
@@ -422,7 +425,7 @@ export function parsePullAll(operand: Operand): Operation {
   const { value } = operand;
   if (!Array.isArray(value)) {
     throw operand.malformed(
-      `$pullAll takes an array, not ${describeGiven(value)}; write […], or use $pull`,
+      `$pullAll requires an array, but got ${describeGiven(value)}; use $pull to remove a single value`,
     );
   }
   refuseUndefined(value, operand.at);

@@ -54,7 +54,9 @@ export function compileUpdate(update: unknown, options: UpdateOptions): Compiled
   const members = givenMembers(update);
   if (members === undefined || members.length === 0) {
     const found = members === undefined ? describeGiven(update) : "an empty object";
-    const problem = `${found} is no update; write operators, such as {$set: {…}}, or an array of stages`;
+    const problem =
+      "must be an object with update operators, such as {$set: {…}}, " +
+      `or an array of stages, but got ${found}`;
     throw malformed("update", problem, Mongo.FAILED_TO_PARSE);
   }
   const operators = new OperatorUpdate(members, options);

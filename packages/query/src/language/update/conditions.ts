@@ -49,7 +49,7 @@ export function parseArrayFilters(
   collation: Collation | undefined,
 ): ReadonlyMap<string, ElementTest> {
   if (!Array.isArray(filters)) {
-    const problem = `${describeGiven(filters)} is no array of filters; write [{…}]`;
+    const problem = `must be an array of filters, but got ${describeGiven(filters)}`;
     throw malformed("arrayFilters", problem, Mongo.TYPE_MISMATCH);
   }
   if (filters.length > ARRAY_FILTERS_MAX) throw tooLarge(`${ARRAY_FILTERS_MAX} array filters`);
@@ -60,7 +60,7 @@ export function parseArrayFilters(
     const node = parseCondition(filter, at);
     const name = identifierIn(filter, at);
     if (tests.has(name)) {
-      const problem = `another filter is for "${name}" too; join them with $and`;
+      const problem = `more than one array filter uses the identifier "${name}"; combine them with $and`;
       throw malformed(at, problem, Mongo.FAILED_TO_PARSE);
     }
     tests.set(name, new ElementCondition(node, collation, { type: "field", name }));
@@ -72,11 +72,13 @@ function identifierIn(filter: unknown, at: string): string {
   const [name, other] = new Set(fieldsAtTop(filter, at));
   if (name === undefined || other !== undefined) {
     const problem =
-      'all paths of an array filter begin with one name, that of $[name]; write for example {"item.price": {$gt: 5}}';
+      'all paths in an array filter must start with the same identifier, as in {"item.price": {$gt: 5}} for $[item]';
     throw malformed(at, problem, Mongo.FAILED_TO_PARSE);
   }
   if (!/^[a-z][a-zA-Z0-9]*$/u.test(name)) {
-    const problem = `${JSON.stringify(name.slice(0, 40))} cannot name elements; use a small letter, then letters and digits`;
+    const problem =
+      `invalid identifier ${JSON.stringify(name.slice(0, 40))}: it must ` +
+      "start with a lowercase letter and contain only letters and digits";
     throw malformed(at, problem);
   }
   return name;
@@ -86,7 +88,9 @@ function identifierIn(filter: unknown, at: string): string {
 function fieldsAtTop(filter: unknown, at: string): readonly string[] {
   return givenMembers(filter)!.flatMap(([name, operand]) => {
     if (DOCUMENT_OPERATORS.includes(name)) {
-      const message = `at ${at}: ${name} cannot stand in a condition on elements; use a pipeline with $filter or $map`;
+      const message =
+        `at ${at}: ${name} cannot be used in a condition on array elements; ` +
+        "use a pipeline with $filter or $map";
       throw updateError("QUERY_UNSUPPORTED", Mongo.QUERY_FEATURE_NOT_ALLOWED, message);
     }
     if (!name.startsWith("$")) return name.split(".", 1);
@@ -122,7 +126,7 @@ export function refuseUndefined(condition: unknown, at: string): void {
       const path = steps.map((each) => (typeof each === "number" ? `[${each}]` : `.${each}`));
       throw malformed(
         at + path.join(""),
-        "undefined cannot stand in a condition; write null or {$exists: false}",
+        "undefined is not allowed in a condition; use null or {$exists: false}",
       );
     }
     if (steps.length > 2 * DOCUMENT_DEPTH_MAX) throw tooDeep(at);
@@ -139,6 +143,6 @@ export function refuseUndefined(condition: unknown, at: string): void {
 }
 
 function tooLarge(limit: string): Error {
-  const message = `an update has more than the ${limit} allowed; split it into several updates`;
+  const message = `the update exceeds the limit of ${limit}; split it into several updates`;
   return updateError("QUERY_TOO_LARGE", Mongo.BAD_VALUE, message);
 }

@@ -138,8 +138,8 @@ export class Effort {
     throw updateError(
       "UPDATE_TOO_LARGE",
       Mongo.EXCEEDED_MEMORY_LIMIT,
-      `the values that the update reads take ${size} bytes of memory in one document, and ` +
-        `${maxBytes} are allowed; name narrower fields, or split the document`,
+      `the values that the update reads from one document need ${size} bytes of memory, but ` +
+        `the limit is ${maxBytes}; use more specific paths, or split the document`,
     );
   }
 }

@@ -72,7 +72,7 @@ export function parseArithmetic(operand: Operand): Operation {
   const { operator, path } = operand;
   const number = operand.exact(operand.value);
   if (!isNumber(number)) {
-    const problem = `${operator} takes a number, not ${describeType(number)}; convert it first`;
+    const problem = `${operator} requires a number, but got ${describeType(number)}`;
     throw operand.malformed(problem, Mongo.TYPE_MISMATCH);
   }
   const combine = operator === "$inc" ? addNumbers : multiplyNumbers;
@@ -90,18 +90,18 @@ export function parseBit(operand: Operand): Operation {
   const { operator, path } = operand;
   const clauses = operand.clauses() ?? [];
   if (clauses.length === 0) {
-    throw operand.malformed("$bit takes an object of and, or and xor; write for example {or: 4}");
+    throw operand.malformed('$bit requires an object with "and", "or" or "xor", such as {or: 4}');
   }
   const steps = clauses.map(([name, given]) => {
     const combine = BIT_OPERATIONS.get(name);
     const mask = operand.exact(given);
     if (combine === undefined) {
       throw operand.malformed(
-        `${JSON.stringify(name.slice(0, 40))} is unknown; write and, or or xor`,
+        `unknown $bit operation ${JSON.stringify(name.slice(0, 40))}; use "and", "or" or "xor"`,
       );
     }
     if (!isInteger(mask)) {
-      const problem = `${name} takes an integer, not ${describeType(mask)}; write a bigint beyond 32 bits`;
+      const problem = `"${name}" must be an integer, but got ${describeType(mask)}; use a bigint for values beyond 32 bits`;
       throw operand.malformed(problem);
     }
     return { combine, mask };
@@ -230,8 +230,8 @@ function typeOfNow(operand: Operand): "date" | "timestamp" {
   const [name, type] = clauses?.[0] ?? [];
   if (clauses?.length === 1 && name === "$type" && (type === "date" || type === "timestamp"))
     return type;
-  const found = clauses === undefined ? describeGiven(operand.value) : "this object";
+  const found = clauses === undefined ? describeGiven(operand.value) : "a different object";
   throw operand.malformed(
-    `$currentDate cannot take ${found}; write true, {$type: "date"} or {$type: "timestamp"}`,
+    `$currentDate requires true, {$type: "date"} or {$type: "timestamp"}, but got ${found}`,
   );
 }

@@ -53,7 +53,7 @@ export function describeEncoded(value: Uint8Array): string {
   if (isEncodedObject(value)) return "an object";
   if (isEncodedArray(value)) return "an array";
   return value.length > DESCRIBED_BYTES_MAX
-    ? "a long text or binary data"
+    ? "a long string or binary data"
     : describeType(decodeExactAt(value, 0));
 }
 
@@ -67,8 +67,8 @@ export function wrongType(
   return updateError(
     "UPDATE_WRONG_TYPE",
     mongoCode,
-    `${operator} needs ${needed} at ${JSON.stringify(pathOf(found.place))}, and the document has ` +
-      `${describeEncoded(found.value)} there; give the field a value with $set, or filter by its $type`,
+    `${operator} requires ${needed} at ${JSON.stringify(pathOf(found.place))}, but the document has ` +
+      `${describeEncoded(found.value)} there; overwrite the field with $set, or filter by its $type`,
   );
 }
 
@@ -95,7 +95,7 @@ export class Operand {
     this.scope = parts.scope;
     if (parts.value === undefined) {
       throw this.malformed(
-        "undefined is no operand; write null, use $unset, or leave the path out",
+        "the value must not be undefined; use null or $unset, or omit the field",
       );
     }
   }
@@ -140,14 +140,19 @@ export class Operand {
     const members = givenMembers(value);
     const unset = members?.find(([, clause]) => clause === undefined);
     if (unset === undefined) return members;
-    throw malformed(`${this.at}.${unset[0]}`, "undefined is no operand; leave the name out");
+    throw malformed(
+      `${this.at}.${unset[0]}`,
+      "the value must not be undefined; set a value, or omit the key",
+    );
   }
 }
 
 /** An error of the encoder, with the place of the value. */
 function unstorable(error: KvsError, at: string): Error {
   if (error.code === "CODEC_TOO_LARGE") {
-    const message = `at ${at}: the values of the update exceed the ${DOCUMENT_MAX_BYTES} bytes of a document; split the document into several`;
+    const message =
+      `at ${at}: the values in the update exceed the document size limit of ${DOCUMENT_MAX_BYTES} bytes; ` +
+      "split the data into several documents";
     return updateError("UPDATE_TOO_LARGE", Mongo.BSON_OBJECT_TOO_LARGE, message);
   }
   if (error.code === "CODEC_TOO_DEEP") return tooDeep(at);
@@ -156,13 +161,15 @@ function unstorable(error: KvsError, at: string): Error {
 
 /** `QUERY_TOO_DEEP` for an update whose result would nest too deeply. */
 export function tooDeep(at: string): Error {
-  const message = `at ${at}: the document would nest deeper than the ${DOCUMENT_DEPTH_MAX} levels allowed, or in a cycle; flatten it`;
+  const message =
+    `at ${at}: the document would be nested more than ${DOCUMENT_DEPTH_MAX} levels deep, ` +
+    "or contain a circular reference; flatten it";
   return updateError("QUERY_TOO_DEEP", Mongo.OVERFLOW, message);
 }
 
 /** What a caller gave, as messages name it; never the value itself. */
 export function describeGiven(value: unknown): string {
-  if (typeof value === "string") return "a text";
+  if (typeof value === "string") return "a string";
   if (typeof value === "number" || typeof value === "bigint") return "a number";
   return typeof value === "boolean" ? "a boolean" : describeValue(value);
 }

@@ -117,7 +117,9 @@ export class OperatorUpdate {
     const names = parseUpdatePath(path, operator);
     this.#names += names.length;
     if (this.#names > UPDATE_NAMES_MAX) {
-      const message = `the paths of an update have more than the ${UPDATE_NAMES_MAX} names allowed; split it into several updates`;
+      const message =
+        `the update exceeds the limit of ${UPDATE_NAMES_MAX} field names across all its paths; ` +
+        "split it into several updates";
       throw updateError("QUERY_TOO_LARGE", Mongo.BAD_VALUE, message);
     }
     if (path.includes("$")) this.#checkDynamicNames(names, `update.${operator}.${path}`);
@@ -126,10 +128,16 @@ export class OperatorUpdate {
 
   #checkDynamicNames(names: readonly string[], at: string): void {
     if (isDynamic(names[0]!))
-      throw badPath(at, `a path cannot begin with ${names[0]}; name the array before it`);
+      throw badPath(
+        at,
+        `a path cannot begin with ${names[0]}; put the name of the array field first`,
+      );
     const positional = names.indexOf("$");
     if (positional !== names.lastIndexOf("$")) {
-      throw badPath(at, "a path may have one $; use $[name] with arrayFilters for nested arrays");
+      throw badPath(
+        at,
+        "a path can have only one positional $; use $[name] with arrayFilters for nested arrays",
+      );
     }
     if (positional > 0) this.#positionalPaths.push(names.slice(0, positional).join("."));
     for (const name of names.map(identifierOf)) {
@@ -137,7 +145,7 @@ export class OperatorUpdate {
       if (this.#arrayFilters?.has(name) !== true) {
         throw badPath(
           at,
-          `no array filter is for "${name}"; pass the option arrayFilters: [{${name}: …}]`,
+          `no array filter found for the identifier "${name}"; pass the option arrayFilters: [{${name}: …}]`,
         );
       }
       this.#usedFilters.push(name);
@@ -158,14 +166,16 @@ export class OperatorUpdate {
     const { operator, path, value } = source;
     if (typeof value !== "string") {
       throw source.malformed(
-        `$rename takes the new path as a text, not ${describeGiven(value)}; write a text`,
+        `the new path for $rename must be a string, but got ${describeGiven(value)}`,
       );
     }
     if (value.includes("\0"))
-      throw source.malformed("the new path has the character U+0000; leave it out", 9_867_600);
+      throw source.malformed("the new path must not contain a null character (U+0000)", 9_867_600);
     const target = this.#parsePath(value, operator);
     if (source.names.some(isDynamic) || target.some(isDynamic)) {
-      throw source.malformed("$rename cannot reach into arrays; use a pipeline with $map");
+      throw source.malformed(
+        "$rename does not work on fields inside arrays; use a pipeline with $map",
+      );
     }
     if (`${path}.`.startsWith(`${value}.`) || `${value}.`.startsWith(`${path}.`)) {
       throw source.malformed(
@@ -244,14 +254,14 @@ export class OperatorUpdate {
 function fieldsOfOperator(operator: string, fields: unknown): readonly GivenMember[] {
   const members = givenMembers(fields);
   if (members !== undefined) return members;
-  const problem = `${operator} takes an object of paths, not ${describeGiven(fields)}; write {${operator}: {field: …}}`;
+  const problem = `${operator} must be an object, as in {${operator}: {field: …}}, but got ${describeGiven(fields)}`;
   throw malformed(`update.${operator}`, problem, Mongo.FAILED_TO_PARSE);
 }
 
 function refuseUnused(filters: ReadonlyMap<string, ElementTest>, used: ReadonlySet<string>): void {
   for (const name of filters.keys()) {
     if (used.has(name)) continue;
-    const problem = `no path uses the filter for "${name}"; write $[${name}] in a path, or leave the filter out`;
+    const problem = `the array filter for "${name}" is not used; use $[${name}] in a path, or remove the filter`;
     throw malformed("arrayFilters", problem, Mongo.FAILED_TO_PARSE);
   }
 }
@@ -262,7 +272,7 @@ function refuseElement({ source }: Rename, place: Place): void {
     throw updateError(
       "UPDATE_WRONG_TYPE",
       Mongo.BAD_VALUE,
-      `$rename of ${JSON.stringify(source.path)} cannot reach into arrays, and the document has an array at ` +
+      `$rename of ${JSON.stringify(source.path)} does not work inside arrays, but the document has an array at ` +
         `${JSON.stringify(pathOf(step.parent!))}; use a pipeline with $map`,
     );
   }
@@ -285,15 +295,17 @@ function unknownOperator(name: string): Error {
   const known = [...PARSERS.keys()];
   const nearest = closestName(name, known);
   let advice =
-    nearest === undefined ? `known here are ${known.join(", ")}` : `did you mean ${nearest}?`;
+    nearest === undefined ? `expected one of ${known.join(", ")}` : `did you mean ${nearest}?`;
   if (!name.startsWith("$"))
-    advice = "write {$set: {…}} to set fields, or use replaceOne for a whole document";
-  const message = `at update: ${quote(name)} is no update operator; ${advice}`;
+    advice = "use {$set: {…}} to set fields, or replaceOne to replace the whole document";
+  const message = `at update: unknown update operator ${quote(name)}; ${advice}`;
   return updateError("QUERY_UNKNOWN_OPERATOR", Mongo.FAILED_TO_PARSE, message);
 }
 
 function dollarField({ operator, path }: Operation): Error {
-  const message = `${operator} cannot write ${quote(path)}, a top-level field that begins with $; put operators beside each other, or use a pipeline with $setField`;
+  const message =
+    `${operator} cannot write ${quote(path)}, a top-level field that begins with $; ` +
+    "do not nest update operators, or for such a field use a pipeline with $setField";
   return updateError("QUERY_BAD_PATH", Mongo.DOLLAR_PREFIXED_FIELD_NAME, message);
 }
 

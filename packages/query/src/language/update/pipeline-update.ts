@@ -48,11 +48,14 @@ export class PipelineUpdate {
   constructor(stages: readonly unknown[], options: UpdateOptions) {
     const { arrayFilters, collation, variables } = options;
     if (arrayFilters !== undefined && !(Array.isArray(arrayFilters) && arrayFilters.length === 0)) {
-      const problem = "a pipeline takes no array filters; use $filter or $map in it";
+      const problem =
+        "array filters cannot be used with a pipeline update; use $filter or $map in the pipeline";
       throw malformed("arrayFilters", problem, Mongo.FAILED_TO_PARSE);
     }
     if (stages.length > PIPELINE_STAGES_MAX) {
-      const message = `a pipeline has more than the ${PIPELINE_STAGES_MAX} stages allowed; split it into several updates`;
+      const message =
+        `the update pipeline exceeds the limit of ${PIPELINE_STAGES_MAX} stages; ` +
+        "split it into several updates";
       throw updateError("QUERY_TOO_LARGE", Mongo.FAILED_TO_PARSE, message);
     }
     this.#stages = Array.from(stages, (stage, at) =>
@@ -166,6 +169,7 @@ function tooManyMembers(): Error {
   return updateError(
     "UPDATE_TOO_LARGE",
     Mongo.EXCEEDED_MEMORY_LIMIT,
-    `the pipeline reads more than the ${PIPELINE_MEMBERS_MAX} top-level fields allowed; name fields in place of $$ROOT`,
+    `the pipeline reads more than the ${PIPELINE_MEMBERS_MAX} top-level fields allowed; ` +
+      "refer to individual fields instead of $$ROOT",
   );
 }

@@ -130,6 +130,6 @@ export function tooLarge(): Error {
   return updateError(
     "UPDATE_TOO_LARGE",
     Mongo.BSON_OBJECT_TOO_LARGE,
-    `the updated document would exceed the ${DOCUMENT_MAX_BYTES} bytes allowed; split it into several`,
+    `the updated document would exceed the size limit of ${DOCUMENT_MAX_BYTES} bytes; split it into several documents`,
   );
 }

@@ -249,7 +249,7 @@ export class TreeWalk {
   /** Refuses paths that go on where a value has no such member and can get none. Only `$unset` may. */
   #refuseBlocked(node: UpdateNode, value: Uint8Array, place: Place): void {
     this.#rewrite.count(STEP_WORK);
-    if (node.type === "elements") throw notArray(node, place, "no array on the way");
+    if (node.type === "elements") throw notArray(node, place, "no array");
     if (node.type === "members") {
       for (const child of this.#childrenOf(node).values()) this.#refuseBlocked(child, value, place);
     } else if (node.operation.effect !== "remove" && this.#applies(node.operation)) {
@@ -270,7 +270,7 @@ function blocked({ operator, path, effect }: Operation, place: Place, value: Uin
   const isRenamedIntoArray =
     operator === "$rename" && effect === "write" && (isEncodedArray(value) || isInArray(place));
   const advice = isEncodedArray(value)
-    ? "name its elements by a position, $, $[] or $[name]"
+    ? "address its elements with an index, $, $[] or $[name]"
     : "$set it to an object first, or $unset it";
   return updateError(
     "UPDATE_WRONG_TYPE",
@@ -289,7 +289,7 @@ function notArray(node: ElementsNode, place: Place, found: string): Error {
   return updateError(
     "UPDATE_WRONG_TYPE",
     Mongo.BAD_VALUE,
-    `${operator} of ${JSON.stringify(path)} needs an array, and the document has ${found} at ` +
+    `${operator} of ${JSON.stringify(path)} requires an array, but the document has ${found} at ` +
       `${JSON.stringify(pathOf(place))}; filter for documents that have the array, with {$type: "array"}`,
   );
 }
@@ -298,7 +298,7 @@ function noPosition({ operator, path }: Operation, arrayPath: string): Error {
   return updateError(
     "UPDATE_NO_POSITION",
     Mongo.BAD_VALUE,
-    `${operator} of ${JSON.stringify(path)} needs the element that the filter matched, and it matched none; ` +
+    `${operator} of ${JSON.stringify(path)} uses the positional $, but the filter did not match an array element; ` +
       `add a condition on the elements of ${JSON.stringify(arrayPath)} to the filter, or use $[] or $[name]`,
   );
 }
@@ -308,6 +308,6 @@ function tooMuchPadding(node: UpdateNode, place: Place): Error {
     "UPDATE_TOO_LARGE",
     Mongo.CANNOT_BACKFILL_ARRAY,
     `${firstOperation(node).operator} of ${JSON.stringify(pathOf(place))} would pad the array with more than the ` +
-      `${UPDATE_PADDING_MAX} nulls allowed; use $push, or an object in place of the array`,
+      `${UPDATE_PADDING_MAX} nulls allowed; use $push, or an object instead of the array`,
   );
 }

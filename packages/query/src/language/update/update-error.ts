@@ -84,6 +84,6 @@ const TYPE_WORDS: Readonly<Record<BsonType, string>> = {
   object: "an object",
   objectId: "an ObjectId",
   regex: "a regular expression",
-  string: "a text",
+  string: "a string",
   timestamp: "a timestamp",
 };

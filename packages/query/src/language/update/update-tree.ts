@@ -46,7 +46,9 @@ export function membersNode(): MembersNode {
 export function parseUpdatePath(path: string, operator: string): readonly string[] {
   const names = path.includes(".") ? path.split(".") : [path];
   if (names.includes("")) {
-    const message = `the path ${JSON.stringify(path.slice(0, 100))} of ${operator} has an empty name; write names joined by single dots`;
+    const message =
+      `the path ${JSON.stringify(path.slice(0, 100))} in ${operator} contains an empty field name; ` +
+      "separate field names with single dots";
     throw updateError("QUERY_BAD_PATH", Mongo.EMPTY_FIELD_NAME, message);
   }
   if (names.length > DOCUMENT_DEPTH_MAX) throw tooDeep(`update.${operator}`);
@@ -126,7 +128,7 @@ export function conflict(first: Operation, second: Operation): Error {
     "UPDATE_PATH_CONFLICT",
     Mongo.CONFLICTING_UPDATE_OPERATORS,
     `${first.operator} of ${JSON.stringify(first.path)} and ${second.operator} of ${JSON.stringify(second.path)} ` +
-      "may change the same field; name each field once, or use two updates or a pipeline",
+      "conflict, because they may change the same field; update each field only once, or use two updates or a pipeline",
   );
 }
 

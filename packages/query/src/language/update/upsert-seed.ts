@@ -76,7 +76,7 @@ function refuseExpression(node: FilterNode): void {
   if ("filters" in node) node.filters.forEach(refuseExpression);
   if (node.type !== "expr") return;
   const message =
-    "the filter of an upsert cannot have $expr; compare fields with values, or insert separately";
+    "the filter of an upsert cannot use $expr; compare fields with values, or insert separately";
   throw updateError("QUERY_UNSUPPORTED", Mongo.QUERY_FEATURE_NOT_ALLOWED, message);
 }
 
@@ -84,7 +84,7 @@ function ambiguous(first: string, second: string): Error {
   return updateError(
     "UPDATE_PATH_CONFLICT",
     Mongo.NOT_SINGLE_VALUE_FIELD,
-    `the upsert cannot make a document from the filter, whose equalities on ${JSON.stringify(first)} and ` +
+    `the upsert cannot build a document from the filter, because the equality conditions on ${JSON.stringify(first)} and ` +
       `${JSON.stringify(second)} set the same field; keep one, or write the others with $elemMatch`,
   );
 }
@@ -93,6 +93,6 @@ function partOfId(path: string): Error {
   return updateError(
     "QUERY_BAD_PATH",
     Mongo.NOT_EXACT_VALUE_FIELD,
-    `the filter of a replacing upsert names ${JSON.stringify(path)}, a part of _id; give the whole _id`,
+    `the filter of a replacement with upsert must specify the whole _id, but got ${JSON.stringify(path)}`,
   );
 }

@@ -100,7 +100,9 @@ test("options that say the same give one id, and can be parsed again", () => {
 });
 
 test("a locale without rules, and options that are wrong, are refused", () => {
-  expect(() => parseCollation({ locale: "ja" })).toThrow(/^QUERY_UNSUPPORTED.*no rules for "ja"/u);
+  expect(() => parseCollation({ locale: "ja" })).toThrow(
+    /^QUERY_UNSUPPORTED.*locale "ja" is not supported/u,
+  );
   expect(() => parseCollation({ locale: "en", strenght: 1 })).toThrow("did you mean strength?");
   expect(() => parseCollation({ locale: "en", strength: undefined })).toThrow(
     "at collation.strength",

@@ -43,28 +43,32 @@ describe("compiling", () => {
 
   test.each([
     [{ $multipy: [1, 2] }, "QUERY_UNKNOWN_OPERATOR", "did you mean $multiply?"],
-    [{ $function: { body: "" } }, "QUERY_UNSUPPORTED", "no JavaScript runs"],
+    [{ $function: { body: "" } }, "QUERY_UNSUPPORTED", "does not run JavaScript"],
     ["$$USER_ROLES", "QUERY_UNSUPPORTED", "$$USER_ROLES"],
     [{ $map: { input: [], in: "$$thsi" } }, "QUERY_BAD_OPERAND", "did you mean $$this?"],
-    [[{ $let: { vars: { a: 1 }, in: 1 } }, "$$a"], "QUERY_BAD_OPERAND", 'no variable "a"'],
-    [{ $let: { vars: { ROOT: 1 }, in: 1 } }, "QUERY_BAD_OPERAND", "cannot name a variable"],
+    [[{ $let: { vars: { a: 1 }, in: 1 } }, "$$a"], "QUERY_BAD_OPERAND", 'undefined variable "a"'],
+    [{ $let: { vars: { ROOT: 1 }, in: 1 } }, "QUERY_BAD_OPERAND", "invalid variable name"],
     [{ $trim: { imput: "a" } }, "QUERY_BAD_OPERAND", "did you mean input?"],
-    [{ $trim: {} }, "QUERY_BAD_OPERAND", "input is missing"],
-    [{ $divide: [1] }, "QUERY_BAD_OPERAND", "at $expr.$divide: the number of arguments is 1"],
+    [{ $trim: {} }, "QUERY_BAD_OPERAND", '"input" is missing'],
+    [
+      { $divide: [1] },
+      "QUERY_BAD_OPERAND",
+      "at $expr.$divide: wrong number of arguments: expected 2, but got 1",
+    ],
     [{ $rand: 1 }, "QUERY_BAD_OPERAND", "takes no arguments"],
-    [{ $abs: 1, $not: 1 }, "QUERY_BAD_OPERAND", "other members beside it"],
-    [{ $eq: ["$a", undefined] }, "QUERY_BAD_OPERAND", "at $expr.$eq[1]: the value is undefined"],
+    [{ $abs: 1, $not: 1 }, "QUERY_BAD_OPERAND", "must be the only field"],
+    [{ $eq: ["$a", undefined] }, "QUERY_BAD_OPERAND", "at $expr.$eq[1]: undefined is not allowed"],
     [
       { $literal: new Map([["a", undefined]]) },
       "QUERY_BAD_OPERAND",
-      "$literal.a: the value is undefined",
+      "$literal.a: undefined is not allowed",
     ],
     [{ $not: () => true }, "QUERY_BAD_OPERAND", "function"],
-    ["$a..b", "QUERY_BAD_PATH", "empty name"],
+    ["$a..b", "QUERY_BAD_PATH", "empty field name"],
     ["$a.$b", "QUERY_BAD_PATH", "$getField"],
-    [{ "a.b": 1 }, "QUERY_BAD_PATH", "has a dot"],
+    [{ "a.b": 1 }, "QUERY_BAD_PATH", "must not contain a dot"],
     [{ $regexMatch: { input: "$a", regex: "(a)\\1" } }, "QUERY_BAD_REGEX", "back-reference"],
-    [cycle, "QUERY_TOO_DEEP", "in a cycle"],
+    [cycle, "QUERY_TOO_DEEP", "circular reference"],
     [Array.from({ length: EXPRESSION_VALUES_MAX }, () => 1), "QUERY_TOO_LARGE", "split it"],
   ])("mistake %# is refused before a document is read", (expression, code, words) => {
     expect(() => compileExpression(expression, "$expr")).toThrow(failure(code, words));
@@ -107,7 +111,7 @@ describe("evaluating", () => {
     const hourIn = (timezone: string) => evaluate({ $hour: { date: "$$NOW", timezone } });
 
     expect(hourIn("-03:30")).toBe(20);
-    expect(() => hourIn("Europe/Berlin")).toThrow(failure("QUERY_UNSUPPORTED", "give an offset"));
+    expect(() => hourIn("Europe/Berlin")).toThrow(failure("QUERY_UNSUPPORTED", "use an offset"));
   });
 
   test("a failure names its place, the type that it met, and MongoDB's number", () => {
@@ -115,7 +119,7 @@ describe("evaluating", () => {
       expect.objectContaining({
         code: "QUERY_EXPRESSION_FAILED",
         message: expect.stringContaining(
-          "at $expr.$gt[0].$size: $size needs an array and got a value of type string",
+          "at $expr.$gt[0].$size: $size requires an array, but got a value of type string",
         ),
         details: { mongoCode: 17_124 },
       }),

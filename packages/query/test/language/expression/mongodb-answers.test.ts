@@ -42,8 +42,8 @@ const scope = { nowMs: 0, timeZones: createNodeEnvironment().timeZones };
 
 /** The differences that docs/expressions.md lists and that these cases can meet, by the error of KVS. */
 const REFUSALS = [
-  /more than 100,000,000 days|the (long|double|decimal) -?(\d{16}|9\.22)\S* cannot be converted to date/,
-  /needs an angle below/,
+  /within 100,000,000 days|the (long|double|decimal) -?(\d{16}|9\.22)\S* cannot be converted to date/,
+  /requires an angle below/,
   /at s\.\$(set|addFields): .* overlap/,
 ];
 

@@ -31,11 +31,11 @@ test("a value that is set in each element of an array counts each time", () => {
 
 test.each([
   [{ $sett: {} }, "did you mean $set?"],
-  [{ $set: {}, $unset: "a" }, "one member"],
-  [{ $set: 1 }, "give an object"],
-  [{ $set: { a: undefined } }, "at update[0].$set.a: the value is undefined"],
-  [{ $unset: [] }, "at least one"],
-  [{ $project: {} }, "there is no field"],
+  [{ $set: {}, $unset: "a" }, "exactly one field"],
+  [{ $set: 1 }, "must be an object"],
+  [{ $set: { a: undefined } }, "at update[0].$set.a: undefined is not allowed"],
+  [{ $unset: [] }, "non-empty array"],
+  [{ $project: {} }, "at least one field"],
 ])("the stage %j is refused", (stage, words) => {
   expect(() => compileReshape(stage, "update[0]")).toThrow(words);
 });

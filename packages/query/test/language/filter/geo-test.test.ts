@@ -68,9 +68,12 @@ test.each([
 });
 
 test.each([
-  [{ $geoWithin: { $geometry: BOW_TIE } }, "at filter.at.$geoWithin: the edges from [1, 1]"],
+  [{ $geoWithin: { $geometry: BOW_TIE } }, "at filter.at.$geoWithin: the edges starting at [1, 1]"],
   [{ $geoIntersects: { $geometry: point(48, 111) } }, "out of bounds in [48, 111]"],
-  [{ ...WITHIN, $exists: true }, "$geoWithin stands beside other operators; join them with $and"],
+  [
+    { ...WITHIN, $exists: true },
+    "$geoWithin cannot share an object with other operators; combine the conditions with $and",
+  ],
   [{ $geowithin: {} }, "did you mean $geoWithin?"],
 ])("%j is refused", (condition, message) => {
   expect(() => parseFilter({ at: condition })).toThrow(message);
@@ -87,8 +90,8 @@ test("a shape may have more values than other operands, but the shapes of a filt
   };
 
   expect(matching(parseFilter(filter))).toBe("point pair object list");
-  expect(() => parseFilter({ ...filter, other: $polygon })).toThrow("100000 values allowed");
-  expect(() => parseFilter({ $or: [padded, padded] })).toThrow("250000 values in shapes");
+  expect(() => parseFilter({ ...filter, other: $polygon })).toThrow("limit of 100000 values;");
+  expect(() => parseFilter({ $or: [padded, padded] })).toThrow("250000 values in geo shapes");
 });
 
 test("updates, pipelines and change streams take the operators", async () => {
@@ -142,6 +145,6 @@ test("a typed filter takes the operators for a field that can hold a shape", () 
   const misplaced: Filter<Shop> = { name: WITHIN };
 
   expect(matching(parseFilter(right))).toBe("point");
-  expect(() => parseFilter(wrong)).toThrow("nothing lies within points");
+  expect(() => parseFilter(wrong)).toThrow("requires a Polygon or a MultiPolygon");
   expect(matching(parseFilter(misplaced))).toBe("");
 });

@@ -24,27 +24,27 @@ function errorOf(filter: unknown): string {
 
 test("an operator that is misspelt is named, with what was meant", () => {
   expect(errorOf({ a: { $gtr: 1 } })).toMatchInlineSnapshot(
-    `"QUERY_UNKNOWN_OPERATOR: at filter.a.$gtr: "$gtr" is no operator here; did you mean $gt?"`,
+    `"QUERY_UNKNOWN_OPERATOR: at filter.a.$gtr: "$gtr" is not a valid operator here; did you mean $gt?"`,
   );
   expect(errorOf({ a: { $Exists: true } })).toContain("did you mean $exists?");
   expect(errorOf({ a: { $elemmatch: {} } })).toContain("did you mean $elemMatch?");
   expect(errorOf({ a: { $ni: [] } })).toContain("did you mean $in?");
   expect(errorOf({ $ro: [] })).toContain("did you mean $or?");
   expect(errorOf({ $where: "1" })).toContain(
-    "$where is not supported: the server runs no JavaScript",
+    "$where is not supported: the database does not run JavaScript",
   );
   for (const name of ["$near", "$nearSphere"])
     expect(errorOf({ at: { [name]: [1, 2] } })).toContain(
-      `${name} is supported only at the top of a query's filter`,
+      `${name} is supported only at the top level of a query's filter`,
     );
   expect(errorOf({ $script: "1" })).toMatchInlineSnapshot(
-    `"QUERY_UNKNOWN_OPERATOR: at filter.$script: "$script" is no operator here; known here are $and, $or, $nor, $comment, $expr, $jsonSchema, $sampleRate, $text"`,
+    `"QUERY_UNKNOWN_OPERATOR: at filter.$script: "$script" is not a valid operator here; expected one of $and, $or, $nor, $comment, $expr, $jsonSchema, $sampleRate, $text"`,
   );
   expect(errorOf({ $gt: 1 })).toMatchInlineSnapshot(
-    `"QUERY_UNKNOWN_OPERATOR: at filter.$gt: "$gt" is no operator here; it stands beside a field: {field: {$gt: …}}"`,
+    `"QUERY_UNKNOWN_OPERATOR: at filter.$gt: "$gt" is not a valid operator here; it must be applied to a field: {field: {$gt: …}}"`,
   );
   expect(errorOf({ a: { $or: [] } })).toMatchInlineSnapshot(
-    `"QUERY_UNKNOWN_OPERATOR: at filter.a.$or: "$or" is no operator here; it combines whole filters and stands outside of fields"`,
+    `"QUERY_UNKNOWN_OPERATOR: at filter.a.$or: "$or" is not a valid operator here; it combines whole filters, so it cannot be applied to a field"`,
   );
   expect(errorOf({ a: { $constructor: 1 } })).toContain("QUERY_UNKNOWN_OPERATOR");
   expect(errorOf({ a: { $gt: 1, $not: { $foo: 1 } } })).toContain("filter.a.$not.$foo");
@@ -52,19 +52,21 @@ test("an operator that is misspelt is named, with what was meant", () => {
 
 test("an operand of the wrong type is refused where it stands", () => {
   expect(errorOf({ a: { $in: 5 } })).toMatchInlineSnapshot(
-    `"QUERY_BAD_OPERAND: at filter.a.$in: a list is needed; write […]"`,
+    `"QUERY_BAD_OPERAND: at filter.a.$in: expected an array, but got a number"`,
   );
   expect(errorOf({ $or: [{ a: 1 }, 7] })).toMatchInlineSnapshot(
-    `"QUERY_BAD_OPERAND: at filter.$or[1]: 7 is no filter; write an object of fields and conditions"`,
+    `"QUERY_BAD_OPERAND: at filter.$or[1]: 7 is not a valid filter; use an object of fields and conditions"`,
   );
   expect(errorOf({ a: { $gt: 1, b: 2 } })).toMatchInlineSnapshot(
-    `"QUERY_BAD_OPERAND: at filter.a: operators and fields stand beside each other; write either operators, or with $eq the document to equal"`,
+    `"QUERY_BAD_OPERAND: at filter.a: cannot mix operators and field names in one object; use only operators, or use $eq to match a whole document"`,
   );
   expect(errorOf({ a: undefined })).toMatchInlineSnapshot(
-    `"QUERY_BAD_OPERAND: at filter.a: undefined is no value of documents; for a field without a value write null or {$exists: false}"`,
+    `"QUERY_BAD_OPERAND: at filter.a: undefined is not a valid document value; to match a field without a value, use null or {$exists: false}"`,
   );
   expect(errorOf({ a: { $in: [1, { b: () => 1 }] } })).toContain("at filter.a.$in[1].b:");
-  expect(errorOf({ a: { $exists: "yes" } })).toContain("$exists takes true or false, not a text");
+  expect(errorOf({ a: { $exists: "yes" } })).toContain(
+    "$exists must be true or false, but got a string",
+  );
 });
 
 const REFUSED: readonly unknown[] = [

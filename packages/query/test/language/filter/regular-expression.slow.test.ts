@@ -60,7 +60,7 @@ test("a text that is too long for the size of its expression is an error, not a 
 
 test("what linear time does not allow is named", () => {
   expect(problem("(a)\\1")).toMatchInlineSnapshot(
-    `"QUERY_BAD_REGEX: at filter.a.$regex: the regular expression: a back-reference is not supported; compare the parts outside of the database"`,
+    `"QUERY_BAD_REGEX: at filter.a.$regex: invalid regular expression: a back-reference is not supported; compare the matched parts in your application"`,
   );
   expect(problem(/(?<x>a)\k<x>/)).toContain("a back-reference is not supported");
   expect(problem("(?P<x>a)(?P=x)")).toContain("a back-reference is not supported");
@@ -73,7 +73,7 @@ test("what linear time does not allow is named", () => {
 
 test("what is no regular expression is refused", () => {
   expect(problem("(a")).toMatchInlineSnapshot(
-    `"QUERY_BAD_REGEX: at filter.a.$regex: the regular expression: missing closing ); see docs/query-language.md for the syntax"`,
+    `"QUERY_BAD_REGEX: at filter.a.$regex: invalid regular expression: missing closing ); see docs/query-language.md for the syntax"`,
   );
   expect(problem("[z-a]")).toContain("invalid character class range");
   expect(problem("[(?=](")).toContain("missing closing )");
@@ -88,7 +88,7 @@ test("patterns have limits of length and of what they compile to", () => {
   expect(problem(`[${"x".repeat(REGEX_PATTERN_MAX - 2)}]`)).toBe("no error");
   expect(problem("x".repeat(REGEX_PATTERN_MAX + 1))).toContain("at most 4096");
   expect(problem(new RegExp("x".repeat(REGEX_PATTERN_MAX + 1)))).toContain("at most 4096");
-  expect(problem("x".repeat(1001))).toContain("instructions, at most 1000");
+  expect(problem("x".repeat(1001))).toContain("instructions, but at most 1000");
   expect(problem("((a{100}){100}){100}")).toContain("invalid repeat count");
   expect(problem("(".repeat(2000))).toContain("QUERY_BAD_REGEX");
 });

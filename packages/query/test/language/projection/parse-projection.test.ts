@@ -13,7 +13,7 @@ function errorOf(projection: unknown): string {
 
 test("inclusion beside exclusion is refused, _id aside", () => {
   expect(errorOf({ a: 1, b: 0 })).toMatchInlineSnapshot(
-    `"QUERY_BAD_PROJECTION: at projection.b: inclusion and exclusion stand beside each other; name only what to give, or only what to leave out; _id alone may differ"`,
+    `"QUERY_BAD_PROJECTION: at projection.b: cannot mix inclusion and exclusion, except for _id; list only the fields to include, or only the fields to exclude"`,
   );
   expect(errorOf({ "_id.a": 0, b: 1 })).toContain("QUERY_BAD_PROJECTION");
   expect(errorOf({ _id: 0, b: 1 })).toBe("no error");
@@ -28,20 +28,22 @@ test("a path within another is refused", () => {
     { _id: 1, "_id.a": 1 },
     { "_id.a": 1, _id: 1 },
   ]) {
-    expect(errorOf(projection)).toContain("lies within another");
+    expect(errorOf(projection)).toContain("overlaps another path");
   }
   expect(errorOf({ "a.b": 1, a: { c: 1 } })).toBe("no error");
 });
 
 test("operators that cannot stand where they do are named", () => {
-  expect(errorOf({ a: { $meta: "indexKey" } })).toContain("$meta takes one of textScore, ");
-  expect(errorOf({ "a.b": { $elemMatch: { c: 1 } } })).toContain("takes a top-level field");
-  expect(errorOf({ "a.$": 0 })).toContain("can only be included");
-  expect(errorOf({ "a.$.b": 1 })).toContain("it ends a path");
-  expect(errorOf({ "a.$": 1, "b.$": 1 })).toContain("a second positional $");
-  expect(errorOf({ "a.$": 1, b: { $elemMatch: {} } })).toContain("beside $elemMatch");
+  expect(errorOf({ a: { $meta: "indexKey" } })).toContain("$meta must be one of textScore, ");
+  expect(errorOf({ "a.b": { $elemMatch: { c: 1 } } })).toContain(
+    "can only project a top-level field",
+  );
+  expect(errorOf({ "a.$": 0 })).toContain("can only be used to include");
+  expect(errorOf({ "a.$.b": 1 })).toContain("must be at the end of a path");
+  expect(errorOf({ "a.$": 1, "b.$": 1 })).toContain("only one positional $");
+  expect(errorOf({ "a.$": 1, b: { $elemMatch: {} } })).toContain("$ and $elemMatch cannot be used");
   expect(errorOf({ a: 0, b: "$c" })).toContain("inclusion and exclusion");
-  expect(errorOf({ a: { $slice: 1 }, "a.b": 1 })).toContain("lies within another");
+  expect(errorOf({ a: { $slice: 1 }, "a.b": 1 })).toContain("overlaps another path");
 });
 
 test("what is no projection is refused", () => {

@@ -113,8 +113,8 @@ test.each<[object, unknown, string[]]>([
 test.each<[object, string]>([
   [{ a: { $in: { $toObjectId: "$$teams" } } }, "must have a claim"],
   [{ a: { $regex: AS_ID } }, "$regex with a variable"],
-  [{ a: { b: AS_ID } }, "by its path"],
-  [{ a: "$$toObjectId:$$user.sub" }, "is not known here"],
+  [{ a: { b: AS_ID } }, "by its dotted path"],
+  [{ a: "$$toObjectId:$$user.sub" }, "unknown variable"],
   [{ a: { $gt: "$$NOWW" } }, "did you mean $$NOW"],
 ])("setRules refuses %j", (read, message) =>
   withDatabase(newStorage(), async (db) => {

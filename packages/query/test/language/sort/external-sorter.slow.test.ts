@@ -110,7 +110,7 @@ test("a sort that fits does without a file, and one without a disk is refused wi
   expect((await sorted(documents, { limit: 10 })).files).toBe(0);
   await expect(sorted(documents, { hasDisk: false })).rejects.toMatchObject({
     code: "QUERY_SORT_TOO_LARGE",
-    message: expect.stringMatching(/set a limit, filter more, or sort by _id/),
+    message: expect.stringMatching(/set a limit, use a narrower filter, or sort by _id/),
   });
 });
 
@@ -120,7 +120,9 @@ test("a document with too much to sort by is refused as such", async () => {
 
   await expect(sorted([document], { sort })).rejects.toMatchObject({
     code: "QUERY_SORT_TOO_LARGE",
-    message: expect.stringMatching(/fields of one document .* exceed .* sort by shorter fields/),
+    message: expect.stringMatching(
+      /sort fields of one document exceed .* sort by fewer or shorter fields/,
+    ),
   });
 });
 
