@@ -366,7 +366,7 @@ function isShortAndWhole(bytes: Uint8Array): boolean {
 /** Rules 4 and 5. @throws {KvsError} `MONGODB_MESSAGE`. */
 function asOwn(sent: Request): Request {
   if (sent.plainBytes <= SHORT_MESSAGE_BYTES) return { ...sent, compressor: undefined };
-  throw messageError(`a greeting or a login has at most ${SHORT_MESSAGE_BYTES} bytes`);
+  throw messageError(`a hello or login message must not exceed ${SHORT_MESSAGE_BYTES} bytes`);
 }
 
 /** @throws {KvsError} if the message is whole, and its command must not run. */
@@ -374,6 +374,6 @@ function checkRequest({ refusal, database, isLegacy }: Request, name: string): v
   if (refusal !== undefined) throw refusal;
   if (database.length > DATABASE_CHARACTERS_MAX) checkDatabaseName(database);
   if (!isLegacy || HELLOS.has(name)) return;
-  const message = "only hello and isMaster may come as OP_QUERY; upgrade the driver";
+  const message = "only hello and isMaster can be sent as OP_QUERY; upgrade the driver";
   throw mongoError("UnsupportedOpQueryCommand", message);
 }

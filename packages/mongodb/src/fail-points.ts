@@ -112,12 +112,15 @@ export class FailPoints {
   #configure(command: Command, client: GatewayClient): Reply {
     requireAdmin(command);
     if (!client.isAdministrator)
-      throw mongoError("Unauthorized", `${command.name} needs the role admin for all databases`);
+      throw mongoError(
+        "Unauthorized",
+        `${command.name} requires the "admin" role on all databases`,
+      );
     const members = membersOf(command);
     const name = members.text(command.name) ?? members.missing(command.name);
     const known = DATA.get(name);
     if (known === undefined) {
-      const message = `there is no fail point ${quote(name)}; KVS has ${[...DATA.keys()].join(", ")}`;
+      const message = `unknown fail point ${quote(name)}; KVS supports ${[...DATA.keys()].join(", ")}`;
       throw mongoError("FailPointSetFailed", message);
     }
     const count = this.#points.get(name)?.count ?? 0;
@@ -188,19 +191,22 @@ function modeOf(members: Members): Mode {
   const chance = numberIn(given.value("activationProbability") ?? null);
   if (chance !== undefined && chance >= 0 && chance <= 1) return { ...always, chance };
   const modes = '"alwaysOn", "off", {times}, {skip} or {activationProbability} from 0 to 1';
-  throw mongoError("BadValue", `the mode of a fail point is ${modes}`);
+  throw mongoError("BadValue", `the mode of a fail point must be ${modes}`);
 }
 
 function dataOf(members: Members, known: string): FailData {
   const bytes = members.document("data");
   if (bytes === undefined) return {};
   if (bytes.length > DATA_BYTES_MAX)
-    throw mongoError("BadValue", `the data of a fail point have at most ${DATA_BYTES_MAX} bytes`);
+    throw mongoError(
+      "BadValue",
+      `the "data" of a fail point must not exceed ${DATA_BYTES_MAX} bytes`,
+    );
   const data = Members.within(bytes, "data").only(new Set(known.split(" ")));
   const isBlocking = data.flag("blockConnection") === true;
   const blockMs = isBlocking ? (data.integer("blockTimeMS") ?? data.missing("blockTimeMS")) : 0;
   if (blockMs > BLOCK_MS_MAX)
-    throw mongoError("BadValue", `blockTimeMS is at most ${BLOCK_MS_MAX}`);
+    throw mongoError("BadValue", `blockTimeMS must be at most ${BLOCK_MS_MAX}`);
   const concern = data.document("writeConcernError") && data.value("writeConcernError");
   return {
     commands: textsIn(data, "failCommands"),
@@ -217,7 +223,7 @@ function dataOf(members: Members, known: string): FailData {
 function textsIn(data: Members, name: string): readonly string[] | undefined {
   const list = (data.array(name) && data.value(name)) as readonly unknown[] | undefined;
   if (list === undefined || list.every((each) => typeof each === "string")) return list;
-  throw mongoError("TypeMismatch", `data.${name} must hold strings`);
+  throw mongoError("TypeMismatch", `data.${name} must contain only strings`);
 }
 
 function isMeant(data: FailData, command: Command, { appName }: Sender): boolean {

@@ -82,7 +82,10 @@ export class Topology {
     const [processId, counter] = ["processId", "counter"].map((name) => memberOf(version, name));
     const waitMs = numberOf(time);
     if (!(processId instanceof ObjectId) || !(waitMs >= 0) || !(numberOf(counter) >= 0)) {
-      throw mongoError("BadValue", "hello waits only with topologyVersion and maxAwaitTimeMS");
+      throw mongoError(
+        "BadValue",
+        "an awaitable hello requires valid values for both topologyVersion and maxAwaitTimeMS",
+      );
     }
     return {
       counter: processId.equals(this.#processId) ? numberOf(counter) : -1,

@@ -49,7 +49,11 @@ export class Login {
   saslContinue(members: Members): Reply {
     const conversation = this.#conversation;
     this.#conversation = undefined;
-    if (conversation === undefined) throw mongoError("ProtocolError", "no login has begun");
+    if (conversation === undefined)
+      throw mongoError(
+        "ProtocolError",
+        "no login is in progress; send saslStart before saslContinue",
+      );
     if (conversation === "ending") return step("", true);
     try {
       const signature = conversation.scram.finish(textOf(members("payload")));
@@ -107,7 +111,7 @@ export class Login {
     const mechanism = members("mechanism");
     if (mechanism === wanted) return;
     const named = typeof mechanism === "string" ? quote(mechanism) : "of this command";
-    const message = `KVS does not support the mechanism ${named}; log in by ${SCRAM} or ${X509}`;
+    const message = `KVS does not support the authentication mechanism ${named}; use ${SCRAM} or ${X509}`;
     throw mongoError("MechanismUnavailable", message);
   }
 }

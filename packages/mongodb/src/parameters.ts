@@ -65,7 +65,9 @@ export class ServerParameters {
   set(changes: ReadonlyMap<string, DocumentValue>): DocumentValue {
     const checked = Array.from(changes, ([name, value]) => {
       if (this.has(name)) return [name as Name, checkedValue(name as Name, value)] as const;
-      const message = `KVS cannot set the parameter ${quote(name)}; it has ${Object.keys(DEFAULTS).join(", ")}`;
+      const message =
+        `KVS cannot set the parameter ${quote(name)}; ` +
+        `the supported parameters are ${Object.keys(DEFAULTS).join(", ")}`;
       throw mongoError("InvalidOptions", message);
     });
     if (checked.length === 0) throw mongoError("InvalidOptions", "no option found to set");
@@ -79,10 +81,10 @@ function checkedValue(name: Name, value: DocumentValue): number | boolean {
   const number = typeof value === "string" && value !== "" ? Number(value) : numberIn(value);
   if (typeof DEFAULTS[name] === "boolean") {
     const flag = FLAGS.get(number === undefined || Number.isNaN(number) ? value : number);
-    if (flag === undefined) throw mongoError("BadValue", `${name} is true or false`);
+    if (flag === undefined) throw mongoError("BadValue", `${name} must be true or false`);
     return flag;
   }
   const least = LEAST[name] ?? 1;
   if (number !== undefined && number >= least) return Math.min(Math.trunc(number), NUMBER_MAX);
-  throw mongoError("BadValue", `${name} is a number of at least ${least}`);
+  throw mongoError("BadValue", `${name} must be a number of at least ${least}`);
 }

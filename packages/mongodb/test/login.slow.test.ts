@@ -49,7 +49,9 @@ test("failed logins are throttled, and logins and refused requests are audited",
   const guesser = await RawClient.at(world);
 
   await expect(client.db("shop").collection("orders").insertOne({})).rejects.toThrow("needs write");
-  await expect(client.db("bank").collection("loans").findOne()).rejects.toThrow("has no right");
+  await expect(client.db("bank").collection("loans").findOne()).rejects.toThrow(
+    "has no permissions",
+  );
   let guess: Document;
   do guess = await guesser.logIn("root", "wrong");
   while (guess["code"] === 18);

@@ -118,7 +118,7 @@ test("what is no name of a database is refused before rights or a session keep i
   ]);
 
   expect(names).toEqual(["InvalidNamespace", "InvalidNamespace"]);
-  expect((await ann.ask({ abortTransaction: 1, ...transaction }))["errmsg"]).toMatch("not begun");
+  expect((await ann.ask({ abortTransaction: 1, ...transaction }))["errmsg"]).toMatch("not started");
 });
 
 test("an account that may not write stores nothing by a commit, and still learns of its earlier one", async () => {

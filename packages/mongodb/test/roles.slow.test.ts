@@ -66,7 +66,7 @@ test("a defined role named readWrite has only its own grants, until it is remove
 
   expect(defined).toEqual(["ok", "Unauthorized"]);
   expect(builtIn).toEqual(["ok", "ok"]);
-  await expect(remove()).rejects.toThrow("is built in");
+  await expect(remove()).rejects.toThrow("the built-in role");
 });
 
 test("a grant of changeCollection allows creating a collection with options", async () => {

@@ -120,6 +120,6 @@ test("an evicted account learns why it is locked out, and for how long", async (
 
   expect(reply).toMatchObject({
     codeName: "IngressRequestRateLimitExceeded",
-    errmsg: expect.stringMatching(/out of memory.*may connect again in \d+ ms/),
+    errmsg: expect.stringMatching(/out of memory.*can reconnect in \d+ ms/),
   });
 });

@@ -81,7 +81,10 @@ export class BucketCommands {
       if (failure !== undefined) {
         writtenCount += failure.index;
         const { code, errmsg } = errorMembers(failure);
-        throw numberedError(code, `a point of a bucket was refused: ${String(errmsg)}`);
+        throw numberedError(
+          code,
+          `a point in a time series bucket was rejected: ${String(errmsg)}`,
+        );
       }
       [writtenCount, operations, gatheredBytes] = [writtenCount + operations.length, [], 0];
     };
@@ -157,7 +160,10 @@ function ofPoints(filter: DocumentValue, { metaField }: TimeSeriesOptions): Docu
     entriesIn(filter).map(([path, condition]) => {
       if (metaField !== undefined && /^meta(?:\.|$)/u.test(path))
         return [metaField + path.slice("meta".length), condition];
-      throw unsupported(`a filter on ${quote(path)} of buckets`, "query the time series itself");
+      throw unsupported(
+        `filtering time series buckets by ${quote(path)}`,
+        "query the time series itself",
+      );
     }),
   );
 }

@@ -70,7 +70,7 @@ export async function pointsOf(
   const times = isDocument(data) ? memberOf(data, timeField) : undefined;
   if (times === undefined) throw badBucket(`has no column data.${timeField}`);
   if (meta !== undefined && metaField === undefined)
-    throw badBucket("has meta, and the time series has no metaField");
+    throw badBucket('has a "meta" field, but the collection has no metaField');
   let bytes = 0;
   const charge: Charge = (more) => {
     if ((bytes += more) > UNPACKED_BYTES_MAX) throw badBucket("expands to more than 64 MiB");
@@ -111,7 +111,7 @@ function* cellsOf(
     return;
   }
   if (!(column instanceof Binary) || column.subtype !== COLUMN_SUBTYPE)
-    throw badBucket(`has a column of the type ${quote(bsonTypeOf(column))}`);
+    throw badBucket(`has a column of the unsupported type ${quote(bsonTypeOf(column))}`);
   let last: { readonly value: ColumnValue; readonly cell: Uint8Array } | undefined;
   for (const value of columnValues(column.bytes, charge)) {
     if (value !== undefined && value !== last?.value) {
@@ -123,13 +123,13 @@ function* cellsOf(
 }
 
 function badBucket(problem: string): Error {
-  return mongoError("BadValue", `the bucket of a time series ${problem}`);
+  return mongoError("BadValue", `the time series bucket ${problem}`);
 }
 
 async function decode(bytes: Uint8Array, turns: Turns): Promise<AnyDocument> {
   const value = await decodeExactInTurns(bytes, DECODED_LIMITS, turns);
   if (isDocument(value)) return value;
-  throw badBucket(`is a document of at most ${DECODED_LIMITS.valuesMax} values`);
+  throw badBucket(`must be a document with at most ${DECODED_LIMITS.valuesMax} values`);
 }
 
 /** Points that fit one bucket. */

@@ -145,10 +145,16 @@ function entryOf(bytes: Uint8Array, at: number, namespaces: readonly Namespace[]
   const [kind = ""] = statement.names;
   const known = MEMBERS.get(kind);
   if (known === undefined)
-    throw mongoError("FailedToParse", "each of bulkWrite.ops is an insert, update or delete");
+    throw mongoError(
+      "FailedToParse",
+      "each entry in bulkWrite.ops must be an insert, update or delete",
+    );
   const namespace = namespaces[statement.only(known).integer(kind) ?? statement.missing(kind)];
   if (namespace === undefined)
-    throw mongoError("BadValue", `bulkWrite.ops.${at} names no entry of nsInfo`);
+    throw mongoError(
+      "BadValue",
+      `bulkWrite.ops.${at} refers to an nsInfo entry that does not exist`,
+    );
   return { kind, statement, namespace };
 }
 
@@ -169,7 +175,10 @@ function namespaceOf(bytes: Uint8Array): Namespace {
   const name = entry.text("ns") ?? entry.missing("ns");
   const dot = name.indexOf(".");
   if (dot < 0 || dot === name.length - 1 || name.length > NAMESPACE_CHARACTERS_MAX)
-    throw mongoError("InvalidNamespace", `${quote(name)} is not database.collection`);
+    throw mongoError(
+      "InvalidNamespace",
+      `invalid namespace ${quote(name)}: expected "database.collection"`,
+    );
   const database = name.slice(0, dot);
   checkDatabaseName(database);
   return { database, collection: name.slice(dot + 1) };

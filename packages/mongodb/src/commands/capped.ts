@@ -40,7 +40,10 @@ export async function cloneCollectionAsCapped(
   if (source === undefined) throw noCollection(command);
   const { uuid: _uuid, clusteredName: _name, size: _size, ...kept } = source.options;
   if ((kept.viewOn ?? kept.timeseries) !== undefined)
-    throw mongoError("CommandNotSupportedOnView", `${quote(name)} is a view or a time series`);
+    throw mongoError(
+      "CommandNotSupportedOnView",
+      `${quote(name)} is a view or a time series, so it cannot be converted to a capped collection`,
+    );
   const options = encodeCatalogOptions({
     ...kept,
     capped: true,
@@ -50,7 +53,7 @@ export async function cloneCollectionAsCapped(
   if (made !== "created")
     throw mongoError(
       "NamespaceExists",
-      `${quote(collection)} already exists; name another toCollection`,
+      `collection ${quote(collection)} already exists; choose a different name for "toCollection"`,
     );
   // The copy has the validator, which older documents may not meet.
   const copy = aggregateRequest(name, { pipeline: [{ $out: collection }], bypassValidation: true });

@@ -40,7 +40,7 @@ export async function create(command: Command, scope: Scope, uuid?: string): Pro
   const collection = collectionOf(command);
   const namespace = `${command.database}.${collection}`;
   const exists = (): KvsError =>
-    mongoError("NamespaceExists", `collection ${namespace} already exists with other options`);
+    mongoError("NamespaceExists", `collection ${namespace} already exists with different options`);
   const collation = members.filled("collation") && members.value("collation");
   const layout = { ...cappedOptions(members), ...seriesOptions(members) };
   const own = present({ collation, clusteredName: clusteredNameOf(members), uuid });
@@ -85,12 +85,12 @@ function checkIdIndex(members: Members): void {
   const index = given && Members.within(given, "create.idIndex");
   if (index === undefined) return;
   if (compareValues(index.value("key") ?? index.missing("key"), { _id: 1 }) !== 0)
-    throw mongoError("BadValue", "the key of idIndex is {_id: 1}");
+    throw mongoError("BadValue", "the key of idIndex must be {_id: 1}");
   const [own, usual] = [index, members].map(
     (each) => each.filled("collation") && each.value("collation"),
   );
   if (own !== undefined && !isSameCollation(own as object, usual as object | undefined))
-    throw mongoError("BadValue", "idIndex has the collation of its collection");
+    throw mongoError("BadValue", "idIndex must have the same collation as its collection");
 }
 
 export async function collMod(command: Command, scope: Scope): Promise<Reply> {
@@ -134,15 +134,18 @@ async function indexChange(
   if ((name === undefined) === (key === undefined) || (expireAfterSeconds ?? hidden) === undefined)
     throw mongoError(
       "InvalidOptions",
-      "index has name or keyPattern, and expireAfterSeconds or hidden",
+      'collMod.index must have either "name" or "keyPattern", and at least one of "expireAfterSeconds" and "hidden"',
     );
   const old = await namedIndex(command, scope, name ?? key!);
   if (old === undefined)
-    throw mongoError("IndexNotFound", `cannot find that index of ${quote(collectionOf(command))}`);
+    throw mongoError(
+      "IndexNotFound",
+      `cannot find the specified index in collection ${quote(collectionOf(command))}`,
+    );
   if (old.name === "_id_")
     throw mongoError(
       hidden === undefined ? "InvalidOptions" : "BadValue",
-      "the index of _id does not change",
+      "the _id index cannot be modified",
     );
   const [before, after] = [old.expireAfterSeconds, expireAfterSeconds].map((each) =>
     each === undefined ? undefined : BigInt(Math.trunc(each)),
@@ -191,7 +194,10 @@ function refuseIntegers(filter: DocumentValue | undefined): void {
 function refuseIntegerType(schema: DocumentValue): void {
   for (const [name, member] of membersIn(schema)) {
     if (name === "type" && [member].flat().includes("integer"))
-      throw mongoError("FailedToParse", '$jsonSchema has no type "integer"; use bsonType: "int"');
+      throw mongoError(
+        "FailedToParse",
+        '$jsonSchema does not support the type "integer"; use bsonType: "int"',
+      );
     if (OF_SCHEMAS.includes(name)) refuseIntegerType(member);
     if (OF_NAMED_SCHEMAS.includes(name))
       for (const [, each] of membersIn(member)) refuseIntegerType(each);
@@ -220,7 +226,7 @@ export async function dropDatabase(command: Command, scope: Scope): Promise<Repl
   if (membersOf(command).integer(command.name, -Infinity) !== 1)
     throw mongoError(
       "IllegalOperation",
-      "dropDatabase takes 1; it drops the database that it is sent to",
+      "the value of dropDatabase must be 1; the command drops the database that it is run against",
     );
   await scope.executor.execute({ type: "dropDatabase" }, scope.context);
   return {};
@@ -235,7 +241,10 @@ export async function renameCollection(command: Command, { context }: Scope): Pr
   );
   const [target, to] = splitNamespace(members.text("to") ?? members.missing("to"));
   if (target !== database)
-    throw unsupported("renaming into another database", "copy with mongodump and mongorestore");
+    throw unsupported(
+      "renaming a collection into another database",
+      "copy it with mongodump and mongorestore",
+    );
   const dropTarget = members.flag("dropTarget") === true;
   const use = await command.open(database);
   try {
@@ -249,7 +258,10 @@ export async function renameCollection(command: Command, { context }: Scope): Pr
 export function splitNamespace(namespace: string): [database: string, collection: string] {
   const dot = namespace.indexOf(".");
   if (dot > 0) return [namespace.slice(0, dot), namespace.slice(dot + 1)];
-  throw mongoError("InvalidNamespace", `${quote(namespace)} is not database.collection`);
+  throw mongoError(
+    "InvalidNamespace",
+    `invalid namespace ${quote(namespace)}: expected "database.collection"`,
+  );
 }
 
 export function requireAdmin({ name, database }: Command): void {

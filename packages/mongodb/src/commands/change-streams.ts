@@ -98,10 +98,14 @@ async function requestOf(
     if (isOfAdmin && !hasCollection) return { type: "watchAll", ...fields };
     throw mongoError(
       "InvalidOptions",
-      "allChangesForCluster needs the database admin, and aggregate: 1",
+      "allChangesForCluster must be run against the admin database with {aggregate: 1}",
     );
   }
-  if (isOfAdmin) throw mongoError("InvalidNamespace", "the database admin has no change stream");
+  if (isOfAdmin)
+    throw mongoError(
+      "InvalidNamespace",
+      "a change stream on the admin database requires allChangesForCluster: true",
+    );
   const collection = hasCollection ? collectionOf(command) : undefined;
   return { type: "watch", collection, withKeys: false, ...fields };
 }
@@ -120,7 +124,7 @@ function mayTimeTokens(replica: LocalReplica | undefined, from: string | undefin
 function startOf(options: Members): { readonly from?: string; readonly fromVersion?: number } {
   const [start, second] = STARTS.filter((name) => options.stored(name) !== undefined);
   if (second !== undefined)
-    throw mongoError("Location40674", `a change stream has ${start} or ${second}, not both`);
+    throw mongoError("Location40674", `a change stream cannot have both ${start} and ${second}`);
   if (start === undefined) return {};
   if (start !== "startAtOperationTime") return { from: tokenIn(options, start) };
   const time = options.value(start);
@@ -132,14 +136,20 @@ function startOf(options: Members): { readonly from?: string; readonly fromVersi
 function choice(options: Members, name: string, allowed: readonly string[]): string {
   const text = options.text(name) ?? allowed[0]!;
   if (allowed.includes(text)) return text;
-  throw mongoError("BadValue", `${name} is one of ${allowed.join(", ")}, not ${quote(text)}`);
+  throw mongoError(
+    "BadValue",
+    `${name} must be one of ${allowed.join(", ")}, but got ${quote(text)}`,
+  );
 }
 
 function tokenIn(options: Members, name: string): string {
   const token = options.document(name) && options.value(name);
   const data = isDocument(token) && entriesOf(token).length === 1 && memberOf(token, "_data");
   if (typeof data === "string") return data;
-  throw mongoError("BadValue", `${name} is no resume token; give the _id of an event`);
+  throw mongoError(
+    "BadValue",
+    `${name} is not a valid resume token; use the _id of a change event`,
+  );
 }
 
 interface Step extends Pick<RawChanges, "changes" | "isEnd"> {

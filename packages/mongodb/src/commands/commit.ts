@@ -45,7 +45,8 @@ export function commit(scope: Scope, request: ModifyRequest, offset = 0): Promis
 function rethrowInTransaction(cause: unknown): never {
   if (!isKvsError(cause, "TXN_TOO_LARGE")) throw cause;
   const message =
-    "the transaction writes more than one commit holds, and is aborted; split it into smaller transactions, " +
+    "the transaction was aborted because its writes exceed the size limit of one commit; " +
+    "split it into smaller transactions, " +
     "or make these writes outside a transaction, where they may have any size unless limits.ruled applies";
   throw new KvsError(cause.code, message, { outcome: cause.outcome, cause });
 }

@@ -10,12 +10,15 @@ export async function compact(command: Command, { executor, context }: Scope): P
   const isDryRun = membersOf(command).flag("dryRun") === true;
   const [found] = await executor.execute({ type: "collections", name }, context);
   if (found === undefined) {
-    throw mongoError("NamespaceNotFound", `there is no collection ${quote(name)} to compact`);
+    throw mongoError(
+      "NamespaceNotFound",
+      `cannot compact ${quote(name)}: the collection does not exist`,
+    );
   }
   if (found.options.viewOn !== undefined) {
     throw mongoError(
       "CommandNotSupportedOnView",
-      `${quote(name)} is a view; compact its collection`,
+      `${quote(name)} is a view; compact the underlying collection instead`,
     );
   }
   if (isDryRun) return estimate(command);
@@ -27,5 +30,5 @@ export async function compact(command: Command, { executor, context }: Scope): P
 function estimate({ caller }: Command): Reply {
   const estimatedBytesFreed = caller.freePageBytes?.();
   if (estimatedBytesFreed !== undefined) return { estimatedBytesFreed };
-  throw unsupported("compact with dryRun on the databases of a program");
+  throw unsupported("compact with dryRun when the server serves an embedded database");
 }

@@ -163,11 +163,11 @@ export class CursorLimits {
 
   #refusal(): KvsError {
     if (this.#count > CURSORS_MAX) {
-      const message = `${CURSORS_MAX} cursors are being read; read some to their end, or close them`;
+      const message = `too many cursors are in use (the limit is ${CURSORS_MAX}); read some to the end, or close them`;
       return mongoError("TemporarilyUnavailable", message);
     }
     const message =
-      "the cursors that are being read hold all the memory for them; try again, or give the server more memory";
+      "active cursors are using all the memory available for cursors; try again, or give the server more memory";
     return mongoError("ExceededMemoryLimit", message);
   }
 }

@@ -196,7 +196,9 @@ export class Cursors {
     if (namespace !== ns)
       throw mongoError("Unauthorized", `cursor ${id} belongs to ${namespace}, not to ${ns}`);
     if (transactionEnd !== scope.transactionEnd) {
-      const message = `cursor ${id} is read in the transaction that opened it, or in none if none did`;
+      const message =
+        `cursor ${id} must be read where it was opened: in the same transaction, ` +
+        "or outside of any transaction";
       throw mongoError("IllegalOperation", message);
     }
     if (cursor.isBusy) throw mongoError("CursorInUse", `cursor id ${id} is already in use`);
@@ -278,17 +280,21 @@ function bytesOf(documents: readonly FoundDocument[]): number {
 }
 
 function notFound(id: bigint): Error {
-  const reasons = "it has ended, was idle for too long, or has made room for newer cursors";
-  return mongoError("CursorNotFound", `cursor id ${id} not found: ${reasons}; begin again`);
+  const reasons =
+    "it was closed, was idle for too long, or was evicted to make room for newer cursors";
+  return mongoError("CursorNotFound", `cursor id ${id} not found: ${reasons}; run the query again`);
 }
 
 function killed(): KvsError {
-  return mongoError("CursorKilled", "the cursor was ended while it was read; begin again");
+  return mongoError(
+    "CursorKilled",
+    "the cursor was killed while it was being read; run the query again",
+  );
 }
 
 function cursorId(value: unknown): bigint {
   if (typeof value === "bigint") return value;
-  throw mongoError("TypeMismatch", "the id of a cursor must be a long");
+  throw mongoError("TypeMismatch", "a cursor id must be a long");
 }
 
 interface CursorFacts extends CursorOptions {
@@ -527,7 +533,7 @@ export async function readWhole(
       const step = await batches.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
       for (const { data } of step.items) bytes += data.length + ELEMENT_BYTES;
       if (bytes > DOCUMENT_MAX_BYTES) {
-        const message = `the answer to ${name} exceeds 16 MB; ask for less, or use aggregate`;
+        const message = `the response to ${name} exceeds 16 MB; request less data, or use aggregate`;
         throw mongoError("BSONObjectTooLarge", message);
       }
       all.push(...step.items);

@@ -51,7 +51,7 @@ export async function indexStatsRequest(
       "$indexStats cannot be used in a transaction",
     );
   if (optionsOfStage(command, "$indexStats", "Location28803").names.length > 0)
-    throw mongoError("Location28803", "$indexStats takes an empty document");
+    throw mongoError("Location28803", "the value of $indexStats must be an empty document");
   const collection = collectionOf(command);
   const { sinceMs, indexes } = await executor.execute({ type: "indexUsage", collection }, context);
   if (indexes.length === 0) return requestOver(command, []);

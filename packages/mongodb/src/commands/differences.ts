@@ -23,16 +23,20 @@ export async function reportDifferences(
   try {
     const [option] = nullOptionsOf(command);
     if (option !== undefined) {
-      const message = `MongoDB refuses ${command.name} with ${option}: null, and KVS ignores it; leave the option out`;
+      const message = `MongoDB rejects ${command.name} with ${option}: null, but KVS ignores the null; omit the option`;
       report(`null in ${command.name}`, message);
     }
     const field = await unboundTextPrefixOf(command, scope);
     if (field !== undefined) {
-      const message = `MongoDB refuses a $text query without an equality for ${quote(field)}, which comes before the text in its index; add one`;
+      const message =
+        `MongoDB rejects a $text query without an equality condition on ${quote(field)}, ` +
+        "a prefix field of the text index; add that condition";
       report("prefix of a text index", message);
     }
     if (await isSearchIndexOfNoCollection(command, scope)) {
-      const message = `Atlas refuses a search index for ${quote(collectionOf(command))}, which does not exist, and KVS creates that collection; create it first`;
+      const message =
+        `Atlas rejects a search index on the nonexistent collection ${quote(collectionOf(command))}, ` +
+        "but KVS creates the collection; create the collection first";
       report("search index without a collection", message);
     }
   } catch (error) {

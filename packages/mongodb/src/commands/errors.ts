@@ -35,8 +35,8 @@ export function unsupported(what: string, advice?: string): KvsError {
 
 /** The advice to a tool that reads or replays MongoDB's oplog. */
 export const NO_OPLOG: string =
-  "there is no oplog. For a consistent backup of a running server use kvsctl backup (docs/operating/backup.md), " +
-  "and to follow changes a change stream";
+  "there is no oplog. For a consistent backup of a running server, use kvsctl backup (docs/operating/backup.md). " +
+  "To follow changes, use a change stream";
 
 class MongoError extends KvsError<GatewayErrorCode> {
   readonly more: Reply;
@@ -97,7 +97,7 @@ export function inNamespace(error: unknown, namespace: string): unknown {
 const EFFECTS: Readonly<Record<Outcome, string>> = {
   none: "",
   applied: " (the command has taken effect, wholly or in part)",
-  unknown: " (the command may have taken effect; read before you repeat it)",
+  unknown: " (the command may have taken effect; check the data before you retry)",
 };
 
 function duplicate(

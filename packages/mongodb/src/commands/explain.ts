@@ -40,7 +40,10 @@ export async function explain(command: Command, scope: Scope, turns: Turns): Pro
   const outer = membersOf(command);
   const verbosity = outer.text("verbosity") ?? "allPlansExecution";
   if (!VERBOSITIES.includes(verbosity))
-    throw mongoError("BadValue", `verbosity is one of ${VERBOSITIES.join(", ")}`);
+    throw mongoError(
+      "BadValue",
+      `"verbosity" must be one of ${VERBOSITIES.join(", ")}, but got ${quote(verbosity)}`,
+    );
   const hasFigures = verbosity !== "queryPlanner";
   const members = Members.within(outer.document("explain") ?? outer.missing("explain"), "explain");
   const body = {
@@ -86,7 +89,10 @@ async function explainBulkWrite(
   const bytes = soleStatement(members, "ops");
   const { kind, statement, namespace } = await explainedEntry(bytes, members, turns);
   if (kind === "insert")
-    throw mongoError("IllegalOperation", "an insert has no plan; explain an update or a delete");
+    throw mongoError(
+      "IllegalOperation",
+      "an insert cannot be explained, because it has no query plan",
+    );
   const filter = statement.document("filter") ?? statement.missing("filter");
   const limit = statement.flag("multi") === true ? 0 : 1;
   const query = queryOf(members, statement, { filter, limit });
@@ -151,7 +157,7 @@ function explainedQuery(command: Command): Encoded {
   if (name.toLowerCase() === "findandmodify")
     return queryOf(members, members, { filter: members.document("query"), limit: 1 });
   if (name !== "update" && name !== "delete")
-    throw mongoError("CommandNotFound", `${quote(name)} is no command that can be explained`);
+    throw mongoError("CommandNotFound", `the command ${quote(name)} cannot be explained`);
   const statement = Members.within(soleStatement(members, `${name}s`), `${name}.${name}s`);
   const limit = statement.integer("limit") ?? (statement.flag("multi") === true ? 0 : 1);
   return queryOf(members, statement, { filter: statement.document("q"), limit });
@@ -160,7 +166,8 @@ function explainedQuery(command: Command): Encoded {
 function soleStatement(members: Members, name: string): Uint8Array {
   const list = members.array(name) ?? members.missing(name);
   const walk = new MemberWalk(list);
-  if (walk.count !== 1) throw mongoError("InvalidLength", "explain takes one statement of a write");
+  if (walk.count !== 1)
+    throw mongoError("InvalidLength", "an explained write must have exactly one statement");
   return list.subarray(walk.to);
 }
 

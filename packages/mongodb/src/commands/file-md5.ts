@@ -43,10 +43,10 @@ function bytesOfChunk(stored: Uint8Array, expected: number): Uint8Array {
   if (numberIn(memberOf(chunk, "n") ?? null) !== expected)
     throw numberedError(
       CHUNKS_OUT_OF_ORDER,
-      `chunks out of order: chunk ${expected} is missing or there twice`,
+      `chunks out of order: chunk ${expected} is missing or duplicated`,
     );
   const data = memberOf(chunk, "data");
   if (data instanceof Uint8Array) return data;
   if (data instanceof Binary) return data.bytes;
-  throw mongoError("TypeMismatch", `the data of chunk ${expected} are not binary`);
+  throw mongoError("TypeMismatch", `the "data" field of chunk ${expected} must be binary data`);
 }

@@ -51,7 +51,8 @@ export async function createIndexes(command: Command, scope: Scope): Promise<Rep
   if (members.array("indexes") === undefined) members.missing("indexes");
   const isLenient = members.flag("ignoreUnknownIndexOptions") === true;
   const definitions = command.body.list("indexes")!.map((each) => definitionOf(each, isLenient));
-  if (definitions.length === 0) throw mongoError("BadValue", "createIndexes needs an index");
+  if (definitions.length === 0)
+    throw mongoError("BadValue", "createIndexes must specify at least one index");
   const before = await indexesOf(collection, scope);
   let hasBegun = false;
   try {
@@ -87,7 +88,9 @@ export async function untilBuilt(
   while (!(await executor.execute(request, context))) {
     // After a kill, the next request drops the index.
     if (context.signal?.aborted === true && context.kill?.aborted !== true)
-      throw new KvsError("CANCELED", "the build goes on", { outcome: "applied" });
+      throw new KvsError("CANCELED", "the request was canceled, but the index build continues", {
+        outcome: "applied",
+      });
   }
 }
 
@@ -107,7 +110,7 @@ function definitionOf(specification: Uint8Array, isLenient: boolean): Encoded {
   refuseUnsupported(key, members);
   const other = members.names.find((name) => !SPECIFIED.has(name));
   if (other !== undefined && !isLenient) {
-    const message = `KVS knows no option ${quote(other)} of an index`;
+    const message = `unknown index option ${quote(other)}`;
     throw mongoError("InvalidIndexSpecificationOption", message);
   }
   const seconds = members.value("expireAfterSeconds");
@@ -134,7 +137,7 @@ function definitionOf(specification: Uint8Array, isLenient: boolean): Encoded {
 function refuseUnsupported(key: readonly [string, DocumentValue][], members: Members): void {
   for (const [path, order] of key) {
     if (SEARCH_INDEX_TYPES.has(order)) {
-      const message = `${quote(order as string)} is no order of an index here; use createSearchIndex`;
+      const message = `createIndexes does not support the index type ${quote(order as string)}; use createSearchIndex`;
       throw mongoError("CannotCreateIndex", message);
     }
     if (typeof order === "string" && !KINDS.some(({ hasField }) => hasField(path, order)))
@@ -165,10 +168,10 @@ export function clusteredNameOf(create: Members): string | undefined {
   if (compareValues(key, { _id: 1 }) !== 0 || !isUnique || (index.integer("v") ?? 2) !== 2)
     throw mongoError(
       "InvalidIndexSpecificationOption",
-      "a clustered index is {key: {_id: 1}, unique: true}",
+      "a clustered index must be {key: {_id: 1}, unique: true}",
     );
   if (create.stored("idIndex") ?? create.stored("viewOn"))
-    throw mongoError("InvalidOptions", "clusteredIndex goes with neither idIndex nor viewOn");
+    throw mongoError("InvalidOptions", "clusteredIndex cannot be combined with idIndex or viewOn");
   return index.text("name") ?? "_id_";
 }
 
@@ -226,10 +229,16 @@ function oneOf(
 ): IndexDescription | undefined {
   if (typeof wanted === "string") return all.find(({ name }) => name === wanted);
   if (!isDocument(wanted))
-    throw mongoError("TypeMismatch", "an index is given by its name, or by its fields");
+    throw mongoError(
+      "TypeMismatch",
+      "an index must be specified by its name (a string) or its key pattern (a document)",
+    );
   const [only, other] = all.filter(({ key }) => compareValues(entriesOf(key), keyOf(wanted)) === 0);
   if (other === undefined) return only;
-  throw mongoError("AmbiguousIndexKeyPattern", "several indexes have these fields; give a name");
+  throw mongoError(
+    "AmbiguousIndexKeyPattern",
+    "several indexes have this key pattern; specify the index by name",
+  );
 }
 
 async function existingIndexes(

@@ -42,7 +42,7 @@ export class Members {
   static within(bytes: Uint8Array, place: string): Members {
     if (!isEncodedObject(bytes)) throw mongoError("TypeMismatch", `${place} must be a document`);
     const walk = new MemberWalk(bytes);
-    if (walk.count > MEMBERS_MAX) throw mongoError("BadValue", `${place} has too many members`);
+    if (walk.count > MEMBERS_MAX) throw mongoError("BadValue", `${place} has too many fields`);
     return new Members(new StoredBody(bytes, walk), place);
   }
 
@@ -54,7 +54,7 @@ export class Members {
   only(known: ReadonlySet<string>): this {
     for (const name of this.#body.names) {
       if (known.has(name)) continue;
-      throw mongoError("IDLUnknownField", `KVS knows no member ${quote(name)} in ${this.#place}`);
+      throw mongoError("IDLUnknownField", `unknown field ${quote(name)} in ${this.#place}`);
     }
     return this;
   }
@@ -62,7 +62,7 @@ export class Members {
   /** Refuses options of MongoDB that KVS lacks, unless they are false or empty. */
   refuse(...names: readonly string[]): void {
     const given = names.find((name) => this.isGiven(name));
-    if (given !== undefined) throw unsupported(`the option ${given} of ${this.#place}`);
+    if (given !== undefined) throw unsupported(`the option "${given}" of ${this.#place}`);
   }
 
   /** Whether a member is present, and neither false nor empty. */
@@ -143,17 +143,23 @@ export class Members {
     const number = numberIn(value);
     if (number === undefined) throw this.#wrongType(name, "a number");
     if (number >= least) return Math.min(Math.trunc(number), Number.MAX_SAFE_INTEGER) + 0;
-    throw mongoError("BadValue", `${this.#place}.${name} must be at least ${least}, not ${number}`);
+    throw mongoError(
+      "BadValue",
+      `${this.#place}.${name} must be at least ${least}, but got ${number}`,
+    );
   }
 
   /** Throws the error of a required member: `members.text("key") ?? members.missing("key")`. */
   missing(name: string): never {
-    throw mongoError("IDLFailedToParse", `${this.#place}.${name} is missing, and is required`);
+    throw mongoError("IDLFailedToParse", `the required field ${this.#place}.${name} is missing`);
   }
 
   #wrongType(name: string, wanted: string): KvsError {
     const type = bsonTypeOf(this.value(name)!);
-    return mongoError("TypeMismatch", `${this.#place}.${name} must be ${wanted}, not ${type}`);
+    return mongoError(
+      "TypeMismatch",
+      `${this.#place}.${name} must be ${wanted}, but got a value of type ${type}`,
+    );
   }
 }
 
@@ -186,7 +192,7 @@ export function membersOf({ body, name }: Command): Members {
 export function collectionOf({ body, name }: Pick<Command, "body" | "name">): string {
   const collection = new Members(body, name).value(name);
   if (typeof collection === "string") return collection;
-  throw mongoError("InvalidNamespace", `${name} takes the name of a collection, as a string`);
+  throw mongoError("InvalidNamespace", `the collection name for ${name} must be a string`);
 }
 
 /** The value of a number of any type; `undefined` for other values. */

@@ -130,7 +130,10 @@ export async function currentOpRequest(
   scope: Scope,
 ): Promise<RequestOf<"aggregate">> {
   if (command.database !== "admin" || typeof membersOf(command).value(command.name) === "string")
-    throw mongoError("InvalidNamespace", "$currentOp needs the database admin, and aggregate: 1");
+    throw mongoError(
+      "InvalidNamespace",
+      "$currentOp must be run against the admin database with {aggregate: 1}",
+    );
   const options = optionsOfStage(command, "$currentOp").only(STAGE_MEMBERS);
   const all = await describeAll(scope, {
     isOfAll: options.flag("allUsers") === true,
@@ -145,10 +148,12 @@ export async function currentOpRequest(
 export async function killOp(command: Command, { executor, context }: Scope): Promise<Reply> {
   requireAdmin(command);
   const given = membersOf(command).value("op");
-  if (given === undefined) throw mongoError("NoSuchKey", "killOp needs op, an opid of currentOp");
+  if (given === undefined)
+    throw mongoError("NoSuchKey", 'killOp requires the field "op", an opid from currentOp');
   const id = numberIn(given);
-  if (id === undefined) throw mongoError("TypeMismatch", "op is a number, an opid of currentOp");
-  if (!Number.isSafeInteger(id)) throw mongoError("BadValue", "op is a whole number");
+  if (id === undefined)
+    throw mongoError("TypeMismatch", '"op" must be a number (an opid from currentOp)');
+  if (!Number.isSafeInteger(id)) throw mongoError("BadValue", '"op" must be an integer');
   if (id > 0) await executor.execute({ type: "killOperation", id }, context);
   return { info: "attempting to kill op" };
 }

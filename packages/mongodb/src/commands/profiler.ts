@@ -126,7 +126,7 @@ export class Profiler {
     if ((profile?.level ?? 0) > 0)
       throw mongoError(
         "IllegalOperation",
-        `set the profiling level 0 before you drop ${PROFILE_COLLECTION}`,
+        `set the profiling level to 0 before you drop ${PROFILE_COLLECTION}`,
       );
     this.forget(command.database);
     this.#set(command.database, { filter: profile?.filter });
@@ -171,7 +171,7 @@ export class Profiler {
       slowms: thresholdMs ?? SLOW_MS,
       sampleRate: this.#sampleRate,
       filter: maySeeValues(command) ? filter?.given : undefined,
-      note: hasNote ? "a filter decides in place of slowms and sampleRate" : undefined,
+      note: hasNote ? "slowms and sampleRate are ignored while a filter is set" : undefined,
     };
   }
 
@@ -198,7 +198,7 @@ export class Profiler {
     else
       throw unsupported(
         `profiling more than ${DATABASES_MAX} databases`,
-        `set the level 0 and the filter "unset" in another one, and drop its ${PROFILE_COLLECTION}`,
+        `in another database, set the level to 0 and the filter to "unset", and drop its ${PROFILE_COLLECTION}`,
       );
   }
 
@@ -285,7 +285,7 @@ function settingsIn(command: Command): Settings {
 function sampleRateOf(rate: number | undefined): number {
   if (rate === undefined) throw mongoError("TypeMismatch", "profile.sampleRate must be a number");
   if (rate >= 0 && rate <= 1) return rate;
-  throw mongoError("BadValue", `profile.sampleRate must be from 0 to 1, not ${rate}`);
+  throw mongoError("BadValue", `profile.sampleRate must be from 0 to 1, but got ${rate}`);
 }
 
 function entryOf(command: Command, reply: Reply, measured: DocumentObject): Entry {

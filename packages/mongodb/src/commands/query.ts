@@ -120,17 +120,21 @@ export function withinBounds(
 
 function requireOrderOfIds(members: Members): void {
   const hint = members.hint() && members.value("hint");
-  if (hint === undefined) throw mongoError("Location51173", "min and max need a hint");
+  if (hint === undefined)
+    throw mongoError("Location51173", '"min" and "max" require an index hint');
   const isOfId = hint === "_id_" || compareValues(hint, { _id: 1 }) === 0;
   if (isOfId && members.filled("collation") === undefined) return;
-  const what = "min and max with a collation, or on another index than that of _id";
+  const what = '"min" and "max" with a collation, or on any index other than _id';
   throw unsupported(what, "use $gte and $lt");
 }
 
 function idIn(bound: AnyDocument): DocumentValue {
   const [only, other] = entriesOf(bound);
   if (only?.[0] === "_id" && other === undefined) return only[1];
-  throw mongoError("Location51174", "min and max have the fields of the hinted index");
+  throw mongoError(
+    "Location51174",
+    '"min" and "max" must have the same fields as the hinted index',
+  );
 }
 
 function decode(bytes: Uint8Array): object {
@@ -150,7 +154,7 @@ export function optionsOfStage(
   const stage = Members.within(firstStage(command, name)!, "pipeline").only(new Set([name]));
   const options = stage.stored(name);
   if (options !== undefined && isEncodedObject(options)) return Members.within(options, name);
-  throw mongoError(ifNoDocument, `${name} takes a document`);
+  throw mongoError(ifNoDocument, `the value of ${name} must be a document`);
 }
 
 /** The request for a pipeline whose first stage the gateway has answered with these documents. */

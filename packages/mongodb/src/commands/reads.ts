@@ -77,10 +77,7 @@ export function find(
 export function findParts(members: Members): QueryParts {
   members.refuse("returnKey", "showRecordId");
   if (members.flag("awaitData") === true && members.flag("tailable") !== true)
-    throw mongoError(
-      "FailedToParse",
-      "awaitData is an option of tailable cursors; add tailable: true",
-    );
+    throw mongoError("FailedToParse", "awaitData requires a tailable cursor; add tailable: true");
   members.boolean("allowDiskUse");
   return {
     filter: withinBounds(members, members.document("filter")),
@@ -174,7 +171,7 @@ export async function aggregate(
 ): Promise<Reply> {
   const members = membersOf(command);
   if (members.document("cursor") === undefined)
-    throw mongoError("FailedToParse", "aggregate needs the member cursor; write cursor: {}");
+    throw mongoError("FailedToParse", 'aggregate requires the "cursor" option; add cursor: {}');
   const batchSize = batchSizeOf(members);
   members.boolean("allowDiskUse");
   const named = members.value(command.name);
@@ -215,7 +212,10 @@ async function writeResults(
   }
   const concern = membersOf(command).document("readConcern");
   if (concern && Members.within(concern, "readConcern").text("level") === "linearizable")
-    throw mongoError("InvalidOptions", "$out and $merge do not take the read concern linearizable");
+    throw mongoError(
+      "InvalidOptions",
+      '$out and $merge cannot be used with the read concern "linearizable"',
+    );
   try {
     try {
       await executor.execute({ ...request, atomicity: "document" }, context);
@@ -264,9 +264,12 @@ export async function aggregationOf(command: Command, turns: Turns): Promise<Agg
   const limits = { ...QUERY_LIMITS, valuesMax: QUERY_VALUES_MAX };
   const given = (await decodeExactInTurns(encoded, limits, turns)) as Aggregation | undefined;
   if (given === undefined)
-    throw mongoError("BadValue", `a pipeline has at most ${QUERY_VALUES_MAX} values; split it`);
+    throw mongoError(
+      "BadValue",
+      `the pipeline exceeds the limit of ${QUERY_VALUES_MAX} values; split it`,
+    );
   const named = members.value(command.name) ?? null;
   if (typeof named === "string" || numberIn(named) === 1) return given;
   const codeName = numberIn(named) === undefined ? "InvalidNamespace" : "BadValue";
-  throw mongoError(codeName, "aggregate takes the name of a collection, or 1");
+  throw mongoError(codeName, 'the value of "aggregate" must be a collection name or 1');
 }

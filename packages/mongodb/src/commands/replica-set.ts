@@ -63,13 +63,15 @@ async function describe(command: Command, scope: Scope, topology: Topology): Pro
   const status = await scope.executor.execute({ type: "clusterStatus" }, scope.context);
   const { setName, setVersion, localTime, msg } = topology.answer("hello");
   if (msg !== undefined) {
-    const message = `${command.name} needs a replica set, and this server answers as a router; set mongodb.replica_set`;
+    const message =
+      `${command.name} requires a replica set, but this server presents itself as a router (mongos); ` +
+      "set mongodb.replica_set";
     throw mongoError("CommandNotFound", message, { info: "mongos" });
   }
   const { term, members } = topology.cluster;
   // Both lists are in the order of the names.
   if (setName === undefined || members.length !== status.members.length)
-    throw mongoError("TemporarilyUnavailable", "the members of the cluster are changing");
+    throw mongoError("TemporarilyUnavailable", "the cluster's membership is changing; try again");
   const all = members.map((member, at): Member => {
     const { id, isActive } = status.members[at]!;
     return { ...member, id, isActive };

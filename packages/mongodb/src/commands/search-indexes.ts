@@ -86,7 +86,9 @@ async function create(wanted: Wanted, scope: Scope): Promise<void> {
 }
 
 function nameTaken({ name }: Wanted): Error {
-  const message = `the collection has another index named ${quote(name)}; change a search index with updateSearchIndex, or choose another name`;
+  const message =
+    `a different index named ${quote(name)} already exists; ` +
+    "use updateSearchIndex to change a search index, or choose another name";
   return mongoError("IndexAlreadyExists", message);
 }
 
@@ -226,7 +228,7 @@ function wantedOf(command: Command, name: string, type: string, members: Members
   if (members.document("definition") === undefined) members.missing("definition");
   const given = members.value("definition")!;
   if (type !== "search" && type !== "vectorSearch") {
-    const message = `the type of a search index is "search" or "vectorSearch", not ${quote(type)}`;
+    const message = `the type of a search index must be "search" or "vectorSearch", but got ${quote(type)}`;
     throw mongoError("BadValue", message);
   }
   const { definition, part } =
@@ -243,7 +245,8 @@ function indexOf(name: string, type: SearchType, definition: DocumentValue): Enc
 function searchKeyOf(definition: DocumentValue): string[][] {
   if (entriesIn(definition).some(([name]) => name === "mappings")) return [["$**", "search"]];
   // The drivers' specification names the first words.
-  const advice = 'give {mappings: {dynamic: true}}, or for vectors the type "vectorSearch"';
+  const advice =
+    'use {mappings: {dynamic: true}}, or set the type to "vectorSearch" for a vector index';
   throw mongoError("BadValue", `Attribute mappings missing: ${advice}`);
 }
 
@@ -255,14 +258,20 @@ function vectorKeyOf(definition: DocumentValue): DocumentValue[][] {
     return paths.map((path) => [path, "vector"]);
   const example =
     '{fields: [{type: "vector", path: "embedding", numDimensions: 384, similarity: "cosine"}]}';
-  throw mongoError("BadValue", `a vector index needs a field of the type "vector": ${example}`);
+  throw mongoError(
+    "BadValue",
+    `a vector index must have a field of type "vector", as in ${example}`,
+  );
 }
 
 /** @param choice May have the `id` or the `name` of the only index to list. */
 async function listingOf(command: Command, scope: Scope, choice: Members): Promise<Listing[]> {
   const [id, name] = [choice.text("id"), choice.text("name")];
   if (id !== undefined && name !== undefined)
-    throw mongoError("InvalidOptions", "give the id or the name of a search index, not both");
+    throw mongoError(
+      "InvalidOptions",
+      "specify either the id or the name of a search index, not both",
+    );
   const indexes = await searchIndexesOf(collectionOf(command), scope);
   const latestByName = new Map(indexes.map((index) => [index.name, index]));
   const partsOf = (index: IndexDescription): VectorPart[] =>
@@ -302,7 +311,9 @@ async function namedIn(command: Command, scope: Scope): Promise<Listing> {
   const collections = await scope.executor.execute(request, scope.context);
   // A driver that drops an index of a missing collection relies on this error, and hides it.
   if (collections.length === 0) throw noCollection(command);
-  const message = `${quote(request.name)} has no search index ${quote(named)}; listSearchIndexes shows those that it has`;
+  const message =
+    `${quote(request.name)} has no search index ${quote(named)}; ` +
+    "use listSearchIndexes to see its search indexes";
   throw mongoError("IndexNotFound", message);
 }
 

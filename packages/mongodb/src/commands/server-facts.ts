@@ -59,7 +59,7 @@ export function setParameter(
 ): Reply {
   requireAdmin(command);
   if (!command.caller.isAdministrator)
-    throw mongoError("Unauthorized", "setParameter needs the role admin for all databases");
+    throw mongoError("Unauthorized", 'setParameter requires the "admin" role on all databases');
   const members = membersOf(command);
   const names = members.names.slice(1).filter((name) => !general.includes(name));
   return { was: parameters.set(new Map(names.map((name) => [name, members.value(name) ?? null]))) };

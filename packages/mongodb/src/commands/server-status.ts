@@ -81,7 +81,8 @@ export class ServerStatus {
   /** @throws {KvsError} `Unauthorized` unless the caller has the right `stats` somewhere. */
   answer(command: Command, { topology, connections, cursors }: StatusSources): Reply {
     if (!command.caller.mayReadStats) {
-      const message = "serverStatus needs the right stats, as the roles read and monitor have";
+      const message =
+        'serverStatus requires the "stats" permission, which the roles "read" and "monitor" include';
       throw mongoError("Unauthorized", message);
     }
     const { clock, processMemory } = this.#environment;

@@ -107,7 +107,8 @@ async function storedParts(
   turns: Turns,
 ): Promise<DocumentObject> {
   const [count, queryExec] = ["count", "queryExecStats"].map((name) => {
-    if (asked.filled(name)) throw mongoError("BadValue", `$collStats.${name} is an empty document`);
+    if (asked.filled(name))
+      throw mongoError("BadValue", `$collStats.${name} must be an empty document`);
     return asked.document(name);
   });
   const storage = asked.document("storageStats");
@@ -200,7 +201,9 @@ async function figuresOf(
   turns: Turns,
 ): Promise<Figures> {
   if (stored === undefined) {
-    const message = `the sizes of ${quote(name)} need the right stats or count; ask the administrator of the server`;
+    const message =
+      `reading the size of ${quote(name)} requires the "stats" or "count" permission; ` +
+      "ask the server's administrator";
     throw mongoError("Unauthorized", message);
   }
   const sizes = options.timeseries === undefined ? stored : withoutIdIndex(stored);

@@ -30,7 +30,7 @@ export async function findTailable(
 ): Promise<Reply> {
   const members = membersOf(command);
   if (options.isSingleBatch === true)
-    throw mongoError("BadValue", "a tailable cursor cannot have singleBatch");
+    throw mongoError("BadValue", "a tailable cursor cannot be used with singleBatch");
   const { skip = 0, limit = 0, ...selection } = parts;
   const query = queryOf(members, members, selection);
   const collection = collectionOf(command);

@@ -34,7 +34,7 @@ export function seriesChanges(members: Members): CollectionChanges {
   if (typeof expireAfterSeconds !== "string")
     return { ...timeseriesOf(members), ...expiryOf(members) };
   if (expireAfterSeconds === "off") return { ...timeseriesOf(members), expireAfterSeconds };
-  throw mongoError("InvalidOptions", 'expireAfterSeconds is a number, or "off"');
+  throw mongoError("InvalidOptions", 'expireAfterSeconds must be a number or "off"');
 }
 
 /** Numbers of any type become plain ones. */

@@ -46,7 +46,10 @@ export async function usersInfo(command: Command, scope: Scope, turns: Turns): P
 function asksForPrivileges(members: Members, hasNames: boolean): boolean {
   if (!members.isGiven("showPrivileges") || members.flag("showPrivileges") !== true) return false;
   if (hasNames && members.stored("filter") === undefined) return true;
-  throw mongoError("IllegalOperation", "showPrivileges needs the names of users, and no filter");
+  throw mongoError(
+    "IllegalOperation",
+    "showPrivileges requires specific user names, and cannot be combined with a filter",
+  );
 }
 
 function describe(account: UserDescription, { caller }: Command, showsPrivileges: boolean): Reply {
@@ -71,5 +74,8 @@ function namesIn(selector: DocumentValue): ReadonlySet<string> | undefined {
     return undefined;
   const names = [selector].flat().map((each) => (isDocument(each) ? memberOf(each, "user") : each));
   if (names.every((name) => typeof name === "string")) return new Set(names);
-  throw mongoError("BadValue", "usersInfo takes 1, a name, {user, db}, or a list of those");
+  throw mongoError(
+    "BadValue",
+    "usersInfo must be 1, a user name, {user, db}, or an array of names or {user, db} documents",
+  );
 }

@@ -45,7 +45,8 @@ export function splitDefinition(name: string, given: DocumentValue): SplitDefini
   const [partName, other] = used;
   if (other !== undefined) {
     const message =
-      'KVS does not support the types "knnVector" and "vector" in one search index; give all vectors the type "vector"';
+      'KVS does not support the types "knnVector" and "vector" in one search index; ' +
+      'use the type "vector" for all vector fields';
     throw mongoError("BadValue", message);
   }
   if (partName === undefined) return { definition: given, part: undefined };
@@ -79,7 +80,7 @@ function vectorFieldOf(type: DocumentValue, path: string): DocumentValue {
   const isComplete = numDimensions !== undefined && similarity !== undefined;
   if (isComplete && options.every(([name]) => OF_KNN_VECTOR.includes(name)))
     return { type: "vector", path, numDimensions, similarity };
-  const message = `the knnVector ${quote(path)} needs dimensions and similarity, and has no other option`;
+  const message = `the knnVector field ${quote(path)} must have "dimensions" and "similarity", and no other options`;
   throw mongoError("BadValue", message);
 }
 

@@ -94,14 +94,18 @@ export function watchingNoView(scope: Scope): Scope {
     const { collection: name } = request;
     const [found] = await scope.executor.execute({ type: "collections", name }, context);
     if (found?.options.viewOn === undefined) return answer;
-    throw mongoError("CommandNotSupportedOnView", `${quote(name)} is a view; watch its collection`);
+    throw mongoError(
+      "CommandNotSupportedOnView",
+      `${quote(name)} is a view; watch the underlying collection instead`,
+    );
   };
   return { ...scope, executor: { execute: execute as Executor["execute"] } };
 }
 
 /** Refuses a definition that could not be read: a wrong stage, a cycle, another collation than that of a view below. */
 export async function checkView(scope: Scope, name: string, options: Options): Promise<void> {
-  if (options.viewOn === "") throw mongoError("BadValue", "viewOn names a collection or a view");
+  if (options.viewOn === "")
+    throw mongoError("BadValue", "viewOn must be the name of a collection or a view");
   const expansion = new Expansion(scope, new Map([[name, options]]));
   const collation = (expansion.collation = options.collation ?? SIMPLE);
   const { collection, stages } = await expansion.source(name, []);
@@ -118,7 +122,10 @@ function checkStages(stages: Stages): void {
   for (const stage of stages) {
     if (!isDocument(stage)) throw mongoError("TypeMismatch", "a stage must be a document");
     if (FOREIGN_STAGES.has(nameOf(stage)))
-      throw mongoError("OptionNotSupportedOnView", `a view cannot have ${nameOf(stage)}`);
+      throw mongoError(
+        "OptionNotSupportedOnView",
+        `${nameOf(stage)} cannot be used in a view definition`,
+      );
   }
 }
 
@@ -154,13 +161,26 @@ class Expansion {
     checkStages(pipeline as Stages);
     const path = [...within, name];
     if (within.includes(name))
-      throw mongoError("GraphContainsCycle", `a view reads itself: ${path.join(" => ")}`);
+      throw mongoError(
+        "GraphContainsCycle",
+        `the view definitions form a cycle: ${path.join(" => ")}`,
+      );
     if (path.length > DEPTH_MAX)
-      throw mongoError("ViewDepthLimitExceeded", `views nest at most ${DEPTH_MAX} deep`);
+      throw mongoError(
+        "ViewDepthLimitExceeded",
+        `views can be nested at most ${DEPTH_MAX} levels deep`,
+      );
     if ((this.#bytes += encodeDocument(pipeline as DocumentValue, QUERY_LIMITS).length) > BYTES_MAX)
-      throw mongoError("ViewPipelineMaxSizeExceeded", `views add more than ${BYTES_MAX} bytes`);
+      throw mongoError(
+        "ViewPipelineMaxSizeExceeded",
+        `the combined view pipelines exceed the limit of ${BYTES_MAX} bytes`,
+      );
     if (!isSameCollation(collation, this.collation))
-      throw mongoError("OptionNotSupportedOnView", `the view ${quote(name)} has another collation`);
+      throw mongoError(
+        "OptionNotSupportedOnView",
+        `the view ${quote(name)} has a different collation; ` +
+          "an operation and all the views that it reads must use the same one",
+      );
     const below = await this.source(viewOn, path);
     const own = await this.stages(pipeline as Stages, path);
     return { collection: below.collection, stages: [...below.stages, ...own] };
@@ -220,7 +240,7 @@ function prepend(join: Map<string, DocumentValue>, stages: Stages): void {
 function restrictGraph(join: Map<string, DocumentValue>, stages: Stages): void {
   const filters = stages.map((stage) => memberOf(stage as AnyDocument, "$match"));
   if (filters.includes(undefined))
-    throw unsupported("$graphLookup in a view with other stages than $match");
+    throw unsupported("$graphLookup from a view that has stages other than $match");
   const own = join.get("restrictSearchWithMatch") ?? {};
   join.set("restrictSearchWithMatch", { $and: [...(filters as DocumentValue[]), own] });
 }

@@ -64,7 +64,10 @@ export class Writes {
       const statement = Members.within(bytes, "delete.deletes").only(DELETE_MEMBERS);
       const limit = statement.integer("limit", -Infinity) ?? statement.missing("limit");
       if (limit !== 0 && limit !== 1)
-        throw mongoError("FailedToParse", `the limit of a delete is 0 or 1, not ${limit}`);
+        throw mongoError(
+          "FailedToParse",
+          `the "limit" of a delete must be 0 or 1, but got ${limit}`,
+        );
       return this.deletion(members, statement, "q", limit === 0);
     });
     return { n: answer.deleted ?? 0, writeErrors: writeErrors(command, answer) };
@@ -77,9 +80,15 @@ export class Writes {
       members.flag(name),
     );
     if (isRemove === (update !== undefined))
-      throw mongoError("FailedToParse", "findAndModify takes either an update or remove: true");
+      throw mongoError(
+        "FailedToParse",
+        "findAndModify requires either an update or remove: true, but not both",
+      );
     if (isRemove && (isNew === true || upsert === true))
-      throw mongoError("FailedToParse", "remove: true goes with neither new nor upsert");
+      throw mongoError(
+        "FailedToParse",
+        "remove: true cannot be combined with new: true or upsert: true",
+      );
     const parts = { filter: members.document("query"), projection: members.filled("fields") };
     const operation: Modification = {
       ...(update === undefined ? { type: "delete" } : this.#change(members, update)),
@@ -107,7 +116,10 @@ export class Writes {
     const change = this.#change(statement, statement.stored(u) ?? statement.missing(u));
     const isMany = statement.flag("multi") === true;
     if (isMany && (change.type === "replace" || statement.filled("sort") !== undefined))
-      throw mongoError("FailedToParse", "multi goes with neither a replacement nor a sort");
+      throw mongoError(
+        "FailedToParse",
+        "multi: true cannot be combined with a replacement document or a sort",
+      );
     return { ...change, query: queryOf(command, statement, { filter }), isMany };
   }
 
@@ -125,7 +137,7 @@ export class Writes {
     const members = membersOf(command);
     const entries = command.body.list(name) ?? members.array(name) ?? members.missing(name);
     if (entries.length === 0)
-      throw mongoError("InvalidLength", `${command.name}.${name} needs at least one entry`);
+      throw mongoError("InvalidLength", `${command.name}.${name} must have at least one entry`);
     if (name !== "documents") checkShared(members, entries.length);
     const list = entries as readonly Uint8Array[];
     return list.length < SLICE_STATEMENTS
@@ -163,7 +175,7 @@ export class Writes {
   /** An update by operators or by a pipeline, or a replacement: the first name decides. */
   #change(statement: Members, change: Uint8Array): Modification {
     if (!isEncodedArray(change) && !isEncodedObject(change))
-      throw mongoError("FailedToParse", "an update is a document, or an array of stages");
+      throw mongoError("FailedToParse", "an update must be a document or an array of stages");
     const upsert = statement.flag("upsert") === true;
     const upsertId = upsert ? this.#ids.next() : undefined;
     if (isEncodedObject(change) && firstName(change)?.startsWith("$") !== true)
@@ -174,7 +186,7 @@ export class Writes {
 
   #withId(document: Uint8Array): Uint8Array {
     if (!isEncodedObject(document))
-      throw mongoError("TypeMismatch", "insert.documents must hold documents");
+      throw mongoError("TypeMismatch", "insert.documents must contain only documents");
     if (new MemberWalk(document, ID).find() === "found") return document;
     const writer = new ByteWriter({ initialBytes: document.length + 32 });
     prependMember(writer, "_id", this.#ids.next(), document);
@@ -190,7 +202,9 @@ export function onErrorOf(command: Members, { isInTransaction }: Scope): "stop" 
 function checkShared(command: Members, statementCount: number): void {
   const bytes = (command.stored("let")?.length ?? 0) + (command.stored("comment")?.length ?? 0);
   if (bytes * statementCount <= SHARED_BYTES_MAX) return;
-  const message = `let and comment, once for each of ${statementCount} statements, exceed 64 MiB; send shorter lists`;
+  const message =
+    `"let" and "comment" exceed 64 MiB when counted once for each of the ${statementCount} statements; ` +
+    "send fewer statements per command";
   throw mongoError("ExceededMemoryLimit", message);
 }
 

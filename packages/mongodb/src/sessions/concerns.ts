@@ -57,12 +57,15 @@ export function readConcernOf(
   checkProvenance(concern);
   const [after, at] = [timeIn(concern, "afterClusterTime"), timeIn(concern, "atClusterTime")];
   if (numbering?.type === "continue")
-    throw mongoError("InvalidOptions", "only the first command of a transaction has a readConcern");
+    throw mongoError(
+      "InvalidOptions",
+      "only the first command of a transaction can specify a readConcern",
+    );
   const [isCausal, isInTransaction] = [after !== undefined, numbering?.type === "start"];
   if (at !== undefined && (isCausal || level !== "snapshot"))
     throw mongoError(
       "InvalidOptions",
-      "atClusterTime needs the level snapshot, and no afterClusterTime",
+      'atClusterTime requires the read concern level "snapshot", and cannot be combined with afterClusterTime',
     );
   if (at !== undefined && isInTransaction) throw unsupported("atClusterTime in a transaction");
   checkLevel(level, isInTransaction, isCausal);
@@ -82,7 +85,7 @@ function checkProvenance(concern: Members): void {
 
 function checkLevel(level: string, isInTransaction: boolean, isCausal: boolean): void {
   if ((isInTransaction || isCausal) && (level === "available" || level === "linearizable")) {
-    const message = `the level ${level} goes with neither a transaction nor afterClusterTime`;
+    const message = `the read concern level "${level}" cannot be used in a transaction or with afterClusterTime`;
     throw mongoError("InvalidOptions", message);
   }
 }
@@ -103,7 +106,7 @@ export function consistencyOf(
   if (mode === "primary")
     throw mongoError("NotPrimaryNoSecondaryOk", "not primary, and the read preference is primary");
   if (!members.some(isSelfWithData) && replicas?.some(isSelfWithData) !== true)
-    throw mongoError("NotPrimaryOrSecondary", "this node holds no data; read from another one");
+    throw mongoError("NotPrimaryOrSecondary", "this node holds no data; read from another node");
   if (concern?.level === "linearizable")
     throw mongoError("NotWritablePrimary", "not primary, and the read concern is linearizable");
   return LOCAL;
@@ -125,7 +128,10 @@ export function writeConcernError(
   if (count !== undefined && count <= members.filter(hasData).length) return undefined;
   const { ok: _ok, ...error } = errorReply(
     count === undefined
-      ? mongoError("UnknownReplWriteConcern", 'write concerns have no tags; use w: "majority"')
+      ? mongoError(
+          "UnknownReplWriteConcern",
+          'write concern tags are not supported; use w: "majority"',
+        )
       : mongoError("UnsatisfiableWriteConcern", "Not enough data-bearing nodes"),
   );
   return { ...error, errInfo: { writeConcern: { w } } };
@@ -137,12 +143,15 @@ function wOf(concern: Members): DocumentValue | undefined {
   concern.flag("j");
   concern.flag("fsync");
   if (numberIn(concern.value("wtimeout") ?? 0)! >= 2 ** 31)
-    throw mongoError("FailedToParse", "wtimeout is less than 2^31");
+    throw mongoError("FailedToParse", "wtimeout must be less than 2^31");
   const w = concern.value("w");
   if (w === undefined || typeof w === "string" || isDocument(w)) return w;
   const count = Math.trunc(numberIn(w) ?? -1);
   if (count >= 0 && count <= W_MAX) return count + 0;
-  throw mongoError("FailedToParse", `w is "majority", or a number from 0 to ${W_MAX}`);
+  throw mongoError(
+    "FailedToParse",
+    `writeConcern.w must be "majority" or a number from 0 to ${W_MAX}`,
+  );
 }
 
 function isSelfWithData(node: GatewayCluster["members"][number]): boolean {
@@ -160,5 +169,8 @@ function within(command: Command, name: string): Members | undefined {
 
 function oneOf(text: string, allowed: readonly string[], place: string): string {
   if (allowed.includes(text)) return text;
-  throw mongoError("BadValue", `${place} is one of ${allowed.join(", ")}, not ${quote(text)}`);
+  throw mongoError(
+    "BadValue",
+    `${place} must be one of ${allowed.join(", ")}, but got ${quote(text)}`,
+  );
 }

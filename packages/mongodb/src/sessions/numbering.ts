@@ -22,18 +22,22 @@ export function numberingOf(command: Command): Numbering | undefined {
   const autocommit = members.flag("autocommit");
   const start = members.flag("startTransaction");
   if (autocommit === true || start === false)
-    throw mongoError("InvalidOptions", "autocommit can only be false, startTransaction only true");
+    throw mongoError(
+      "InvalidOptions",
+      "if specified, autocommit must be false and startTransaction must be true",
+    );
   if (start !== undefined && autocommit === undefined)
-    throw mongoError("InvalidOptions", "startTransaction needs autocommit: false");
+    throw mongoError("InvalidOptions", "startTransaction requires autocommit: false");
   if (number === undefined) {
     if (autocommit === undefined) return undefined;
-    throw mongoError("InvalidOptions", "autocommit needs a txnNumber");
+    throw mongoError("InvalidOptions", "autocommit requires a txnNumber");
   }
   // `integer` gives this for all greater numbers, too.
   if (number === Number.MAX_SAFE_INTEGER)
     throw mongoError("BadValue", "txnNumber must be less than 2^53 - 1");
   const lsid = members.document("lsid");
-  if (lsid === undefined) throw mongoError("InvalidOptions", "txnNumber needs an lsid");
+  if (lsid === undefined)
+    throw mongoError("InvalidOptions", "txnNumber requires a session id (lsid)");
   const type = autocommit === undefined ? "write" : start === true ? "start" : "continue";
   return { type, session: sessionOf(lsid, command.owner), number };
 }

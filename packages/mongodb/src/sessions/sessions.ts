@@ -110,7 +110,8 @@ export class Sessions {
     if (entry === undefined)
       throw mongoError("CommandNotFound", `no such command: '${name.slice(0, 100)}'`);
     const limitMs = membersOf(command).integer("maxTimeMS") ?? 0;
-    if (limitMs > TIME_MS_MAX) throw mongoError("BadValue", `maxTimeMS is at most ${TIME_MS_MAX}`);
+    if (limitMs > TIME_MS_MAX)
+      throw mongoError("BadValue", `maxTimeMS must be at most ${TIME_MS_MAX}`);
     if (limitMs === 0 || this.#handlers.awaitsChanges(command))
       return this.#runHandler(command, entry, numbering);
     return this.#withinTime(command, limitMs, (limited) =>
@@ -139,7 +140,7 @@ export class Sessions {
     concern: ReadConcern | undefined,
   ): Promise<TimedReply> {
     if (retryable !== undefined && !isRetryable) {
-      const message = `${command.name} cannot be repeated, so it has a txnNumber only in a transaction`;
+      const message = `${command.name} is not a retryable write, so it can have a txnNumber only in a transaction`;
       throw mongoError("NotARetryableWriteCommand", message);
     }
     const isRead = access === "read" && !OF_CURSORS.has(command.name);
@@ -188,13 +189,14 @@ export class Sessions {
     if (!OF_SNAPSHOTS.has(command.name) || command.body.names.includes("txnNumber"))
       throw mongoError(
         "InvalidOptions",
-        "the level snapshot is for find, aggregate, distinct and transactions",
+        'the read concern level "snapshot" is supported only for find, aggregate, distinct and transactions',
       );
     const cluster = this.#cluster();
     consistencyOf(command, concern, cluster);
     if (isOfHistory(this.#handlers.times.replica, concern.at, command.caller.isRuled === true))
       return this.#runInPast(command, entry, concern.at);
-    if (!cluster.isLeading) throw unsupported("snapshots on a secondary", "read from the primary");
+    if (!cluster.isLeading)
+      throw unsupported("snapshot reads on a secondary", "read from the primary");
     return this.#snapshots.read(command, concern.at, entry.handler);
   }
 
@@ -222,7 +224,10 @@ export class Sessions {
       throw mongoError("OperationNotSupportedInTransaction", message);
     }
     if (command.body.names.includes("writeConcern"))
-      throw mongoError("InvalidOptions", "only the end of a transaction has a writeConcern");
+      throw mongoError(
+        "InvalidOptions",
+        "in a transaction, only commitTransaction and abortTransaction can specify a writeConcern",
+      );
     readConcernOf(command, numbering);
     const context = {
       signal: command.signal,
@@ -239,7 +244,10 @@ export class Sessions {
     if (database !== "admin")
       throw mongoError("Unauthorized", `${name} may only be run against the admin database`);
     if (numbering?.type !== "continue")
-      throw mongoError("InvalidOptions", `${name} needs the lsid and txnNumber of a transaction`);
+      throw mongoError(
+        "InvalidOptions",
+        `${name} requires the lsid and txnNumber of a transaction`,
+      );
     if (name === "commitTransaction")
       return withTime({}, await this.#transactions.commit(command, numbering));
     await this.#transactions.abort(numbering);
@@ -254,9 +262,13 @@ export class Sessions {
       return { id: { id }, timeoutMinutes: SESSION_IDLE_MINUTES };
     }
     const named = body.list(name);
-    if (named === undefined) throw mongoError("TypeMismatch", `${name} takes an array`);
+    if (named === undefined)
+      throw mongoError("TypeMismatch", `the value of ${name} must be an array`);
     if (name === "killAllSessions" && named.length > 0)
-      throw unsupported("killAllSessions for named users", "an empty list kills the caller's own");
+      throw unsupported(
+        "killAllSessions for named users",
+        "pass an empty array to kill your own sessions",
+      );
     const { lifetimes } = this.#handlers.cursors;
     if (name.startsWith("kill") && named.length === 0)
       await Promise.all([this.#transactions.abortAll(owner), lifetimes.endSessionsOf(owner)]);

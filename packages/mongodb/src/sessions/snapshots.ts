@@ -178,6 +178,8 @@ function nameOf(owner: string, { t, i }: Timestamp): string {
 }
 
 function tooOld(): Error {
-  const message = `this node has no snapshot of that atClusterTime: it keeps those of its own answers for at most ${LIFETIME_MS / 1000} s; begin a new session`;
+  const message =
+    "this node has no snapshot for the requested atClusterTime: it keeps only the snapshots " +
+    `that it has served, for at most ${LIFETIME_MS / 1000} s; start a new session`;
   return mongoError("SnapshotTooOld", message);
 }

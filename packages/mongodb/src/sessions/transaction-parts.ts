@@ -39,7 +39,7 @@ export class TransactionDependencies {
       if (this.#uses.size === DATABASES_MAX)
         throw mongoError(
           "TransactionTooLarge",
-          `a transaction uses at most ${DATABASES_MAX} databases`,
+          `a transaction can use at most ${DATABASES_MAX} databases`,
         );
       this.#uses.set(database, await command.open(database));
     }
@@ -107,5 +107,5 @@ async function rollBack(part: TransactionExecutor): Promise<void> {
 
 /** Only a program that gives a server its own databases can keep them in several stores. */
 function apart(): Error {
-  return unsupported("transactions over databases of several stores");
+  return unsupported("transactions across databases in different stores");
 }

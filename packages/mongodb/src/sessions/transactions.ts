@@ -101,7 +101,7 @@ export class Transactions {
   /** A session goes on with an autocommit write. */
   noteWrite(write: RetryableWrite): void {
     if (this.#latest.size === 0 || this.#find(write) === undefined) return;
-    const message = `txnNumber ${write.number} is that of a transaction`;
+    const message = `txnNumber ${write.number} is already used by a transaction`;
     throw mongoError("IncompleteTransactionHistory", message);
   }
 
@@ -124,16 +124,16 @@ export class Transactions {
     const latest = this.#latest.get(encodeBase64(session));
     if (latest === undefined || latest.number === number) return latest;
     if (latest.number > number) {
-      const message = `txnNumber ${number} is refused: its session has gone on to ${latest.number}`;
+      const message = `txnNumber ${number} is too old: its session has already started txnNumber ${latest.number}`;
       throw mongoError("TransactionTooOld", message);
     }
-    latest.abort(`its session has gone on to txnNumber ${number}`);
+    latest.abort(`its session has started the newer txnNumber ${number}`);
     return undefined;
   }
 
   #start(command: Command, numbering: Numbering, known: Transaction | undefined): Transaction {
     if (known !== undefined && !known.mayStartAgain) {
-      const message = `transaction ${numbering.number} has begun already`;
+      const message = `transaction ${numbering.number} has already started`;
       throw mongoError("ConflictingOperationInProgress", message);
     }
     const { shareOwner } = command.caller;
@@ -170,8 +170,8 @@ export class Transactions {
     const problem =
       isAtLimit || shareOwner === undefined
         ? "too many transactions are open"
-        : `${shareOwner} has its share of ${this.#places.shareOf(shareOwner)} open transactions`;
-    const message = `${problem}; commit or abort some, and begin again`;
+        : `${shareOwner} has reached its limit of ${this.#places.shareOf(shareOwner)} open transactions`;
+    const message = `${problem}; commit or abort some, and try again`;
     throw mongoError("TooManyLogicalSessions", message);
   }
 }
@@ -195,8 +195,9 @@ async function committedVersion(command: Command, retryable: RetryableWrite): Pr
 function withIsolationAdvice(error: unknown): unknown {
   if (!isKvsError(error, "TXN_CONFLICT") || error.details["conflictOf"] !== "read") return error;
   const message =
-    `${withoutCode(error)}. The transaction has only read this, and transactions are serializable on this server; ` +
-    "with --mongodb-isolation snapshot only writes conflict, as in MongoDB";
+    `${withoutCode(error)}. The transaction only read the conflicting data, ` +
+    "but transactions are serializable on this server; " +
+    "with --mongodb-isolation snapshot, only writes conflict, as in MongoDB";
   const { outcome, retryable, details } = error;
   return new KvsError(error.code, message, { outcome, retryable, details, cause: error });
 }
@@ -220,7 +221,7 @@ class Transaction {
   readonly #lifetime: Timer;
   readonly #released: () => void;
   #state: "open" | "committing" | "committed" | "in doubt" | "aborted" = "open";
-  #reason = "its commit has failed";
+  #reason = "its commit failed";
   #hasAnswered = false;
   /** Of its commit, in the state `committed`. */
   #version: number | undefined;
@@ -261,10 +262,10 @@ class Transaction {
         });
         this.#hasAnswered = true;
         if (reply["writeErrors"] !== undefined || Number(reply["nErrors"]) > 0)
-          this.abort("one of its writes has failed");
+          this.abort("one of its writes failed");
         return reply;
       } catch (error) {
-        const wasOpen = this.abort("one of its commands has failed");
+        const wasOpen = this.abort("one of its commands failed");
         throw wasOpen || !isKvsError(error) ? withIsolationAdvice(error) : this.refusal();
       }
     });
@@ -332,7 +333,7 @@ class Transaction {
   }
 }
 
-function noSuchTransaction(number: number, reason = "it has not begun on this leader"): KvsError {
-  const message = `transaction ${number} is not in progress: ${reason}; run it again from its start`;
+function noSuchTransaction(number: number, reason = "it was not started on this leader"): KvsError {
+  const message = `transaction ${number} is not in progress: ${reason}; retry the whole transaction`;
   return mongoError("NoSuchTransaction", message);
 }

@@ -51,17 +51,17 @@ const SLICE_VALUES = 4096;
 const VALUE_MAX_BYTES = DOCUMENT_MAX_BYTES + (16 << 10);
 
 const REFUSED_TYPES: ReadonlyMap<number, string> = new Map([
-  [Bson.UNDEFINED, "undefined; write null in its place"],
-  [Bson.DB_POINTER, "a DBPointer; write a document with $ref and $id in its place"],
-  [Bson.CODE, "JavaScript code; write it as a string"],
-  [Bson.CODE_WITH_SCOPE, "JavaScript code; write it as a string"],
-  [Bson.SYMBOL, "a symbol; write it as a string"],
+  [Bson.UNDEFINED, "undefined; use null instead"],
+  [Bson.DB_POINTER, "a DBPointer; use a document with $ref and $id instead"],
+  [Bson.CODE, "JavaScript code; store it as a string"],
+  [Bson.CODE_WITH_SCOPE, "JavaScript code; store it as a string"],
+  [Bson.SYMBOL, "a symbol; store it as a string"],
 ]);
 
 /** What the findings of `checkDocument` mean for converted bytes. */
 const PROBLEMS: ReadonlyMap<string, string> = new Map([
   ["CODEC_INVALID_UTF8", "is not valid UTF-8; store such data as binary"],
-  ["CODEC_DUPLICATE_NAME", "occurs twice in its document; KVS stores each name once"],
+  ["CODEC_DUPLICATE_NAME", "occurs twice in its document; field names must be unique"],
 ]);
 
 /** Filled before each use in the same call. */
@@ -210,7 +210,7 @@ export class BsonConverter {
 
   #enter(isArray: boolean, from: number, to: number): void {
     if (this.#open.length >= DOCUMENT_DEPTH_MAX) {
-      const problem = `nests deeper than the ${DOCUMENT_DEPTH_MAX} levels allowed; flatten it`;
+      const problem = `is nested more than ${DOCUMENT_DEPTH_MAX} levels deep; flatten it`;
       throw this.#error("CODEC_TOO_DEEP", problem);
     }
     const headerAt = this.#writer.claim(1);
@@ -301,7 +301,10 @@ export class BsonConverter {
     const optionsFrom = textEnd(this.#bson, from, to);
     const letters = stepOf(this.#bson, optionsFrom, to - 1);
     if (!/^[ilmsux]{0,64}$/u.test(letters)) {
-      throw this.#error("CODEC_UNSUPPORTED", "has an unknown option; use i, l, m, s, u and x only");
+      throw this.#error(
+        "CODEC_UNSUPPORTED",
+        "has an unknown regular expression flag; use only i, l, m, s, u and x",
+      );
     }
     if (!isUtf8(this.#bson, from, optionsFrom)) {
       throw this.#error("CODEC_INVALID_UTF8", "has a pattern that is not valid UTF-8");
@@ -350,7 +353,7 @@ export class BsonConverter {
   }
 
   #tooLarge(): Error {
-    const problem = `has more than the ${DOCUMENT_MAX_BYTES} bytes allowed; split it into several`;
+    const problem = `exceeds the size limit of ${DOCUMENT_MAX_BYTES} bytes; split it into several documents`;
     return this.#error("CODEC_TOO_LARGE", problem);
   }
 

@@ -214,10 +214,10 @@ export class MessageBody implements CommandBody {
 
   #add(type: number, nameFrom: number, from: number, to: number): void {
     if (++this.#addedCount > MEMBERS_MAX) {
-      throw messageError(`its command has more than ${MEMBERS_MAX} members`);
+      throw messageError(`its command has more than ${MEMBERS_MAX} fields`);
     }
     if (!isUtf8(this.#bytes, nameFrom, from)) {
-      throw messageError("a name in its command is not valid UTF-8");
+      throw messageError("a field name in its command is not valid UTF-8");
     }
     const member = readName(this.#bytes, nameFrom, from - 1);
     if (this.names.length === FEW_MEMBERS) this.#manyNames ??= new Set(this.names);
@@ -251,6 +251,6 @@ function requireShort({ from, to, member }: Member): void {
  * - `MONGODB_MESSAGE`: a message breaks MongoDB's wire protocol, or exceeds its limit. The gateway closes the connection.
  */
 export function messageError(problem: string): KvsError<"MONGODB_MESSAGE"> {
-  const message = `a message is refused: ${problem}; check that the client speaks MongoDB's protocol to this port`;
+  const message = `invalid message: ${problem}; check that the client speaks MongoDB's protocol to this port`;
   return new KvsError("MONGODB_MESSAGE", message, { outcome: "none" });
 }

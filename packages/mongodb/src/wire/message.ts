@@ -192,7 +192,7 @@ async function expand(
   sent: Uint8Array,
   maxBytes: number,
 ): Promise<{ readonly bytes: Uint8Array; readonly compressor: Request["compressor"] }> {
-  if (sent.length < COMPRESSED_HEADER_BYTES) throw messageError("it ends within its header");
+  if (sent.length < COMPRESSED_HEADER_BYTES) throw messageError("its header is truncated");
   const plainBytes = readInt32(sent, HEADER_BYTES + 4);
   checkLength(HEADER_BYTES + plainBytes, maxBytes);
   const id = sent[HEADER_BYTES + 8]!;
@@ -204,8 +204,10 @@ async function expand(
     plain = await method.decompress(plain, plainBytes).catch((error: unknown) => {
       throw isKvsError(error) ? messageError("its compressed bytes are damaged") : error;
     });
-  } else if (id !== NOOP_COMPRESSOR) throw messageError(`compressor ${id} was not offered`);
-  if (plain.length !== plainBytes) throw messageError("it has not the length that it states");
+  } else if (id !== NOOP_COMPRESSOR)
+    throw messageError(`compressor ${id} was not offered by the server`);
+  if (plain.length !== plainBytes)
+    throw messageError("its uncompressed length does not match its header");
   const bytes = concatBytes([sent.subarray(0, HEADER_BYTES), plain]);
   const view = new DataView(bytes.buffer, bytes.byteOffset);
   view.setInt32(0, bytes.length, true);
@@ -220,7 +222,7 @@ function parse(
   const operation = readInt32(bytes, 12);
   const isLegacy = operation === Operation.QUERY;
   if (!isLegacy && operation !== Operation.MESSAGE) {
-    throw messageError(`operation ${operation} is not supported`);
+    throw messageError(`opcode ${operation} is not supported`);
   }
   const flags = isLegacy ? 0 : readInt32(bytes, HEADER_BYTES);
   if ((flags & UNKNOWN_REQUIRED_FLAGS) !== 0) throw messageError("it has unknown required flags");
@@ -261,7 +263,7 @@ function readSections(bytes: Uint8Array): Addressed {
     const kind = bytes[at++]!;
     if (kind > 1) throw messageError(`it has a section of the unknown kind ${kind}`);
     const to = kind === 0 ? valueEnd(bytes, Bson.DOCUMENT, at, end) : at + readInt32(bytes, at);
-    if (to < at + 5 || to > end) throw messageError("a section has a wrong length");
+    if (to < at + 5 || to > end) throw messageError("a section has an invalid length");
     (kind === 0 ? commands : sequences).push({ from: at, to });
     if (commands.length > 1 || sequences.length > SEQUENCES_MAX) {
       throw messageError("it has too many sections");
@@ -307,7 +309,9 @@ function checkChecksum(bytes: Uint8Array, computed: number): void {
 
 function checkLength(length: number, maxBytes: number): void {
   if (length >= HEADER_BYTES && length <= maxBytes) return;
-  throw messageError(`it states ${length} bytes, and ${HEADER_BYTES} to ${maxBytes} are allowed`);
+  throw messageError(
+    `its declared length is ${length} bytes, but must be from ${HEADER_BYTES} to ${maxBytes}`,
+  );
 }
 
 /**

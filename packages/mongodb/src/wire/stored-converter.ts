@@ -380,6 +380,7 @@ export function writeIndex(target: Uint8Array, to: number, index: number): numbe
 }
 
 export function zeroByte(path: readonly string[]): Error {
-  const problem = "has a zero byte in its name or pattern, which BSON cannot hold; project it away";
+  const problem =
+    "has a null byte in its name or pattern, which BSON cannot represent; exclude it with a projection";
   return conversionError("CODEC_UNSUPPORTED", path, problem);
 }

@@ -93,9 +93,9 @@ test("the stages of a pipeline have figures only if they are asked for", async (
 });
 
 test.each<[object, string]>([
-  [{ explain: { find: "c" }, verbosity: "loud" }, "verbosity is one of"],
-  [{ explain: { insert: "c", documents: [{}] } }, "no command that can be explained"],
-  [{ explain: {} }, "no command that can be explained"],
+  [{ explain: { find: "c" }, verbosity: "loud" }, '"verbosity" must be one of'],
+  [{ explain: { insert: "c", documents: [{}] } }, "cannot be explained"],
+  [{ explain: {} }, "cannot be explained"],
   [{ explain: { update: "c" } }, "updates"],
   [{ explain: { delete: "c", deletes: [] } }, "one statement"],
 ])("%j is refused", (command, message) => expect(db.command(command)).rejects.toThrow(message));

@@ -53,6 +53,6 @@ test("a find with the limit 1 whose client has gone closes its query once, and f
     { type: "find", collection: "things", query: {} },
   );
 
-  await expect(answer).rejects.toThrow("the cursor was ended");
+  await expect(answer).rejects.toThrow("the cursor was killed");
   expect(closed).toBe(1);
 });

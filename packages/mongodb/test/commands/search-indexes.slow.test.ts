@@ -306,9 +306,9 @@ test("updates add, change, nest and remove the vectors of a search index", async
 
 test.for([
   [withTaste({ ...KNN, dimensions: 3 }), "has 2 dimensions"],
-  [withTaste({ type: "knnVector", numDimensions: 2 }), "needs dimensions and similarity"],
+  [withTaste({ type: "knnVector", numDimensions: 2 }), 'must have "dimensions" and "similarity"'],
   [withTaste(KNN, { smell: VECTOR }), "in one search index"],
-  [withTaste(VECTOR, { title: { type: "strong" } }), '"strong" is no type'],
+  [withTaste(VECTOR, { title: { type: "strong" } }), 'unknown type "strong"'],
 ] as const)(
   "the refused definition %j leaves no index, and changes none",
   async ([definition, cause]) => {

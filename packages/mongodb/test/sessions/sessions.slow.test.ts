@@ -319,7 +319,9 @@ test("accounts that open all the transactions that they may leave some to anothe
     for (const [owner, count] of Object.entries(counts))
       for (let at = 0; at < count; at++) await begin(owner, at);
 
-    await expect(begin("e", 422)).rejects.toThrow("e has its share of 422 open transactions");
+    await expect(begin("e", 422)).rejects.toThrow(
+      "e has reached its limit of 422 open transactions",
+    );
     expect(await begin("quiet", 0)).toBe(OK);
     await transactions.abortAll("a");
     expect(await begin("e", 422)).toBe(OK);

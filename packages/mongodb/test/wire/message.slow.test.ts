@@ -126,18 +126,18 @@ test.each([
   ["no command", message(0, INSERT[0]!)],
   ["too many sections", message(0, PING, PING)],
   ["unknown kind", message(0, PING, Uint8Array.of(2))],
-  ["wrong length", message(0, PING, Uint8Array.of(1), ints(-1))],
+  ["invalid length", message(0, PING, Uint8Array.of(1), ints(-1))],
   [
-    "more than 1024 members",
+    "more than 1024 fields",
     message(0, command(new Map(Array.from({ length: 1025 }, (_, n) => [`${n}`, n])))),
   ],
-  ["operation 2002", framed(2002, ints(0))],
-  ["operation 2012", compressed(2, compressed(2, message(0, PING)))],
+  ["opcode 2002", framed(2002, ints(0))],
+  ["opcode 2012", compressed(2, compressed(2, message(0, PING)))],
   ["compressor 4", compressed(4, message(0, PING))],
   ["48000001 bytes", compressed(2, message(0, PING), 48_000_001 - 16)],
   ["damaged", compressed(2, message(0, PING), 10)],
   ["damaged", compressed(3, message(0, PING), 1000)],
-  ["not the length", compressed(0, message(0, PING), 10)],
+  ["length does not match", compressed(0, message(0, PING), 10)],
 ])("a broken frame ends the connection: %s", async (problem, sent) => {
   await expect(read(sent)).rejects.toThrow(new RegExp(`^MONGODB_MESSAGE.*${problem}`));
 });
@@ -284,7 +284,7 @@ test.each([
   expect(intsOf(written, 6)).toEqual([written.length, 8, 7, 2012, 2013, plain.length]);
   expect(written[24]).toBe(id);
   expect(bson.deserialize(plain.subarray(5))).toEqual({ text, ok: 1 });
-  await expect(read(sent, 50)).rejects.toThrow(/16 to 50 are allowed/);
+  await expect(read(sent, 50)).rejects.toThrow(/must be from 16 to 50/);
 });
 
 test("a long batch is joined and packed for a compressed request", async () => {
