@@ -25,17 +25,17 @@ export function* polygonProblem(
   const touchingHoles = new Set<number>();
   const problemOf = (first: Edge, second: Edge): string | undefined => {
     if (crossClearly(first, second))
-      return `the edges from ${show(first)} and from ${show(second)} cross`;
+      return `the edges starting at ${show(first)} and ${show(second)} cross`;
     if (first.ring === second.ring)
       return isSame(first.a, second.a)
         ? `a loop has duplicate vertices: ${show(first)} and ${show(second)}`
         : undefined;
     if (isSameEdge(first, second))
-      return `two loops share the edge from ${show(first)} and from ${show(second)}`;
+      return `two loops share an edge, which starts at ${show(first)} in one and at ${show(second)} in the other`;
     if (Math.min(first.ring, second.ring) > 0 || !isSame(first.a, second.a)) return undefined;
     const hole = first.ring > 0 ? first : second;
     if (touchingHoles.has(hole.ring))
-      return `a hole shares more than one vertex with the first loop, one of them ${show(hole)}`;
+      return `a hole shares more than one vertex with the outer loop, including ${show(hole)}`;
     touchingHoles.add(hole.ring);
     return undefined;
   };
@@ -67,8 +67,13 @@ function* holeProblem(
     const around = polygon.ringsAround(point, workLimit);
     around.delete(edge.ring);
     if (!around.has(0))
-      return `the loop with ${show(edge)} is not within the first loop; further loops must be holes, and a MultiPolygon takes several areas`;
-    return around.size > 1 ? `the hole with ${show(edge)} lies within another hole` : undefined;
+      return (
+        `the loop with the vertex ${show(edge)} is not inside the first loop; ` +
+        "additional loops must be holes, so use a MultiPolygon for separate areas"
+      );
+    return around.size > 1
+      ? `the hole with the vertex ${show(edge)} is inside another hole`
+      : undefined;
   }
   return undefined;
 }

@@ -157,8 +157,11 @@ function readCrs(geometry: AnyDocument, mayBeBig: boolean): boolean | string {
   if (typeof name !== "string") return 'a crs must be {type: "name", properties: {name: "…"}}';
   if (USUAL_CRS.includes(name)) return false;
   if (name === STRICT_WINDING)
-    return mayBeBig || "only a Polygon by itself can have strict winding order";
-  return `the crs ${JSON.stringify(name.slice(0, 60))} is unknown; known are ${USUAL_CRS.join(", ")} and ${STRICT_WINDING}`;
+    return mayBeBig || "only a standalone Polygon can have strict winding order";
+  return (
+    `unknown crs ${JSON.stringify(name.slice(0, 60))}; ` +
+    `the supported names are ${USUAL_CRS.join(", ")} and ${STRICT_WINDING}`
+  );
 }
 
 const SIMPLE_TYPES = [
@@ -207,7 +210,7 @@ class FigureReader {
     if (!isDocument(part)) return `${at} must be an object`;
     const isNested = memberOf(part, "type") === "GeometryCollection";
     const problem = isNested
-      ? "a GeometryCollection cannot hold another"
+      ? "a GeometryCollection cannot contain another GeometryCollection"
       : yield* this.#simple(part, false);
     return problem === undefined ? undefined : `in ${at}, ${problem}`;
   }
@@ -312,8 +315,7 @@ class FigureReader {
     at: string,
     read: (element: DocumentValue, at: string) => Sliced<Problem>,
   ): Sliced<Problem> {
-    if (!Array.isArray(list) || list.length === 0)
-      return `${at} must be an array of at least 1 element`;
+    if (!Array.isArray(list) || list.length === 0) return `${at} must be a non-empty array`;
     for (let index = 0; index < list.length; index++) {
       if (this.#isPauseDue()) yield;
       const problem = yield* read(list[index], `${at}[${index}]`);
@@ -355,7 +357,7 @@ function* lostArea(polygon: Polygon, coordinates: Value, at: string): Sliced<Pro
   const spansAll = reaches(0, 180);
   if (!(spansAll || polygon.isBig) || (yield* polygon.hasArea())) return undefined;
   if (!spansAll)
-    return `the loop at ${at}[0] has no area, so it has no left side for strict winding order`;
+    return `the loop at ${at}[0] has no area, so strict winding order cannot determine its interior`;
   if (polygon.isBig && reaches(1, MAP_LATITUDE)) return undefined;
   return `the loop at ${at}[0] has no area, because the longitudes -180 and 180 are the same; for all longitudes, use $box, a MultiPolygon of narrower parts, or a condition without this shape`;
 }

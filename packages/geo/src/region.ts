@@ -76,12 +76,12 @@ export function* readRegionInSlices(
   const [name, value] = first;
   const region =
     (name === "$geometry" ? yield* readGeometry(value, workLimit) : READERS.get(name)?.(value)) ??
-    `unknown geo specifier ${JSON.stringify(name.slice(0, 40))}; known are ${SPECIFIERS}`;
+    `unknown geo specifier ${JSON.stringify(name.slice(0, 40))}; expected one of ${SPECIFIERS}`;
   if (typeof region === "string") return region;
   if (relation === "intersects")
-    return region.type === "geometry" ? region : "$geoIntersects takes only a $geometry";
+    return region.type === "geometry" ? region : "$geoIntersects supports only $geometry";
   return region.type === "geometry" && region.figure.polygons.length === 0
-    ? "nothing lies within points or lines; give a Polygon or a MultiPolygon, or use $geoIntersects"
+    ? "$geoWithin requires a Polygon or a MultiPolygon; use $geoIntersects for points and lines"
     : region;
 }
 
@@ -158,7 +158,7 @@ function* readGeometry(value: DocumentValue, workLimit?: WorkLimit): Sliced<Regi
 function readBox(value: DocumentValue): Region | string {
   const [first, second] = membersOf(value) ?? [];
   const corners = readPairs([first, second]);
-  if (typeof corners === "string") return `$box takes two corners, and ${corners}`;
+  if (typeof corners === "string") return `$box must have two corner points: ${corners}`;
   const xs = corners.map(({ x }) => x);
   const ys = corners.map(({ y }) => y);
   const min = { x: Math.min(...xs), y: Math.min(...ys) };
@@ -168,7 +168,7 @@ function readBox(value: DocumentValue): Region | string {
 function readPolygon(value: DocumentValue): Region | string {
   const members = membersOf(value) ?? [];
   if (members.length < 3 || members.length > POSITIONS_MAX)
-    return `$polygon takes from 3 to ${POSITIONS_MAX} points`;
+    return `$polygon must have 3 to ${POSITIONS_MAX} points`;
   const vertices = readPairs(members);
   if (typeof vertices === "string") return `in $polygon, ${vertices}`;
   return { type: "polygon", polygon: new FlatPolygon(vertices) };
@@ -181,13 +181,13 @@ function readPairs(values: readonly (DocumentValue | undefined)[]): Position[] |
 
 function readCircle(value: DocumentValue): Extract<Region, { type: "circle" }> | string {
   const members = membersOf(value);
-  if (members?.length !== 2) return "a circle is written as [[x, y], radius]";
+  if (members?.length !== 2) return "a circle must have the form [[x, y], radius]";
   const center = readPair(members[0]);
   if (typeof center === "string") return `in the center of a circle, ${center}`;
   const radius = numberOf(members[1]) ?? Number.NaN;
   return radius >= 0
     ? { type: "circle", center, radius }
-    : "the radius must be a number of at least 0";
+    : "the radius must be a non-negative number";
 }
 
 function readCap(value: DocumentValue): Region | string {

@@ -31,7 +31,10 @@ export class WorkLimit {
   take(count: number): void {
     this.#taken += count;
     if (this.#taken > this.#max)
-      throw tooComplex("steps, because too many of its edges lie close together", this.#max);
+      throw tooComplex(
+        "processing steps, because too many of its edges lie close together",
+        this.#max,
+      );
   }
 
   /** True once for each slice of steps. */
@@ -45,7 +48,7 @@ export class WorkLimit {
 export function tooComplex(what: string, max: number): KvsError<GeoErrorCode> {
   return new KvsError(
     "GEO_TOO_COMPLEX",
-    `a shape takes more than the limit of ${max} ${what}; simplify it, or split it into several shapes`,
+    `a shape exceeds the limit of ${max} ${what}; simplify it, or split it into several shapes`,
     { outcome: "none", details: { max, mongoCode: 2 } },
   );
 }

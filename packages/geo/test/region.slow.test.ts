@@ -144,13 +144,13 @@ test("a distance is that to the nearest point of a shape", () => {
 test.each<[DocumentValue, string]>([
   [{}, "exactly one of $geometry"],
   [{ $circle: 1 }, 'unknown geo specifier "$circle"'],
-  [{ $box: [[0, 0]] }, "$box takes two corners"],
-  [{ $polygon: pairs(0, 0, 1, 1) }, "$polygon takes from 3"],
+  [{ $box: [[0, 0]] }, "$box must have two corner points"],
+  [{ $polygon: pairs(0, 0, 1, 1) }, "$polygon must have 3"],
   [{ $polygon: [[0, 0], [1, 1], [1]] }, "must begin with two numbers"],
   [{ $center: [0, 0, 1] }, "[[x, y], radius]"],
-  [{ $center: [[0, 0], -1] }, "radius must be a number of at least 0"],
+  [{ $center: [[0, 0], -1] }, "radius must be a non-negative number"],
   [{ $centerSphere: [[0, 95], 1] }, "out of bounds in [0, 95]"],
-  [{ $geometry: line(0, 0, 1, 1) }, "nothing lies within points or lines"],
+  [{ $geometry: line(0, 0, 1, 1) }, "$geoWithin requires a Polygon or a MultiPolygon"],
 ])("the region %j is refused", (operand, message) => {
   expect(readRegion("within", operand)).toContain(message);
 });
@@ -190,7 +190,11 @@ test.each<[string, DocumentValue, string]>([
     { type: "MultiPolygon", coordinates: [[square(0, 0, 1)], [WORLD]] },
     "[1][0] has no area",
   ],
-  ["a line with a crs", { ...polygon(ring(0, 0, 10, 0, 20, 0)), ...STRICT }, "no left side"],
+  [
+    "a line with a crs",
+    { ...polygon(ring(0, 0, 10, 0, 20, 0)), ...STRICT },
+    "cannot determine its interior",
+  ],
 ])("a query refuses the ring of %s, which has no area", (_, $geometry, message) => {
   expect(readRegion("within", { $geometry })).toContain(message);
   expect(readRegion("intersects", { $geometry })).toContain(message);
