@@ -31,13 +31,13 @@ const NAME_CHARACTERS_MAX = 128;
 export function analyzerOf(name: string, version: number, options: AnalyzerOptions = {}): Analyzer {
   if (version !== ANALYZERS_VERSION)
     throw badAnalyzer(
-      `this program has the analyzers of version ${ANALYZERS_VERSION}, not those of version ${version}`,
+      `analyzer version ${version} is not supported; this release of KVS has analyzer version ${ANALYZERS_VERSION}`,
     );
   const custom = customAnalyzers(options);
   const analyzer = custom.get(name) ?? BUILT_IN.get(name)?.();
   if (analyzer !== undefined) return analyzer;
   const names = [...Array.from(custom.keys(), quoted), ...BUILT_IN.keys()];
-  throw badAnalyzer(`there is no analyzer ${quoted(name)}; use one of ${names.join(", ")}`);
+  throw badAnalyzer(`unknown analyzer ${quoted(name)}; use one of ${names.join(", ")}`);
 }
 
 function customAnalyzers({ analyzers, compilePattern }: AnalyzerOptions): Map<string, Analyzer> {
@@ -51,9 +51,9 @@ function customAnalyzers({ analyzers, compilePattern }: AnalyzerOptions): Map<st
     const name = definition.string("name", NAME_CHARACTERS_MAX);
     if (/^(?:$|(?:lucene|builtin|mongodb)\.)/.test(name))
       throw definition.refusal(
-        'name must not be empty, or begin with "lucene.", "builtin." or "mongodb."',
+        '"name" must not be empty or begin with "lucene.", "builtin." or "mongodb."',
       );
-    if (custom.has(name)) throw definition.refusal(`another analyzer is named ${quoted(name)} too`);
+    if (custom.has(name)) throw definition.refusal(`duplicate analyzer name ${quoted(name)}`);
     custom.set(name, customAnalyzer(definition, compilePattern));
   }
   return custom;

@@ -91,7 +91,8 @@ export function customAnalyzer(
   const { growth, cost, normalizers, stopTests } = build;
   if (growth > GROWTH_MAX)
     throw definition.refusal(
-      `its grams and shingles could make ${growth} tokens of one, and the limit is ${GROWTH_MAX}; narrow their sizes`,
+      `the n-gram and shingle settings could expand one token into ${growth}, but the limit is ${GROWTH_MAX}; ` +
+        "use narrower size ranges",
     );
   const normalize = (text: string): string =>
     normalizers.reduce((result, step) => step(result), text);
@@ -120,7 +121,7 @@ const CHARACTER_FILTERS: Parts<CharacterFilter> = {
       keys.some(({ length }) => length === 0 || length > TERM_CHARACTERS_MAX)
     )
       throw mappings.refusal(
-        `give at most ${LIST_MAX} keys of 1 to ${TERM_CHARACTERS_MAX} characters`,
+        `must have at most ${LIST_MAX} keys, each of 1 to ${TERM_CHARACTERS_MAX} characters`,
       );
     const entries = keys.map((key) => [key, mappings.string(key, TERM_CHARACTERS_MAX)] as const);
     const stretches = entries.map(([key, value]) => Math.floor(value.length / key.length));
@@ -191,7 +192,7 @@ const TOKEN_FILTERS: Parts<TokenFilter> = {
   },
   stopword: (options, build) => {
     const tokens = options.strings("tokens", LIST_MAX).map(composed);
-    if (tokens.length === 0) throw options.refusal("tokens must list at least one word");
+    if (tokens.length === 0) throw options.refusal('"tokens" must list at least one word');
     const fold = options.boolean("ignoreCase", true) ? lowerCase : (term: string) => term;
     const stopWords = new Set(tokens.map(fold));
     const begins = beginsOneOf(stopWords);
@@ -234,7 +235,9 @@ function includes(options: DefinitionReader, name: string): boolean {
 function patternOf(options: DefinitionReader, { compilePattern }: Build): Pattern {
   const source = options.string("pattern", PATTERN_CHARACTERS_MAX);
   if (compilePattern === undefined)
-    throw options.refusal("a pattern needs an engine for regular expressions; pass compilePattern");
+    throw options.refusal(
+      '"pattern" requires a regular expression engine; pass the option compilePattern',
+    );
   try {
     return compilePattern(source);
   } catch (error) {

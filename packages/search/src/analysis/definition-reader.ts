@@ -23,7 +23,9 @@ export class DefinitionReader {
   finish(): void {
     const other = [...this.#members.keys()].find((name) => !this.#asked.has(name));
     if (other !== undefined)
-      throw this.refusal(`${quoted(other)} is not an option; use ${[...this.#asked].join(", ")}`);
+      throw this.refusal(
+        `unknown option ${quoted(other)}; expected one of ${[...this.#asked].join(", ")}`,
+      );
   }
 
   string(name: string, lengthMax: number): string {

@@ -152,9 +152,9 @@ async function compareDocuments(
   }
   for (const { id, fingerprint, found } of wanted) {
     if (found.length === 0) return { text: "lacks the document", id };
-    if (found.length > 1) return { text: "has two entries of the document", id };
+    if (found.length > 1) return { text: "has two entries for the document", id };
     if (found[0] !== fingerprint)
-      return { text: "has other terms or values than the document", id };
+      return { text: "has terms or values that differ from the document", id };
   }
   return undefined;
 }
@@ -207,7 +207,7 @@ async function checkRecords(
       }
       return undefined;
     });
-    if (id !== undefined) return { text: "has a needless entry of the document", id };
+    if (id !== undefined) return { text: "has an extra entry for the document", id };
   }
   for (const [name, sum] of sums.fields) {
     const { documentCount, termCount } = await readStatistics(loader, name);

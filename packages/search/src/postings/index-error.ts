@@ -25,6 +25,6 @@ export function indexError(
 
 /** @param problem Continues "the search index …". */
 export function damagedIndex(problem: string): KvsError<InvertedIndexErrorCode> {
-  const message = `the search index ${problem}; drop the index and create it again`;
+  const message = `the search index is corrupt: it ${problem}; drop the index and create it again`;
   return indexError("SEARCH_DAMAGED_INDEX", message, { problem });
 }

@@ -182,7 +182,7 @@ export class Planner {
     const terms = similar.filter(({ isScored }) => isScored);
     if ((this.#fuzzyTerms += terms.length) > FUZZY_TERMS_MAX) {
       const message =
-        `the fuzzy terms of the search match more than ${FUZZY_TERMS_MAX} terms of the index together; ` +
+        `the fuzzy terms of the search match more than ${FUZZY_TERMS_MAX} indexed terms in total; ` +
         "lower maxExpansions, or search for fewer words or in fewer fields";
       throw indexError("SEARCH_TOO_MANY_TERMS", message, { limit: FUZZY_TERMS_MAX });
     }
@@ -284,7 +284,7 @@ function checkSize(root: Query): void {
       throw indexError("SEARCH_TOO_MANY_CLAUSES", message, { limit: CLAUSES_MAX });
     }
     if (depth > DEPTH_MAX) {
-      const message = `the clauses of the search are nested more than ${DEPTH_MAX} deep; nest them less`;
+      const message = `the clauses of the search are nested more than ${DEPTH_MAX} levels deep; reduce the nesting`;
       throw indexError("SEARCH_TOO_MANY_CLAUSES", message, { limit: DEPTH_MAX });
     }
     for (const clause of clauses) visit(clause, depth + 1);

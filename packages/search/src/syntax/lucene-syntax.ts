@@ -59,9 +59,9 @@ class Parser {
 
   parse(): GroupClause {
     if (this.#text.length > CHARACTERS_MAX)
-      throw this.#error(`a query has at most ${CHARACTERS_MAX} characters`, CHARACTERS_MAX);
+      throw this.#error(`a query can have at most ${CHARACTERS_MAX} characters`, CHARACTERS_MAX);
     const group = this.#group(undefined, 0);
-    if (this.#at < this.#text.length) throw this.#error("this ) closes nothing");
+    if (this.#at < this.#text.length) throw this.#error('unmatched ")"');
     return group;
   }
 
@@ -73,7 +73,8 @@ class Parser {
       let occurrence = this.#usual;
       if (conjunction !== undefined) {
         const last = parts.at(-1);
-        if (last === undefined) throw this.#error(`${conjunction} needs a term before it`, start);
+        if (last === undefined)
+          throw this.#error(`${conjunction} must be preceded by a term`, start);
         occurrence = conjunction === "AND" || conjunction === "&&" ? "must" : "should";
         const isKept = occurrence === "should" && this.#usual === "should";
         if (last.occurrence !== "mustNot" && !isKept) last.occurrence = occurrence;
@@ -101,7 +102,7 @@ class Parser {
     if (!this.#skip("^")) return clause;
     const boost = this.#number();
     if (boost === undefined || boost > BOOST_MAX)
-      throw this.#error(`^ needs a number of at most ${BOOST_MAX} after it`);
+      throw this.#error(`"^" must be followed by a number of at most ${BOOST_MAX}`);
     return { type: "boost", clause, boost };
   }
 
@@ -109,10 +110,11 @@ class Parser {
     const next = this.#peek();
     const start = this.#at;
     if (next === "(") {
-      if (depth === DEPTH_MAX) throw this.#error(`groups nest deeper than ${DEPTH_MAX} levels`);
+      if (depth === DEPTH_MAX)
+        throw this.#error(`groups are nested more than ${DEPTH_MAX} levels deep`);
       this.#at++;
       const group = this.#group(field, depth + 1);
-      if (!this.#skip(")")) throw this.#error("this ( is never closed", start);
+      if (!this.#skip(")")) throw this.#error('this "(" is never closed', start);
       return group;
     }
     if (next === '"') {
@@ -132,7 +134,7 @@ class Parser {
       const problem =
         found === undefined
           ? "the query ends where a term is expected"
-          : `expected a term, not ${found}; write \\${found} to search for it`;
+          : `expected a term, but found "${found}"; write \\${found} to search for it`;
       throw this.#error(problem, start);
     }
     if (term === "*") return field === "*" ? { type: "all" } : { type: "exists", field };
@@ -150,7 +152,8 @@ class Parser {
   #range(field: string | undefined): Clause {
     const start = this.#at++;
     const from = this.#rangeEnd();
-    if (this.#take(/TO(?=\s)/uy) === undefined) throw this.#error("a range is written [a TO z]");
+    if (this.#take(/TO(?=\s)/uy) === undefined)
+      throw this.#error("a range must have the form [a TO z]");
     const to = this.#rangeEnd();
     const includesTo = this.#skip("]");
     if (!includesTo && !this.#skip("}")) throw this.#error("this range is never closed", start);
@@ -160,7 +163,8 @@ class Parser {
   #rangeEnd(): string | undefined {
     if (this.#peek() === '"') return unescaped(this.#enclosed(QUOTED));
     const end = this.#take(RANGE_END);
-    if (end === undefined) throw this.#error("a range is written [a TO z], with * for an open end");
+    if (end === undefined)
+      throw this.#error("a range must have the form [a TO z], with * for an open end");
     return end === "*" ? undefined : unescaped(end);
   }
 

@@ -156,7 +156,9 @@ test.each(["word ", "x", " ", "東", "\u0301"])("a long text of %j has pauses", 
 
 test("an unknown name or version is refused", () => {
   expect(() => builtIn("klingon")).toThrow(
-    /SEARCH_BAD_ANALYZER: there is no analyzer "lucene.klingon".*lucene.german/,
+    /SEARCH_BAD_ANALYZER: unknown analyzer "lucene.klingon".*lucene.german/,
   );
-  expect(() => analyzerOf("lucene.standard", 2)).toThrow(/of version 1, not those of version 2/);
+  expect(() => analyzerOf("lucene.standard", 2)).toThrow(
+    /version 2 is not supported; .* version 1/,
+  );
 });

@@ -144,7 +144,7 @@ test.each([
   ],
   [
     { tokenFilters: [{ type: "length", minimum: 2 }] },
-    /"minimum" is not an option; use type, min, max/,
+    /unknown option "minimum"; expected one of type, min, max/,
   ],
   [
     { tokenFilters: [{ type: "edgeGram", minGram: 3, maxGram: 2 }] },
@@ -155,15 +155,18 @@ test.each([
   [{ tokenFilters: { type: "trim" } }, /tokenFilters must be an array/],
   [
     { tokenFilters: Array.from({ length: 3 }, () => ({ type: "nGram", minGram: 1, maxGram: 20 })) },
-    /8000 tokens of one/,
+    /one token into 8000/,
   ],
   [{ tokenizer: { type: "regexSplit", pattern: "(" } }, /the pattern is invalid/],
   [
     { tokenizer: { type: "regexCaptureGroup", pattern: "(a)", group: 2 } },
     /group must be a whole number from 0 to 1/,
   ],
-  [{ charFilters: [{ type: "mapping", mappings: { "": "x" } }] }, /keys of 1 to 255 characters/],
-  [{ name: "lucene.own" }, /name must not/],
+  [
+    { charFilters: [{ type: "mapping", mappings: { "": "x" } }] },
+    /keys, each of 1 to 255 characters/,
+  ],
+  [{ name: "lucene.own" }, /"name" must not/],
 ])("the definition %j is refused", (definition, message) => {
   expect(() => custom(definition)).toThrow(message);
 });
@@ -175,9 +178,9 @@ test("every definition of a list is checked, whichever is asked for", () => {
       analyzerOf("lucene.standard", ANALYZERS_VERSION, { analyzers });
 
   expect(ask({ name: "a", tokenizer: KEYWORD }, { name: "a", tokenizer: KEYWORD })).toThrow(
-    /named "a" too/,
+    /duplicate analyzer name "a"/,
   );
   expect(ask({ name: "a", tokenizer: { type: "regexSplit", pattern: "a" } })).toThrow(
-    /pass compilePattern/,
+    /pass the option compilePattern/,
   );
 });

@@ -151,7 +151,7 @@ describe("a search in 20,000 texts", () => {
       /SEARCH_TOO_MANY_CLAUSES: .* more than 1024 clauses/,
     );
     await expect(searcher.top(deep, { limit: 1 })).rejects.toThrow(
-      /SEARCH_TOO_MANY_CLAUSES: .* more than 256 deep/,
+      /SEARCH_TOO_MANY_CLAUSES: .* more than 256 levels deep/,
     );
   });
 

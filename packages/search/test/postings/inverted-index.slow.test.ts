@@ -311,8 +311,8 @@ describe("the check", () => {
 
   test.each([
     ["lacks the document", 12, [...all, ...texts(["a"], 12)]],
-    ["has a needless entry of the document", 0, all.slice(1)],
-    ["has other terms or values than the document", 0, all.with(0, texts(["a a b0"])[0]!)],
+    ["has an extra entry for the document", 0, all.slice(1)],
+    ["has terms or values that differ from the document", 0, all.with(0, texts(["a a b0"])[0]!)],
   ])("says that the index %s", async (problem, id, expected) => {
     const stored = await filled();
 
@@ -326,7 +326,7 @@ describe("the check", () => {
     const searcher = await new InvertedIndex().open(stored.rows, NEVER_WAITS);
 
     await expect(searcher.count(term("a"))).rejects.toThrow(
-      "SEARCH_DAMAGED_INDEX: the search index lacks page 0 of the postings of segment 1; drop the index and create it again",
+      "SEARCH_DAMAGED_INDEX: the search index is corrupt: it lacks page 0 of the postings of segment 1; drop the index and create it again",
     );
   });
 });

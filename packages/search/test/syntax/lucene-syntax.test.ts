@@ -46,20 +46,20 @@ test.each([
 });
 
 test.each([
-  ["a (b c", 3, "this ( is never closed"],
-  ["a b)", 4, "this ) closes nothing"],
+  ["a (b c", 3, 'this "(" is never closed'],
+  ["a b)", 4, 'unmatched ")"'],
   ['a "b', 3, 'this " is never closed'],
   ["1/2", 2, "this / is never closed"],
-  ["AND a", 1, "AND needs a term before it"],
+  ["AND a", 1, "AND must be preceded by a term"],
   ["a AND", 6, "ends where a term is expected"],
-  ["a AND OR b", 7, "expected a term, not OR"],
+  ["a AND OR b", 7, 'expected a term, but found "OR"'],
   ["title:", 7, "ends where a term is expected"],
-  ["a:b:c", 4, "expected a term, not :"],
-  ["a^x", 3, "^ needs a number"],
-  ["[a b]", 4, "a range is written"],
+  ["a:b:c", 4, 'expected a term, but found ":"'],
+  ["a^x", 3, '"^" must be followed by a number'],
+  ["[a b]", 4, "a range must have the form"],
   ["x [a TO b", 3, "this range is never closed"],
   ["a\\", 2, "expected a term"],
-  ["(".repeat(100), 33, "nest deeper than 32"],
+  ["(".repeat(100), 33, "nested more than 32 levels"],
 ])("%s is refused at character %i", (text, position, words) => {
   expect(() => parsed(text)).toThrow(words);
   expect(() => parsed(text)).toThrow(
