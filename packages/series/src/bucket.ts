@@ -118,7 +118,7 @@ export class Bucket {
         [reader.varint(), reader.varint(), reader.f64(), reader.f64(), reader.varString()] as const,
     );
     if (this.count < 1 || this.count > BUCKET_POINTS_MAX)
-      throw damaged(`it claims ${this.count} points`);
+      throw damaged(`it has an invalid point count of ${this.count}`);
     this.#root = decoding(() => openColumn(reader.bytes(reader.remaining), this.count, 0));
   }
 
@@ -225,7 +225,7 @@ function timesOf(root: Column, timeField: string): Float64Array {
     output.position = 0;
     root.write(output, index);
     const point = output.bytes.subarray(0, output.position);
-    if (!isEncodedObject(point)) throw damaged("a point is no object");
+    if (!isEncodedObject(point)) throw damaged("a point is not an object");
     const walk = new MemberWalk(point, names);
     return walk.find() === "found" ? dateAt(point, walk.from) : Number.NaN;
   });

@@ -65,13 +65,14 @@ class InnerColumns {
   /** Checks that the enclosing column takes from each column as many values as it has. */
   checkTaken(taken: readonly number[]): void {
     if (this.counts.some((count, column) => count !== taken[column]))
-      throw damaged("a column has the wrong count of values");
+      throw damaged("a column has the wrong number of values");
   }
 }
 
 function readCount(reader: ByteReader, max: number): number {
   const count = reader.varint();
-  if (count < 1 || count > max) throw damaged(`a count is ${count}, and not from 1 to ${max}`);
+  if (count < 1 || count > max)
+    throw damaged(`a stored count is ${count}, but must be from 1 to ${max}`);
   return count;
 }
 
@@ -249,10 +250,10 @@ export class Containers {
     this.isArray = isArray;
     this.#layoutBytes = reader.varBytes();
     const columnCount = reader.varint();
-    if (columnCount > NAMES_MAX) throw damaged(`an object has ${columnCount} columns`);
+    if (columnCount > NAMES_MAX) throw damaged(`an object has too many columns (${columnCount})`);
     for (let left = isArray ? 0 : columnCount; left > 0; left--) {
       const name = reader.varBytes();
-      if (name.length <= (WIDTH_OF[name[0]!] ?? 0)) throw damaged("a name is cut short");
+      if (name.length <= (WIDTH_OF[name[0]!] ?? 0)) throw damaged("a field name is truncated");
       this.#encodedNames.push(name);
     }
     this.columns = new InnerColumns(reader, columnCount, { count, depth });

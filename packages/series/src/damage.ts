@@ -8,7 +8,7 @@ export type SeriesErrorCode = "SERIES_BUCKET_DAMAGED";
 export function damaged(cause: string): KvsError<SeriesErrorCode> {
   return new KvsError(
     "SERIES_BUCKET_DAMAGED",
-    `a bucket of a time series is damaged: ${cause}; restore the data from a backup`,
+    `a time series bucket is damaged: ${cause}; restore the data from a backup`,
     { outcome: "none" },
   );
 }

@@ -52,7 +52,8 @@ export function readDoubles(reader: ByteReader, count: number): Float64Array {
   if (digits === AS_WORDS) return readWords(reader, count);
   const power = POWERS_OF_TEN[digits];
   const exceptionCount = reader.varint();
-  if (power === undefined || exceptionCount > count) throw damaged("doubles have a wrong header");
+  if (power === undefined || exceptionCount > count)
+    throw damaged("a column of doubles has an invalid header");
   const places = readChoices(reader, exceptionCount, count);
   const exceptions = readWords(reader, exceptionCount);
   const values = readIntegers(reader, count);

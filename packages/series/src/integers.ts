@@ -53,7 +53,8 @@ export function readIntegers(reader: ByteReader, count: number): Float64Array {
   const values = new Float64Array(count);
   if (count === 0) return values;
   const order = reader.u8();
-  if (order > ORDER_MAX || order >= count) throw damaged(`integers have the order ${order}`);
+  if (order > ORDER_MAX || order >= count)
+    throw damaged(`an integer column has an invalid delta order of ${order}`);
   for (let round = 0; round < order; round++) values[round] = readSigned(reader);
   const divisor = reader.varint();
   const base = readSigned(reader);
@@ -76,7 +77,8 @@ export function readChoices(reader: ByteReader, count: number, choices: number):
   const values = readIntegers(reader, count);
   for (let at = 0; at < count; at++) {
     const value = values[at]!;
-    if (value < 0 || value >= choices) throw damaged(`${value} names none of ${choices} entries`);
+    if (value < 0 || value >= choices)
+      throw damaged(`the index ${value} is out of range for ${choices} entries`);
   }
   return values;
 }
@@ -165,7 +167,7 @@ function writeBlock(writer: ByteWriter, values: Float64Array, from: number, to: 
 function readBlock(reader: ByteReader, values: Float64Array, from: number, to: number): void {
   const least = reader.varint();
   const width = reader.u8();
-  if (width > WIDTH_MAX) throw damaged(`integers have ${width} bits`);
+  if (width > WIDTH_MAX) throw damaged(`an integer column has an invalid width of ${width} bits`);
   const bytes = reader.bytes(Math.ceil(((to - from) * width) / 8));
   let position = 0;
   let held = 0;
