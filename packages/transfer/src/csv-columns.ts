@@ -151,9 +151,10 @@ export function valueOf(
   }
   const json = type === "json" ? readJsonField(field, notes) : undefined;
   if (json !== undefined) return json;
-  const advice = `${typeOption(name, "text")} keeps it`;
+  const expected = type === "json" ? "valid JSON" : `a ${type}`;
+  const advice = `${typeOption(name, "text")} keeps it as a string`;
   throw new UnfitValue(
-    `${JSON.stringify(field.slice(0, 200))} is no ${type === "json" ? "JSON" : type}, as column ${name} has them; ${advice}`,
+    `${JSON.stringify(field.slice(0, 200))} in column ${name} is not ${expected}; ${advice}`,
   );
 }
 
@@ -161,17 +162,17 @@ function dateOf(field: string, type: DateType, decimal: DecimalMark, notes: Read
   const date = attemptDate(field, type, decimal, notes);
   if (date !== undefined) return date;
   throw new UnfitValue(
-    `${JSON.stringify(field)} is no date such as ${DATE_EXAMPLES[type]}${adviceOnDate(field, type)}`,
+    `${JSON.stringify(field)} is not a valid date like ${DATE_EXAMPLES[type]}${adviceOnDate(field, type)}`,
   );
 }
 
 function adviceOnDate(field: string, type: DateType): string {
   const unix = unixTypeOf(field);
-  if (unix !== undefined && unix !== type) return `; the type ${unix} is for such times since 1970`;
+  if (unix !== undefined && unix !== type) return `; use the type ${unix} for this Unix timestamp`;
   if (type !== "date") return "";
   return SERIAL.test(field)
-    ? "; the type excel is for days as spreadsheets count them"
-    : "; the types dmy and mdy are for other orders";
+    ? "; use the type excel for spreadsheet serial dates"
+    : "; use the type dmy or mdy if the day or month comes first";
 }
 
 function attemptDate(
@@ -208,7 +209,7 @@ export class ColumnSurvey {
     if (unknown !== undefined) {
       const closest = closestName(unknown, names);
       const hint =
-        closest === undefined ? `there are ${names.join(", ")}` : `did you mean ${closest}?`;
+        closest === undefined ? `the columns are ${names.join(", ")}` : `did you mean ${closest}?`;
       throw new TransferFailure(`there is no column ${unknown}; ${hint}`);
     }
     this.#wishes = wishes;
@@ -261,8 +262,8 @@ export class ColumnSurvey {
     const summed = this.#columns.find((column) => column.hasSumIn(line));
     if (summed === undefined) return;
     throw new TransferFailure(
-      `line ${line} adds up the column ${summed.name}, so it seems to be no record\n` +
-        `  say --footer ${line} to leave it out, or --footer ${line + 1} to store it`,
+      `line ${line} contains the sum of the column ${summed.name}, so it looks like a totals row\n` +
+        `  pass --footer ${line} to skip it, or --footer ${line + 1} to store it`,
     );
   }
 
@@ -278,7 +279,7 @@ export class ColumnSurvey {
     const at = fields.findIndex((field) => TOTAL.test(field.trim()));
     if (at === -1) return undefined;
     const label = JSON.stringify(fields[at]!.trim());
-    const hint = `line ${line} was stored like the others, but seems to add them up: ${label}; --footer ${line} leaves it out`;
+    const hint = `line ${line} was imported, but looks like a totals row: ${label}; --footer ${line} skips it`;
     return { at, line, hint };
   }
 }
@@ -290,7 +291,7 @@ function hasDecimals(type: ColumnType): boolean {
 /** What a wish does, by the types that fit. */
 const TYPE_EFFECTS: Readonly<Record<string, string>> = {
   boolean: "stores true and false",
-  json: "stores lists and objects",
+  json: "stores arrays and objects",
   date: "stores dates",
   dmy: "stores dates, day first",
   mdy: "stores dates, month first",
@@ -398,8 +399,8 @@ export class ColumnNotes {
   hints(isGuess: boolean, totalLine: number | undefined): string[] {
     const hints: string[] = [];
     if (this.#blank !== undefined) {
-      const place = `around its text, as in line ${this.#blank.line}`;
-      hints.push(`${this.name} keeps blanks ${place}; --trim leaves them out`);
+      const place = `around its values, as in line ${this.#blank.line}`;
+      hints.push(`${this.name} has whitespace ${place}; --trim removes it`);
     }
     if (this.#formula !== undefined) {
       const { line, field } = this.#formula;
@@ -415,17 +416,17 @@ export class ColumnNotes {
 
   #whyText({ field, line }: Sighting, totalLine: number | undefined): string[] {
     const { name } = this;
-    const what = `${name} is text, for line ${line} has ${JSON.stringify(field.slice(0, 40))}`;
+    const what = `${name} is stored as text because line ${line} has ${JSON.stringify(field.slice(0, 40))}`;
     if (this.#otherTypes.length > 0) {
       const option = typeOption(name, ...this.#otherTypes);
       return [`${what}; ${option} ${TYPE_EFFECTS[this.#otherTypes.join()]}`];
     }
     // Codes such as 01234 are text for everybody.
     if (!this.#hasNumbers || /^\d+$/.test(field)) return [];
-    if (line === totalLine) return [`${what}; without that line it has numbers`];
+    if (line === totalLine) return [`${what}; without that line, it would be stored as numbers`];
     return /\d/.test(field)
-      ? [`${what}; ${typeOption(name, "number")} refuses such records`]
-      : [`${what}; --null TEXT leaves out fields that say so`];
+      ? [`${what}; ${typeOption(name, "number")} rejects such records`]
+      : [`${what}; --null TEXT treats that text as a missing value`];
   }
 
   /**
@@ -438,7 +439,7 @@ export class ColumnNotes {
     if (this.#otherTypes.length > 0) return this.#whyText(this.#first, undefined);
     if (isCode || this.type(undefined) !== "number") return [];
     const { field, line } = this.#first;
-    const what = `${this.name} is text, for line ${line} has "${field}" in quotes`;
+    const what = `${this.name} is stored as text because line ${line} has "${field}" in quotes`;
     return [`${what}; ${typeOption(this.name, "number")} stores numbers`];
   }
 
@@ -460,7 +461,8 @@ export class ColumnNotes {
     const { field, line, type } = this.#unix;
     const time = dateOfUnix(field.replace(",", "."), type, { losses: [] })!.toISOString();
     return [
-      `${this.name} has numbers such as ${field} in line ${line}, which as a time since 1970 is ${time}; ${typeOption(this.name, type)} stores dates`,
+      `${this.name} has numbers such as ${field} in line ${line}, ` +
+        `which as a Unix timestamp is ${time}; ${typeOption(this.name, type)} stores dates`,
     ];
   }
 
@@ -472,8 +474,8 @@ export class ColumnNotes {
     if (field.includes(".") && delimiter !== ";") return ".";
     const [whole, part] = field.split(/[.,]/);
     throw new TransferFailure(
-      `line ${line}: ${field} in column ${this.name} may be ${whole}${part} or ${whole}.${part}\n` +
-        `  say --decimal . or --decimal , for the mark before decimals, or ${typeOption(this.name, "text")}`,
+      `line ${line}: ${field} in column ${this.name} could mean ${whole}${part} or ${whole}.${part}\n` +
+        `  specify the decimal separator with --decimal . or --decimal , or pass ${typeOption(this.name, "text")}`,
     );
   }
 }

@@ -20,7 +20,7 @@ export function readFields(text: string, delimiter: string, skipsBlanks = false)
       ? behindBlanks(text, close + 1, delimiter)
       : endOfPlain(text, at, delimiter);
     if (end < text.length && text[end] !== delimiter) {
-      const problem = `field ${fields.length + 1} goes on behind its closing quote`;
+      const problem = `field ${fields.length + 1} has text after its closing quote`;
       return { fields: undefined, problem };
     }
     const begin = skipsBlanks && at > 0 ? from : at;

@@ -129,10 +129,10 @@ function checkFirst([first, ...others]: readonly Row[], line: number): void {
   if (unnamed.length === 0 || (unnamed.length === 1 && unnamed[0] === 0)) return;
   const names = tables.find((row) => areNames(row.fields.slice(0, width)));
   if (names === undefined) return;
-  const named = `it names ${width - unnamed.length} of ${width} columns`;
+  const named = `it names only ${width - unnamed.length} of ${width} columns`;
   throw new TransferFailure(
-    `line ${line} seems to stand above the names of the columns: ${named}\n` +
-      `  say --header ${names.line} if line ${names.line} names them, or --header ${line}`,
+    `line ${line} does not look like the header row: ${named}\n` +
+      `  pass --header ${names.line} if line ${names.line} is the header, or --header ${line} to use line ${line} anyway`,
   );
 }
 
@@ -146,8 +146,8 @@ function checkSecond(rows: readonly Row[], headerLine: number): void {
   });
   if (unit === undefined) return;
   throw new TransferFailure(
-    `line ${second.line} seems to hold units: it has ${JSON.stringify(unit)} above a column of numbers\n` +
-      `  delete that line, or say --header ${headerLine} to store it as a record`,
+    `line ${second.line} seems to contain units: it has ${JSON.stringify(unit)} above a column of numbers\n` +
+      `  delete that line, or pass --header ${headerLine} to store it as a record`,
   );
 }
 
@@ -160,10 +160,10 @@ function areNames(fields: readonly string[]): boolean {
 function readNames({ text, problem }: RecordText, delimiter: string): string[] {
   const read = problem === undefined ? readFields(text, delimiter) : { fields: undefined, problem };
   if (read.fields === undefined) {
-    throw new TransferFailure(`the first line names the columns: ${read.problem}`);
+    throw new TransferFailure(`cannot read the header row: ${read.problem}`);
   }
   const names = read.fields.map((name, at) => name.trim() || placeName(at));
   const twice = names.find((name, at) => names.indexOf(name) !== at);
   if (twice === undefined) return names;
-  throw new TransferFailure(`two columns are called "${twice}"; rename one of them`);
+  throw new TransferFailure(`two columns are named "${twice}"; rename one of them`);
 }

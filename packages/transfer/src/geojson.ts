@@ -75,7 +75,7 @@ export async function* listOfFeatures(
       checkSystem(scanner.outside);
       if (place === "end" && !hasFeatures) {
         const what = "a value without features follows the FeatureCollection";
-        throw new TransferFailure(`${what}; say --format json to store each value as a document`);
+        throw new TransferFailure(`${what}; pass --format json to store each value as a document`);
       }
       hasFeatures = place === "opening";
     }
@@ -89,8 +89,9 @@ function checkSystem(outside: string): void {
     /"crs"\s*:\s*\{[^]*?"(?:name|code|href)"\s*:\s*"?([^",}]+)/.exec(outside) ?? [];
   if (system === undefined || DEGREES.test(system)) return;
   throw new TransferFailure(
-    `the coordinates are in the system ${JSON.stringify(system.trim())}, and queries by place need longitudes and latitudes\n` +
-      "  convert the file, as with ogr2ogr -t_srs EPSG:4326 new.geojson old.geojson",
+    `the coordinates use the reference system ${JSON.stringify(system.trim())}, ` +
+      "but geospatial queries need longitudes and latitudes\n" +
+      "  convert the file, for example with ogr2ogr -t_srs EPSG:4326 new.geojson old.geojson",
   );
 }
 

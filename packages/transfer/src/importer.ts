@@ -28,7 +28,7 @@ const LOOKS_MAX: number = 4 * BATCHES_MAX;
 /** Digits of a record's number in the id that it gets. */
 const ID_DIGITS = 9;
 
-const UNREADABLE = "this account may not read the time series";
+const UNREADABLE = "this account is not allowed to read the time series";
 
 /** What an import came to. */
 export interface Tally {
@@ -177,14 +177,14 @@ export class Importer {
       return [`${UNREADABLE}, so another import of this file would store its points twice`];
     const hints: string[] = [];
     if (this.#lastEvicted !== undefined) {
-      const reason = "the capped collection has later records of the file, and no room for more";
+      const reason = "the capped collection is full, and already has later records from the file";
       hints.push(
-        `records up to record ${this.#lastEvicted} count as stored and evicted: ${reason}`,
+        `records up to record ${this.#lastEvicted} were skipped as already stored and evicted: ${reason}`,
       );
     }
     if (this.hasTextIds && this.#options.ids !== "text") {
       hints.push(
-        "ids are stored as texts, as the collection has them; --extended-json relaxed keeps their types",
+        "ids were stored as strings to match the collection's existing ids; --extended-json relaxed keeps their types",
       );
     }
     return hints;
@@ -273,7 +273,7 @@ export class Importer {
 
   #take(record: SourceRecord): void {
     if (record.document === undefined) {
-      this.#noteBad(record, record.problem ?? "there is no document");
+      this.#noteBad(record, record.problem ?? "the record contains no document");
       return;
     }
     const problem = this.#points?.problemOf(record.document);
@@ -325,9 +325,7 @@ export class Importer {
     const found = await points.find(batch);
     const { onExisting } = this.#options;
     if (points.isUnreadable && (onExisting === "skip" || onExisting === "replace"))
-      throw new TransferFailure(
-        `${UNREADABLE}, so it cannot ${onExisting} the points that are there`,
-      );
+      throw new TransferFailure(`${UNREADABLE}, so it cannot ${onExisting} existing points`);
     const missing: Candidate[] = [];
     const changed: [stored: object, point: object][] = [];
     for (const [at, candidate] of batch.entries()) {
@@ -437,9 +435,9 @@ export class Importer {
         : areEqual(toPlain(there as AnyDocument), toPlain(document as AnyDocument));
     if (isEqual && (onExisting !== "new" || !isMade || mayBeOurs)) return false;
     if (onExisting === "replace") return true;
-    const what = isEqual ? "an equal document" : "another document";
+    const what = isEqual ? "an identical document" : "a different document";
     const place = `record ${record.number}, line ${record.line}`;
-    throw new TakenId(`${place}: there is ${what} with its id, ${idAsText(id)}`, {
+    throw new TakenId(`${place}: ${what} already has the id ${idAsText(id)}`, {
       isMade,
       isEqual,
     });
@@ -486,8 +484,9 @@ function ignoreBadId(error: unknown): undefined {
 
 function sharedId({ record, id }: Candidate): TransferFailure {
   return new TransferFailure(
-    `record ${record.number}, line ${record.line}: several points have its id, ${idAsText(id)}, and none has its time and series\n` +
-      "  say --by-time to store it as a new point; if it corrects a point, delete that one",
+    `record ${record.number}, line ${record.line}: ` +
+      `several points have the id ${idAsText(id)}, but none has this record's time and series\n` +
+      "  pass --by-time to store the record as a new point; if it corrects a point, delete the old point",
   );
 }
 

@@ -48,8 +48,8 @@ export class JsonMembers {
     this.isStrict = given.isStrict ?? false;
     const [asText] = [...wishes.types].find(([, type]) => type === "text") ?? [];
     if (asText !== undefined) {
-      const reason = "JSON tells texts and numbers apart, and they stay what they are";
-      throw new TransferFailure(`${typeOption(asText, "text")} is for CSV; ${reason}`);
+      const reason = "JSON strings and numbers keep their types";
+      throw new TransferFailure(`${typeOption(asText, "text")} applies only to CSV; ${reason}`);
     }
     this.#wishes = wishes;
     this.#missing = new Set([...wishes.types.keys(), ...wishes.renames.keys()]);
@@ -94,7 +94,7 @@ export class JsonMembers {
     const missing = [...this.#missing].map((name) => {
       const closest = closestName(name, [...this.#notes.keys()]);
       const hint = closest === undefined ? "" : `; did you mean ${closest}?`;
-      return `no document has a member ${name}${hint}`;
+      return `no document has a field named ${name}${hint}`;
     });
     const map =
       "a FeatureCollection is stored as one document; --format geojson stores each of its features";
@@ -119,8 +119,8 @@ export class JsonMembers {
     if (type === undefined) return text;
     const { decimal } = this.#wishes;
     if (type === "number" && decimal === undefined && text.includes(",")) {
-      const advice = "say --decimal . or --decimal , for the mark before decimals";
-      throw new UnfitValue(`${JSON.stringify(text)} in ${name} may be read in two ways; ${advice}`);
+      const advice = "specify the decimal separator with --decimal . or --decimal ,";
+      throw new UnfitValue(`${JSON.stringify(text)} in ${name} is ambiguous; ${advice}`);
     }
     return valueOf(text.trim(), { name, type, decimal: decimal ?? "." }, notes);
   }
@@ -159,7 +159,7 @@ export function renameMembers(document: object, renames: ReadonlyMap<string, str
   const members = entriesOf(document as AnyDocument).map(
     ([name, value]): [string, DocumentValue] => {
       const newName = renames.get(name) ?? name;
-      if (names.has(newName)) throw new UnfitValue(`two of its members would be called ${newName}`);
+      if (names.has(newName)) throw new UnfitValue(`two fields would be named ${newName}`);
       names.add(newName);
       return [newName, value];
     },

@@ -101,16 +101,16 @@ export class KnownMembers {
       else renames.push(`--rename ${shellWord(`${name}=${like}`)}`);
     }
     const hints = [...this.#others].map(([name, { type, shown, line }]) => {
-      const there = this.#known.get(name)!.map((each) => `${each.type}, as ${each.shown}`);
+      const there = this.#known.get(name)!.map((each) => `${each.type} (${each.shown})`);
       const advice =
-        name === "_id" && type !== "a text" ? "; --type _id=text stores ids as texts" : "";
-      return `${name} is ${type} in line ${line}, ${shown}; documents that were there have ${there.join(" or ")}${advice}`;
+        name === "_id" && type !== "a string" ? "; --type _id=text stores ids as strings" : "";
+      return `${name} is ${type} in line ${line} (${shown}), but existing documents have ${there.join(" or ")}${advice}`;
     });
     if (renames.length > 0) {
-      const what = "documents that were there spell members another way";
-      hints.push(`${what}; to have one spelling: ${renames.join(" ")}`);
+      const what = "existing documents spell some field names differently";
+      hints.push(`${what}; to match them, pass ${renames.join(" ")}`);
     }
-    if (added.length > 0) hints.push(`members that are new to the collection: ${added.join(", ")}`);
+    if (added.length > 0) hints.push(`fields that are new to the collection: ${added.join(", ")}`);
     return hints;
   }
 }
@@ -132,11 +132,11 @@ function show(value: unknown): string {
 
 const TYPE_NAMES: Readonly<Record<BsonType, string | undefined>> = {
   null: undefined, // it goes with every type
-  array: "a list",
+  array: "an array",
   date: "a date",
   binData: "bytes",
   object: "an object",
-  string: "a text",
+  string: "a string",
   bool: "a boolean",
   int: "a number",
   long: "a number",

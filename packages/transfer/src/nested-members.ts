@@ -51,6 +51,6 @@ function toDocument(members: Members): AnyDocument {
 
 function bothWays(name: string): UnfitValue {
   return new UnfitValue(
-    `it has a value for ${name}, and values for members of it; --rename ${shellWord(`${name}=NEW`)} keeps both`,
+    `the record has values both for ${name} and for fields nested in it; --rename ${shellWord(`${name}=NEW`)} keeps both`,
   );
 }

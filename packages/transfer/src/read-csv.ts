@@ -159,7 +159,10 @@ function readRecord(
   if (fields === undefined) return { document: undefined, problem };
   if (!isComplete(fields, names)) {
     const counted = fields.length === 1 ? "1 field" : `${fields.length} fields`;
-    return { document: undefined, problem: `it has ${counted}, the first line ${names.length}` };
+    return {
+      document: undefined,
+      problem: `the record has ${counted}, but should have ${names.length}`,
+    };
   }
   const notes: ReadNotes = { losses: [] };
   try {

@@ -63,7 +63,7 @@ const NO_WISHES: SourceWishes = {
   nullText: undefined,
 };
 
-const NAMELESS = "the first line was taken for names; if it is a record, say --header 0";
+const NAMELESS = "the first line was used as the header; if it is a record, pass --header 0";
 
 /**
  * Reads JSON (a list of documents, or one after the other), JSON Lines, GeoJSON or CSV. CSV is read twice if the file allows it: first for
@@ -123,7 +123,7 @@ function hintsOn({ name, hints }: Column, renames: ReadonlyMap<string, string>):
   if (renames.has(name) || !name.includes(".") || isPath(name)) return hints;
   return [
     ...hints,
-    `${name} has a dot in its name, so filters cannot reach it; --rename gives it another`,
+    `${name} has a dot in its name, so filters cannot reach it; change the name with --rename`,
   ];
 }
 
@@ -175,13 +175,13 @@ function splitValues(
         .slice(0, 40),
     );
     throw new TransferFailure(
-      `${titleOf(guessedFor)} is no JSON, for it begins with ${first}; is it --format csv?`,
+      `${titleOf(guessedFor)} is not JSON: it begins with ${first}; if it is CSV, pass --format csv`,
     );
   }
   const comment = format === "json" ? /^\s*(\/[/*][^\r\n]{0,40})/.exec(head)?.[1] : undefined;
   if (comment !== undefined) {
-    const what = `a comment, ${JSON.stringify(comment)}, which JSON has not`;
-    throw new TransferFailure(`the file begins with ${what}; import it without`);
+    const what = `a comment, ${JSON.stringify(comment)}, which JSON does not allow`;
+    throw new TransferFailure(`the file begins with ${what}; remove the comment`);
   }
   const areLines = format === "jsonl" && !spansLines(head);
   return areLines ? splitLines(begun.chunks) : splitJson(begun.chunks);
@@ -202,9 +202,9 @@ async function checkCsv(
   const begun = await peek(chunks, HEAD_BYTES);
   const head = new TextDecoder().decode(begun.head);
   if (/^\s*(?:\[\s*)?\{\s*["}]/.test(head))
-    throw new TransferFailure(`${titleOf(path)} is no CSV but JSON; say --format json`);
+    throw new TransferFailure(`${titleOf(path)} contains JSON, not CSV; pass --format json`);
   if (/^\s*<(?:!doctype|html|\?xml)/i.test(head))
-    throw new TransferFailure(`${titleOf(path)} is no CSV but a web page or XML`);
+    throw new TransferFailure(`${titleOf(path)} contains HTML or XML, not CSV`);
   return begun.chunks;
 }
 
@@ -234,7 +234,7 @@ function askForFormat(path: string): never {
   throw new TransferFailure(
     isWorkbook
       ? `${path} is a workbook; save its sheet as CSV, and import that`
-      : `the name ${path} has no known extension; say --format json, jsonl or csv`,
+      : `${path} has an unknown extension; pass --format json, jsonl or csv`,
   );
 }
 
@@ -267,11 +267,14 @@ function parseDocument(
       const document = members.read(isFeature ? spreadProperties(value) : value, line, notes);
       return { document, problem: undefined, losses: notes.losses };
     }
-    return { document: undefined, problem: "a document is an object, not a bare value or a list" };
+    return {
+      document: undefined,
+      problem: "a document must be an object, not a single value or an array",
+    };
   } catch (error) {
     if (error instanceof UnfitValue) return { document: undefined, problem: error.message };
     const reason = error instanceof Error ? error.message : String(error);
-    const problem = `not JSON: ${reason.replaceAll(/\s+/g, " ")}${adviceOn(text)}`;
+    const problem = `invalid JSON: ${reason.replaceAll(/\s+/g, " ")}${adviceOn(text)}`;
     return { document: undefined, problem };
   }
 }
@@ -280,7 +283,7 @@ function parseDocument(
 function adviceOn(text: string): string {
   if (text.trimStart().startsWith("```")) return "; remove the Markdown fence";
   const [, bare] = /[:[,]\s*(-?(?:NaN|Infinity|None|undefined))\b/.exec(text) ?? [];
-  if (bare !== undefined) return `; ${bare} is no JSON: write null`;
+  if (bare !== undefined) return `; ${bare} is not allowed in JSON, so use null`;
   const [, closing] = /,\s*([\]}])(?:[\s,\]}]|$)/.exec(text) ?? [];
   return closing === undefined ? "" : `; remove the comma before ${closing}`;
 }

@@ -10,7 +10,8 @@ export interface RecordText {
 
 /** A document has up to 16 MiB, and JSON takes six bytes for a control character. */
 export const RECORD_BYTES_MAX: number = 128 << 20;
-const NOT_UTF8 = "it is not text in UTF-8; for a file of Excel say --encoding windows-1252";
+const NOT_UTF8 =
+  "the record is not valid UTF-8; for a file from Excel, pass --encoding windows-1252";
 
 /** Gathers the bytes of a record from chunks. */
 export class RecordBytes {
@@ -28,7 +29,7 @@ export class RecordBytes {
     const isTooLong = this.#length > RECORD_BYTES_MAX;
     this.#parts = [];
     this.#length = 0;
-    if (isTooLong) return { text: "", line, problem: "it is longer than any document" };
+    if (isTooLong) return { text: "", line, problem: "the record is too large to be a document" };
     try {
       const text = new TextDecoder("utf-8", { fatal: true }).decode(concatBytes(parts));
       return { text, line, problem: undefined };

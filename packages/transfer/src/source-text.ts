@@ -7,7 +7,7 @@ const HEAD_BYTES = 4;
 /** What people take for text, by its first bytes, and what to do with it. */
 const OTHER_FILES: readonly (readonly [bytes: readonly number[], advice: string])[] = [
   [[0x50, 0x4b, 0x03, 0x04], "it is a workbook or a ZIP file; save the sheet as CSV, or unpack it"],
-  [[0xd0, 0xcf, 0x11, 0xe0], "it is a workbook of Excel; save the sheet as CSV"],
+  [[0xd0, 0xcf, 0x11, 0xe0], "it is an Excel workbook; save the sheet as CSV"],
   [[0x1f, 0x8b], "it is compressed; unpack it: gunzip -c FILE | kvsctl import COLLECTION -"],
   [
     [0x28, 0xb5, 0x2f, 0xfd],
@@ -30,7 +30,7 @@ export async function* asUtf8(
   const begun = await peek(chunks, HEAD_BYTES);
   for (const [bytes, advice] of OTHER_FILES) {
     const isIt = bytes.every((byte, at) => begun.head[at] === byte);
-    if (isIt) throw new TransferFailure(`${path} is no text: ${advice}`);
+    if (isIt) throw new TransferFailure(`${path} is not a text file: ${advice}`);
   }
   const decoder = decoderOf(encoding ?? encodingOf(begun.head));
   if (decoder.encoding === "utf-8") {
@@ -45,7 +45,7 @@ export async function* asUtf8(
     yield encoder.encode(decoder.decode());
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
-    const message = `${path} is not text in ${decoder.encoding}; --encoding names another`;
+    const message = `${path} is not valid ${decoder.encoding}; specify its encoding with --encoding`;
     throw new TransferFailure(message, { cause: error });
   }
 }
@@ -60,7 +60,7 @@ function decoderOf(encoding: string): InstanceType<typeof TextDecoder> {
   try {
     return new TextDecoder(encoding, { fatal: true });
   } catch (error) {
-    const message = `there is no encoding ${encoding}; files of Excel are often windows-1252`;
+    const message = `unknown encoding ${encoding}; files from Excel often use windows-1252`;
     throw new TransferFailure(message, { cause: error });
   }
 }

@@ -76,9 +76,10 @@ class Splitter {
   }
 
   *end(): Generator<RecordText> {
-    if (this.#isInside) yield { ...this.#finish(), problem: "it ends in the middle of a value" };
+    if (this.#isInside)
+      yield { ...this.#finish(), problem: "the input ends in the middle of a value" };
     if (this.#list !== "open") return;
-    const problem = "the list is not closed; is the file cut off?";
+    const problem = "the array is not closed; the file may be truncated";
     yield { text: "", line: this.#line, problem };
   }
 

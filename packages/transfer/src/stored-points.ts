@@ -87,7 +87,7 @@ export class StoredPoints {
     const time = memberOf(document as AnyDocument, timeField);
     if (time !== undefined && bsonTypeOf(time) === "date") return undefined;
     const advice = time === undefined ? "" : adviceOnTime(timeField, toPlain(time));
-    return `a point of this time series needs a date in the field ${timeField}${advice}`;
+    return `a point in this time series must have a date in the field ${timeField}${advice}`;
   }
 
   /** For each record, the stored point that it stands for. */
@@ -195,8 +195,8 @@ export class StoredPoints {
 function adviceOnTime(field: string, time: DocumentValue): string {
   const unix = typeof time === "object" ? undefined : unixTypeOf(String(time));
   return unix === undefined
-    ? `; for CSV say ${typeOption(field, "date")}, and in JSON write {"$date":"2026-03-01T10:00:00Z"}`
-    : `; for such a time since 1970 say ${typeOption(field, unix)}`;
+    ? `; for CSV pass ${typeOption(field, "date")}, and in JSON write {"$date":"2026-03-01T10:00:00Z"}`
+    : `; for this Unix timestamp, pass ${typeOption(field, unix)}`;
 }
 
 function byId(points: readonly object[]): Map<string, object[]> {

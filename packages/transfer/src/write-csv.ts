@@ -25,7 +25,7 @@ export async function columnsOf(documents: AsyncIterable<object>): Promise<strin
   for await (const document of documents) {
     for (const [path] of valuesOf(document as AnyDocument)) columns.add(path);
     if (columns.size > COLUMNS_MAX) {
-      const reason = `the documents have more than ${COLUMNS_MAX} different members`;
+      const reason = `the documents have more than ${COLUMNS_MAX} different fields`;
       throw new TransferFailure(`${reason}; export to .jsonl or .json`);
     }
   }
@@ -65,9 +65,11 @@ export class CsvWriter {
     for (const [path, value] of valuesOf(document as AnyDocument)) {
       const at = this.#columns.get(path);
       if (at === undefined) {
-        this.#onLoss(`${quote(path)} was written during the export, and has no column`);
+        this.#onLoss(
+          `${quote(path)} was added during the export, so it has no column and was omitted`,
+        );
       } else if (fields[at] === "") fields[at] = this.#field(value);
-      else this.#onLoss(`a document has two values for ${quote(path)}; one is left out`);
+      else this.#onLoss(`a document has two values for ${quote(path)}; one was omitted`);
     }
     return fields.join(",");
   }
@@ -91,12 +93,15 @@ export class CsvWriter {
     if (!this.#isVerbatim && !this.#hasWarnedOfCode && CODE.test(text)) {
       this.#hasWarnedOfCode = true;
       const shown = quote(text.slice(0, 20));
-      this.#onLoss(`a spreadsheet would change texts such as ${shown} (--spreadsheet keeps them)`);
+      this.#onLoss(
+        `a spreadsheet would change strings such as ${shown} (--spreadsheet preserves them)`,
+      );
     }
     if (this.#isVerbatim || !needsApostrophe(text)) return quoted(text);
     const shown = quote(text.slice(0, 20));
     this.#onLoss(
-      `${shown} got a ' in front, so that no spreadsheet runs it as a formula (--verbatim leaves it out, and import --unescape removes it)`,
+      `${shown} was prefixed with ' so that spreadsheets do not run it as a ` +
+        "formula (--verbatim omits the prefix, and import --unescape removes it)",
     );
     return quoted(`'${text}`);
   }

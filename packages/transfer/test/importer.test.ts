@@ -141,7 +141,7 @@ test("another file of the same name is refused before any of its records is stor
 
   await expect(second).rejects.toThrow(TakenId);
   await expect(second).rejects.toThrow(
-    "record 1, line 1: there is another document with its id, f:000000001",
+    "record 1, line 1: a different document already has the id f:000000001",
   );
   expect(collection.documents.size).toBe(3);
 });
@@ -150,7 +150,7 @@ test("records of a pipe are new ones, also if an equal one is there, unless they
   const collection = sound();
   await importInto(collection, [{ a: 1 }, { _id: "x" }], "new");
 
-  await expect(importInto(collection, [{ a: 1 }], "new")).rejects.toThrow("an equal document");
+  await expect(importInto(collection, [{ a: 1 }], "new")).rejects.toThrow("an identical document");
   expect(await importInto(collection, [{ _id: "x" }], "new")).toMatchObject({ existing: 1 });
 });
 
@@ -178,7 +178,9 @@ test("a corrected file takes the place of what is there, or leaves it", async ()
 test("a file that names an id twice is refused; with replace the last one holds", async () => {
   const twice = [{ _id: "x", a: 1 }, ...numbered(600), { _id: "x", a: 2 }];
 
-  await expect(importInto(sound(), twice)).rejects.toThrow("another document with its id, x");
+  await expect(importInto(sound(), twice)).rejects.toThrow(
+    "a different document already has the id x",
+  );
   const collection = sound();
   await importInto(collection, twice, "replace");
   expect(collection.documents.get("x")).toMatchObject({ a: 2 });
@@ -194,7 +196,7 @@ test("a role that may only write is told that its points cannot be compared", as
   await plain.run(asRecords([{ _id: "a", at: new Date(0) }]));
   const skipped = skipping.run(asRecords([{ _id: "b", at: new Date(0) }]));
 
-  await expect(skipped).rejects.toThrow("cannot skip the points that are there");
+  await expect(skipped).rejects.toThrow("cannot skip existing points");
   expect([...collection.documents.keys()]).toEqual(["a"]);
   expect(plain.hints()).toEqual([expect.stringContaining("would store its points twice")]);
 });

@@ -91,9 +91,9 @@ test("the caller may say which type a column has; what does not fit is a problem
 
   expect(await documents(text, { types })).toEqual([
     { big: 9007199254740993n, at: new Date("2026-01-31"), on: true, n: "1" },
-    '"many" is no number, as column big has them; --type big=text keeps it',
-    '"31.1.2026" is no date such as 2026-01-31; the types dmy and mdy are for other orders',
-    '"yes" is no boolean, as column on has them; --type on=text keeps it',
+    '"many" in column big is not a number; --type big=text keeps it as a string',
+    '"31.1.2026" is not a valid date like 2026-01-31; use the type dmy or mdy if the day or month comes first',
+    '"yes" in column on is not a boolean; --type on=text keeps it as a string',
   ]);
   await expect(read("price\n1\n", { types: new Map([["prce", "text"]]) })).rejects.toThrow(
     "there is no column prce; did you mean price?",
@@ -112,9 +112,9 @@ test("dates may have the day or the month first, if the caller says so", async (
   expect(await documents(text, { types })).toEqual([
     { a: new Date("2026-01-31"), b: new Date("2026-01-31") },
     { a: new Date("2026-02-01T14:30Z"), b: new Date("2026-01-02T14:30Z") },
-    '"1.13.2026" is no date such as 31.1.2026',
-    '"31/1/2026" is no date such as 1/31/2026',
-    '"1.1.26" is no date such as 31.1.2026',
+    '"1.13.2026" is not a valid date like 31.1.2026',
+    '"31/1/2026" is not a valid date like 1/31/2026',
+    '"1.1.26" is not a valid date like 31.1.2026',
   ]);
 });
 
@@ -153,12 +153,12 @@ test("dates are read as spreadsheets, people and programs write them", async () 
   ];
   for (const field of wrong) {
     expect(await documents(`at\n${field}\n`, { types })).toEqual([
-      `"${field}" is no date such as 2026-01-31; the types dmy and mdy are for other orders`,
+      `"${field}" is not a valid date like 2026-01-31; use the type dmy or mdy if the day or month comes first`,
     ]);
   }
   expect(await documents("at\n60\n7e9\n", { types: new Map([["at", "excel"]]) })).toEqual([
-    '"60" is no date such as 46053',
-    '"7e9" is no date such as 46053',
+    '"60" is not a valid date like 46053',
+    '"7e9" is not a valid date like 46053',
   ]);
 });
 
@@ -183,10 +183,10 @@ test("what columns may hold besides is told with an example and the option, and 
     total: 1,
   });
   expect(await hints(text)).toEqual([
-    'born is text, for line 2 has "3 Mar 2024"; --type born=date stores dates',
+    'born is stored as text because line 2 has "3 Mar 2024"; --type born=date stores dates',
     "shipped has numbers such as 45000 in line 2, which spreadsheets show as 2023-03-15; --type shipped=excel stores dates",
-    'due is text, for line 2 has "31/1/2026"; --type due=dmy stores dates, day first',
-    'paid is text, for line 2 has "TRUE"; --type paid=boolean stores true and false',
+    'due is stored as text because line 2 has "31/1/2026"; --type due=dmy stores dates, day first',
+    'paid is stored as text because line 2 has "TRUE"; --type paid=boolean stores true and false',
     "weightAt has numbers such as 45000.5 in line 2, which spreadsheets show as 2023-03-15; --type weightAt=excel stores dates",
   ]);
   expect(await hints("joined,due,spend\n46053,46054,46055\n")).toEqual([
@@ -194,7 +194,7 @@ test("what columns may hold besides is told with an example and the option, and 
     expect.stringContaining("--type due=excel"),
   ]);
   expect(await hints("day\n01/02/2026\n")).toEqual([
-    'day is text, for line 2 has "01/02/2026"; --type day=dmy or day=mdy stores dates, day or month first',
+    'day is stored as text because line 2 has "01/02/2026"; --type day=dmy or day=mdy stores dates, day or month first',
   ]);
 });
 
@@ -205,8 +205,8 @@ test("totals below the records are told, and left out if the caller says where t
   await collect(readCsvStream(inChunks(bytesOf(whole), 9), NO_WISHES, (found) => (table = found)));
 
   expect(table!.columns.flatMap(({ hints }) => hints)).toEqual([
-    'line 4 was stored like the others, but seems to add them up: "Total"; --footer 4 leaves it out',
-    'no is text, for line 4 has "Total"; without that line it has numbers',
+    'line 4 was imported, but looks like a totals row: "Total"; --footer 4 skips it',
+    'no is stored as text because line 4 has "Total"; without that line, it would be stored as numbers',
   ]);
   expect(await documents(text, { footerLine: 4 })).toEqual([
     { no: 1, name: "tea", amount: 7 },
@@ -218,7 +218,7 @@ test("a last line with the sum of a column is refused until the caller says wher
   const text = "name;amount\ntea;0,10\ncup;1.000,20\nSumme;1.000,30\n";
 
   await expect(documents(text)).rejects.toThrow(
-    /^line 4 adds up the column amount.*\n.*--footer 4.*--footer 5/,
+    /^line 4 contains the sum of the column amount.*\n.*--footer 4.*--footer 5/,
   );
   expect(await documents(text, { footerLine: 4 })).toHaveLength(2);
   expect(await documents(text, { footerLine: 5 })).toHaveLength(3);
@@ -228,7 +228,7 @@ test("a last line with the sum of a column is refused until the caller says wher
 test.each(["$", "kg", "[m/s]", "°C"])("a line of units such as %s is refused", async (unit) => {
   const text = `name,amount,count\n,${unit},-\ntea,7,1\ncup,8,2\n`;
 
-  await expect(documents(text)).rejects.toThrow("line 2 seems to hold units");
+  await expect(documents(text)).rejects.toThrow("line 2 seems to contain units");
   expect(await documents(text, { headerLine: 1 })).toHaveLength(3);
   expect(await documents(`name,unit\ntea,${unit}\ncup,each\n`)).toHaveLength(2);
 });
@@ -251,7 +251,7 @@ test("a decimal comma is one where a column shows it", async () => {
 
 test("a number that may be read in two ways is refused, unless the caller tells", async () => {
   await expect(read("a;b\nx;1.234\n")).rejects.toThrow(
-    "line 2: 1.234 in column b may be 1234 or 1.234\n  say --decimal . or --decimal ,",
+    "line 2: 1.234 in column b could mean 1234 or 1.234\n  specify the decimal separator with --decimal . or --decimal ,",
   );
   expect(await documents("a;b\nx;1.234\n", { decimal: "," })).toEqual([{ a: "x", b: 1234 }]);
   expect(await documents("a;b\nx;1.234\n", { decimal: "." })).toEqual([{ a: "x", b: 1.234 }]);
@@ -294,7 +294,9 @@ test.each([
 ])("%s above the names is no record and names nothing", async (_what, above) => {
   const text = `${above}name,unit,price\ntea,g,4.95\ncup,pc,12.50\n`;
 
-  await expect(read(text)).rejects.toThrow(/^line 1 seems to stand above .*\n {2}say --header 3 /);
+  await expect(read(text)).rejects.toThrow(
+    /^line 1 does not look like the header row.*\n {2}pass --header 3 /,
+  );
   expect(await documents(text, { headerLine: 3 })).toEqual([
     { name: "tea", unit: "g", price: 4.95 },
     { name: "cup", unit: "pc", price: 12.5 },
@@ -323,7 +325,9 @@ test("of a long stream the beginning tells the types; memory does not grow with 
     last = record;
   }
 
-  expect(problems).toEqual([[2_001, expect.stringContaining('"many" is no number')]]);
+  expect(problems).toEqual([
+    [2_001, expect.stringContaining('"many" in column n is not a number')],
+  ]);
   expect(last).toMatchObject({ number: 2_002, document: { n: 1, t: "x" } });
 });
 
@@ -337,7 +341,7 @@ test("a column without a name is called by its place", async () => {
 
 test("two columns of one name are refused", async () => {
   await expect(read("a,b,a\n1,2,3\n")).rejects.toThrow(TransferFailure);
-  await expect(read("a,b,a\n")).rejects.toThrow('two columns are called "a"; rename one of them');
+  await expect(read("a,b,a\n")).rejects.toThrow('two columns are named "a"; rename one of them');
 });
 
 test("a bad record is named, and spoils no other", async () => {
@@ -346,9 +350,9 @@ test("a bad record is named, and spoils no other", async () => {
   expect(
     records.map(({ number, line, document, problem }) => [number, line, document ?? problem]),
   ).toEqual([
-    [1, 2, "field 1 goes on behind its closing quote"],
-    [2, 3, "it has 3 fields, the first line 2"],
-    [3, 4, "it has 1 field, the first line 2"],
+    [1, 2, "field 1 has text after its closing quote"],
+    [2, 3, "the record has 3 fields, but should have 2"],
+    [3, 4, "the record has 1 field, but should have 2"],
     [4, 5, { a: 7, b: 8 }],
     [5, 6, "a quote is not closed"],
   ]);
@@ -358,7 +362,7 @@ test("bytes that are no UTF-8 spoil their own record only", async () => {
   const bytes = bytesOf("a\n?\nb\n").map((byte) => (byte === 0x3f ? 0xe9 : byte));
 
   expect(await read(bytes)).toMatchObject([
-    { problem: expect.stringMatching(/^it is not text in UTF-8; .*--encoding/) as string },
+    { problem: expect.stringMatching(/^the record is not valid UTF-8; .*--encoding/) as string },
     { document: { a: "b" } },
   ]);
 });

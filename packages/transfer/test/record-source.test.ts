@@ -43,7 +43,7 @@ test("features keep their lines, also behind the head of the file, and a file th
 
   expect(records.slice(-2)).toMatchObject([
     { number: 1000, line: 1003, problem: undefined },
-    { problem: expect.stringContaining("cut off") as string },
+    { problem: expect.stringContaining("may be truncated") as string },
   ]);
 });
 
@@ -120,7 +120,7 @@ test("the type json reads lists of JSON and of Python, and texts in brackets get
     { at: [0.5, 0.001] },
     { at: ["it's", "o'k", 'a"None\u00A0', null, true] },
     { at: { a: [] } },
-    expect.stringContaining("is no JSON"),
+    expect.stringContaining("is not valid JSON"),
   ]);
 });
 

@@ -60,8 +60,8 @@ test("nothing comes of nothing", async () => {
 test("a file that is cut off says so", async () => {
   expect(await split('[{"a":1},{"b":')).toMatchObject([
     { line: 1, problem: undefined },
-    { line: 1, problem: "it ends in the middle of a value" },
-    { problem: "the list is not closed; is the file cut off?" },
+    { line: 1, problem: "the input ends in the middle of a value" },
+    { problem: "the array is not closed; the file may be truncated" },
   ]);
 });
 
@@ -74,7 +74,7 @@ test("a quote that is missing spoils its own value only", async () => {
 test("bytes that are no UTF-8 spoil their own value only", async () => {
   const bytes = bytesOf('["a","?","b"]');
   bytes[bytes.indexOf(0x3f)] = 0xe9;
-  const problem = expect.stringMatching(/^it is not text in UTF-8; .*--encoding/) as string;
+  const problem = expect.stringMatching(/^the record is not valid UTF-8; .*--encoding/) as string;
 
   expect(await split(bytes)).toEqual([
     good('"a"', 1),
@@ -91,7 +91,7 @@ test("bytes that are no UTF-8 spoil their own value only", async () => {
 test("a value longer than any document is named and passed over", async () => {
   const long = bytesOf(`{"a":"${"x".repeat(129 << 20)}"}`);
   const pieces = await collect(splitJson(inChunks(Buffer.concat([long, bytesOf("\n5")]), 1 << 20)));
-  const problem = "it is longer than any document";
+  const problem = "the record is too large to be a document";
 
   expect(pieces).toEqual([{ text: "", line: 1, problem }, good("5", 2)]);
 });
