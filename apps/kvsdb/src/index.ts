@@ -105,7 +105,8 @@ export const defineDatabase: typeof Protocol.defineDatabase = (definition) => de
 /** The `node:http` of Bun 1.3 takes the answer that opens a WebSocket for a refusal. */
 function adviseOnBun(error: unknown): never {
   if (!(error instanceof KvsError) || error.details["reported"] !== "NET_REJECTED") throw error;
-  const message = 'the Node.js client got no connection in Bun; import connect from "kvsdb/web"';
+  const message =
+    'the Node.js client could not connect in Bun; import connect from "kvsdb/web" instead';
   throw new KvsError("CONNECTION_FAILED", message, { outcome: "none", cause: error });
 }
 

@@ -58,7 +58,8 @@ export function useLiveQuery<T>(
 ): LiveQueryState<T> {
   if (typeof find !== "function" || !Array.isArray(dependencies)) {
     throw new TypeError(
-      "useLiveQuery takes a function and its dependencies: useLiveQuery(() => tasks.find({ filter: { owner } }), [owner])",
+      "useLiveQuery must be called with a function and its dependencies: " +
+        "useLiveQuery(() => tasks.find({ filter: { owner } }), [owner])",
     );
   }
   // A new login starts the query again, as a changed dependency does.

@@ -233,7 +233,8 @@ class SyncedRows<T extends Row> {
 function keyOf<T extends Row>({ _id }: T): T["_id"] {
   if (typeof _id === "string" || typeof _id === "number") return _id;
   throw new TypeError(
-    "a row of TanStack DB needs an _id that is a string or a number; give a new row one, such as crypto.randomUUID()",
+    "a TanStack DB row must have an _id that is a string or a number; " +
+      "for a new row, use a value such as crypto.randomUUID()",
   );
 }
 

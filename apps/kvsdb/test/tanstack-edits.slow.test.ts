@@ -184,7 +184,9 @@ test("a value that moves to another field, or belongs to a pending insert, keeps
 
   expect(await stored.get(1)).toStrictEqual({ _id: 1, lines: [], last: { product, quantity: 1 } });
   const inside = rows.update(1, (row: Any) => void (row.last.product.hex = "b".repeat(24)));
-  await expect(inside.isPersisted.promise).rejects.toThrow("class ObjectId cannot be edited");
+  await expect(inside.isPersisted.promise).rejects.toThrow(
+    "an instance of ObjectId cannot be modified in place",
+  );
 });
 
 test("an edit keeps another writer's field of an object, and does not mix two versions of an array", async () => {

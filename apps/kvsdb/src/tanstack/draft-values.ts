@@ -36,7 +36,7 @@ export function withInstances(value: unknown): unknown {
   }
   if (signatureOf({ ...instance }) === signatureOf(value)) return instance;
   throw new TypeError(
-    `a value of the class ${instance.constructor.name} cannot be edited; assign a new one`,
+    `an instance of ${instance.constructor.name} cannot be modified in place; assign a new instance`,
   );
 }
 
