@@ -1,6 +1,6 @@
 /** The released names of renamed commands. They keep working, but help and completion omit them. */
 import { assert } from "@kvs/env";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 
 /** Maps a command to the released name of its last word. */
 const RELEASED_NAMES: Readonly<Record<string, string>> = {
@@ -29,6 +29,9 @@ const RELEASED_NAMES: Readonly<Record<string, string>> = {
   "encryption-key create": "new",
   "txn list": "in-doubt",
 };
+
+/** The released spelling of a renamed option. Completion omits it, unlike other hidden options. */
+export class ReleasedOption extends Option {}
 
 /** Adds the released names of commands that were renamed within their group. */
 export function addAliases(program: Command): void {

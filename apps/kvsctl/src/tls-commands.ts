@@ -4,6 +4,7 @@ import { isIP } from "node:net";
 import type { ClientOptions } from "@kvs/client";
 import type { ClientTlsFiles } from "@kvs/node";
 import { type Command, InvalidArgumentError, Option } from "commander";
+import { ReleasedOption } from "./aliases.ts";
 import type { CertificateFlags } from "./commands/certificates.ts";
 import { CommandFailure, type Invocation, callersPath, unreadable } from "./invocation.ts";
 import { durationIn } from "./quantity-arguments.ts";
@@ -76,7 +77,7 @@ export function addTlsOptions(command: Command): void {
   for (const option of options) command.addOption(option.hideHelp(command.parent !== null));
   // The released flags lack the suffix `-file`, which the flags of kvs-server have.
   for (const [name, what] of Object.entries(FILES))
-    command.addOption(new Option(`--tls-${name} <file>`, what).hideHelp());
+    command.addOption(new ReleasedOption(`--tls-${name} <file>`, what).hideHelp());
 }
 
 /**
@@ -98,7 +99,9 @@ export function tlsOf(command: Command): (url: string) => Promise<ClientOptions[
       .map((name) => tlsFlagOf(command, name)?.flag)
       .find((each) => each !== undefined);
     if (flag === undefined) return undefined;
-    throw new CommandFailure(`${flag} needs a URL that begins with kvss://; say --url, or KVS_URL`);
+    throw new CommandFailure(
+      `${flag} needs a URL that begins with kvss://; pass --url, or set KVS_URL`,
+    );
   };
 }
 
@@ -138,11 +141,11 @@ function daysOption(defaultDays: number): Option {
 function days(text: string): number {
   const value = durationIn("days")(text);
   if (value >= 1 && value <= DAYS_MAX) return value;
-  throw new InvalidArgumentError(`It has to be from 1 to ${DAYS_MAX}.`);
+  throw new InvalidArgumentError(`It must be from 1 to ${DAYS_MAX}.`);
 }
 
 function host(text: string, earlier: readonly string[] = []): readonly string[] {
   const isAddress = isIP(text) !== 0 && !text.includes("%");
   if (isAddress || /^(?:\*\.)?[\w-]+(?:\.[\w-]+)*$/.test(text)) return [...earlier, text];
-  throw new InvalidArgumentError("It is one host name or IP address, without a port.");
+  throw new InvalidArgumentError("It must be one host name or IP address, without a port.");
 }

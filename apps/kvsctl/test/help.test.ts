@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { completionScript } from "../src/commands/completion.ts";
 import { visibleSubcommands } from "../src/help.ts";
 import { createProgram } from "../src/program.ts";
 import { parseOnly } from "./parse-only.ts";
@@ -44,6 +45,23 @@ test("a command's --help lists its own options, but no hidden aliases", () => {
   expect(output).toMatch(/^Usage: kvsctl index delete \[options\] <collection> <name>\n/);
   expect(output).toContain("--url <url>");
   expect(output).not.toContain("drop");
+});
+
+test.each([
+  ["bash", /^ +'kvsctl[^']*'\) commands=.*? options='([^']*)'/gm],
+  ["zsh", /^ +_arguments (.*)/gm],
+] as const)("%s completion offers --tls-*-file, but not the hidden old flags", (shell, offers) => {
+  const flags = [...completionScript(program, shell).matchAll(offers)].flatMap(
+    ([, options]) => options!.match(/--tls-[a-z-]+/g) ?? [],
+  );
+
+  expect([...new Set(flags)].toSorted()).toEqual([
+    "--tls-authority-file",
+    "--tls-certificate-file",
+    "--tls-key-file",
+    "--tls-revoked-file",
+    "--tls-server-name",
+  ]);
 });
 
 test("--help shows default durations with their units", () => {

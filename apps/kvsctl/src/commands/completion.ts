@@ -3,6 +3,7 @@
  * starts no process. A value is completed with its choices, or with files or folders if its name in the help says so.
  */
 import { type Argument, type Command, Help, type Option } from "commander";
+import { ReleasedOption } from "../aliases.ts";
 import { visibleSubcommands } from "../help.ts";
 
 type Value = readonly string[] | "file" | "folder" | "text";
@@ -144,9 +145,10 @@ function wordsOf(command: Command): string[] {
   return [...(command.parent === null ? [] : wordsOf(command.parent)), command.name()];
 }
 
-/** With `--help`, and with those that only the program's own help lists. */
+/** Returns the options to offer, including `--help` and those that only `--help-all` lists. */
 function optionsOf(command: Command): Option[] {
-  return [...new Set([...command.options, ...new Help().visibleOptions(command)])];
+  const options = new Set([...command.options, ...new Help().visibleOptions(command)]);
+  return [...options].filter((option) => !(option instanceof ReleasedOption));
 }
 
 function valueNameOf({ flags }: Option): string {
