@@ -142,11 +142,11 @@ function limit(text: string, before: object = {}): object {
   const [, name = "", amount = ""] = /^(\w+)=(.+)$/.exec(text) ?? [];
   if (/^\d+$/.test(amount)) return { ...before, [name]: Number(amount) };
   if (/bytes/i.test(name)) return { ...before, [name]: size(amount) };
-  throw new InvalidArgumentError("It is NAME=NUMBER, such as connections=10.");
+  throw new InvalidArgumentError("It must be NAME=NUMBER, such as connections=10.");
 }
 
 function duration(text: string): number {
   const ms = durationMsOf(text) ?? 0;
   if (ms >= 60_000) return ms;
-  throw new InvalidArgumentError("It is a time such as 90d, 12h or 30m.");
+  throw new InvalidArgumentError("It must be a duration such as 90d, 12h or 30m.");
 }

@@ -15,7 +15,8 @@ export async function askPerson(
   otherWay: string,
   isSecret: boolean,
 ): Promise<string> {
-  if (!process.stdin.isTTY) throw new CommandFailure(`there is no terminal to ask on; ${otherWay}`);
+  if (!process.stdin.isTTY)
+    throw new CommandFailure(`cannot prompt without a terminal; ${otherWay}`);
   const output = isSecret
     ? new Writable({ write: (_chunk, _encoding, done) => done() })
     : process.stderr;
@@ -36,14 +37,14 @@ export async function askPerson(
 /** Asks for a new password, twice. @throws {CommandFailure} */
 export async function askNewPassword(otherWay: string): Promise<string> {
   const password = await askPerson("New password: ", otherWay, true);
-  if ((await askPerson("Once more: ", otherWay, true)) === password) return password;
-  throw new CommandFailure("the two passwords differ; nothing was changed");
+  if ((await askPerson("Confirm password: ", otherWay, true)) === password) return password;
+  throw new CommandFailure("the passwords do not match; nothing was changed");
 }
 
 /** Asks whether to delete `what`. A refusal sets the exit code 1. @throws {CommandFailure} if nobody can answer. */
 export async function confirmDeletion(what: string): Promise<boolean> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
-    throw new CommandFailure(`${what} would be deleted; --yes does it`);
+    throw new CommandFailure(`this would delete ${what}; pass --yes to confirm`);
   }
   const terminal = promises.createInterface({ input: process.stdin, output: process.stderr });
   try {

@@ -146,12 +146,13 @@ function addRestoreCommand(
 function mistakeOf(file: string | undefined, flags: Partial<RestoreFlags>): string | undefined {
   const has = (...names: (keyof RestoreFlags)[]): boolean =>
     names.some((name) => flags[name] !== undefined);
-  if (file === undefined && !has("from")) return "name a file, or a backup target with --from";
+  if (file === undefined && !has("from"))
+    return "specify a backup file, or a backup target with --from";
   if (file !== undefined && has("from"))
-    return "name a file or --from, not both; a time with spaces needs quotes";
-  if (file?.includes("://") === true) return "a backup target is named with --from";
+    return "specify either a file or --from, not both; a time with spaces needs quotes";
+  if (file?.includes("://") === true) return "to restore from a backup target, use --from";
   if (file !== undefined && has("at", "timeline", "collection")) {
-    return "--at, --timeline and --collection need --from; a file is restored whole";
+    return "--at, --timeline and --collection need --from; a backup file can only be restored in full";
   }
   if (!has("collection") && has("into", "database", "scratchDir")) {
     return "--into, --database and --scratch-dir need --collection";
@@ -162,7 +163,7 @@ function mistakeOf(file: string | undefined, flags: Partial<RestoreFlags>): stri
 /** Whoever names a server expects the data to arrive there. */
 function mistakeWithUrl({ from, collection }: Partial<RestoreFlags>): string | undefined {
   if (from === undefined || collection !== undefined) return undefined;
-  return "--url needs --collection; all data are restored into an empty --data-dir, in which you then start a server";
+  return "--url needs --collection; to restore all data, restore into an empty --data-dir, and start a server on it";
 }
 
 /** Adds the options that select the moment of a continuous backup to restore. */

@@ -18,5 +18,5 @@ export function addConsoleCommand(
 
 function port(text: string): number {
   if (/^\d+$/.test(text) && Number(text) <= 65_535) return Number(text);
-  throw new InvalidArgumentError("a port is a number from 0 to 65535");
+  throw new InvalidArgumentError("It must be a port number from 0 to 65535.");
 }

@@ -44,7 +44,9 @@ export function addShellCommand(program: Command, invocationOf: InvocationOf): v
     .addOption(extendedJson("print"))
     .action(async (files: string[], flags: ShellFlags, command: Command) => {
       if (flags.write === true && command.getOptionValue("dataDir") === undefined)
-        command.error("error: --write goes with --data-dir; on a server, the roles decide");
+        command.error(
+          "error: --write requires --data-dir; on a server, your roles determine write access",
+        );
       await (await load.shell()).runShell(invocationOf(command), files, flags);
     });
 }
@@ -121,7 +123,7 @@ export function addSearchCommand(program: Command, invocationOf: InvocationOf): 
     .action(async (collection: string, words: string[], flags: SearchFlags, command: Command) => {
       const text = words.join(" ").trim();
       if (text === "" && (flags.vector ?? "") === "")
-        command.error("error: give words, or --vector");
+        command.error("error: specify the words to search for, or --vector");
       await (await load.search()).search(invocationOf(command), collection, text, flags);
     });
 }
@@ -157,8 +159,8 @@ export function addUpdateCommand(program: Command, invocationOf: InvocationOf): 
 
 function problemOfUpdate(hasId: boolean, flags: UpdateFlags): string | undefined {
   if (hasId === (flags.filter !== undefined))
-    return "name the documents either by an id or by --filter, and then the change";
-  if (flags.many === true && hasId) return "--many needs --filter in place of the id";
+    return "specify either a document id or --filter, followed by the change";
+  if (flags.many === true && hasId) return "--many needs --filter instead of an id";
   return flags.inParts === true && flags.many !== true ? "--in-parts needs --many" : undefined;
 }
 

@@ -55,9 +55,11 @@ export async function openFolder(flags: FolderFlags, access: FolderAccess): Prom
     ).catch((error: unknown) => {
       if (!isKvsError(error, "DISK_LOCKED")) throw error;
       const { owner } = error.details;
-      const who = owner === undefined ? "a server or a program" : `process ${owner}`;
-      const advice = `stop it first, or if it is a server, ${access.wayToServer ?? "leave out --data-dir to ask it"}. An application that opens it with {shared: true} can go on running`;
-      throw new CommandFailure(`${who} has ${flags.dataDir} open; ${advice}`, { cause: error });
+      const who = owner === undefined ? "a server or an application" : `process ${owner}`;
+      const advice =
+        `stop that process first, or if it is a server, ${access.wayToServer ?? "omit --data-dir to connect to it"}. ` +
+        "An application that opens the directory with {shared: true} can keep running";
+      throw new CommandFailure(`${flags.dataDir} is in use by ${who}; ${advice}`, { cause: error });
     }));
   if (access.isWritable === true) return folder;
   const open = async (name: string): Promise<Database> =>
@@ -74,8 +76,9 @@ async function openOn(
   const path = withoutLinks(callersPath(dataDir));
   const found = await environment.disk.stat(path);
   if (found?.type !== "directory") {
-    const problem = found === undefined ? `there is no folder ${dataDir}` : `${dataDir} is a file`;
-    throw new CommandFailure(`${problem}; name the data directory with --data-dir`);
+    const problem =
+      found === undefined ? `the directory ${dataDir} does not exist` : `${dataDir} is a file`;
+    throw new CommandFailure(`${problem}; specify the data directory with --data-dir`);
   }
   const stopped = await findStoppedNode(environment, path);
   const { store, log, memberCount, follower } = stopped;
@@ -112,10 +115,10 @@ function refuseStale(
 ): void {
   if (follower === undefined && memberCount <= 1) return;
   if (mayBeStale && !isWritable) return;
-  const node = follower === undefined ? `one node of ${memberCount}` : `a ${follower}`;
-  const problem = `${dataDir} is that of ${node}, and the newest writes may be on others`;
+  const node = follower === undefined ? `one of ${memberCount} cluster nodes` : `a ${follower}`;
+  const problem = `${dataDir} belongs to ${node}, and may lack the newest writes`;
   const way = isWritable ? "" : ", or read this node's data with --consistency local";
-  throw new CommandFailure(`${problem}; ask the running cluster${way}`);
+  throw new CommandFailure(`${problem}; connect to the running cluster${way}`);
 }
 
 /** A server does not list the database in which a cluster keeps its members and accounts. */
@@ -129,6 +132,6 @@ const hideOwn: Guard = (request, context, inner) => {
 const refuseWrites: Guard = (request, context, inner) => {
   if (!REQUEST_FORMATS[request.type].kind.isWrite || request.type === "commit")
     return inner.execute(request, context);
-  const message = "--data-dir only reads the folder; to change it, use kvsctl shell --write";
+  const message = "--data-dir is read-only here; to change the data, use kvsctl shell --write";
   throw new KvsError("TXN_READ_ONLY", message, { outcome: "none" });
 };

@@ -15,27 +15,33 @@ export function explain(error: unknown): string {
 function explainKvsError(error: KvsError): string {
   const { code, details } = error;
   if (code === "INDEX_NOT_FOUND")
-    return `${withoutCode(error)} (${code})\n  kvsctl index create takes --search and --vector`;
+    return (
+      `${withoutCode(error)} (${code})\n  to create a search or vector index, ` +
+      "use kvsctl index create with --search or --vector"
+    );
   if (code === "CONNECTION_FAILED" && details["reported"] === "NET_REFUSED") {
     return (
-      `no server answers at ${details["address"]} (${code})\n` +
+      `cannot connect to a server at ${details["address"]} (${code})\n` +
       "  is the server running? start it with: npm start\n" +
-      "  another one: --url kvs://host:port/database, or KVS_URL"
+      "  to use another server, pass --url kvs://host:port/database or set KVS_URL"
     );
   }
   if (
     code === "CONNECTION_FAILED" &&
     /server's certificate .* known authority/.test(error.message)
   ) {
-    const ways = "name the authority with --tls-authority FILE, or KVS_TLS_AUTHORITY";
+    const ways =
+      "specify the certificate authority with --tls-authority-file FILE, or KVS_TLS_AUTHORITY";
     return `${withoutCode(error)} (${code})\n  ${ways}`;
   }
   if (code === "UNAUTHENTICATED" && details["reason"] === "missing") {
-    const ways = "say --user NAME, or set KVS_API_KEY or KVS_JWT";
+    const ways = "pass --user NAME, or set KVS_API_KEY or KVS_JWT";
     return `${withoutCode(error)} (${code})\n  ${ways}`;
   }
   const doubt =
-    error.outcome === "unknown" ? "\n  it may have happened or not: look before you repeat it" : "";
-  const way = code === "DEADLINE_EXCEEDED" ? "\n  --timeout MS allows more time" : "";
+    error.outcome === "unknown"
+      ? "\n  the operation may or may not have taken effect; check before you retry"
+      : "";
+  const way = code === "DEADLINE_EXCEEDED" ? "\n  to allow more time, raise --timeout" : "";
   return `${withoutCode(error)} (${code})${doubt}${way}`;
 }

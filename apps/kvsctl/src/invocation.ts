@@ -131,7 +131,7 @@ export class Losses {
 
   report(): void {
     if (this.#first === undefined) return;
-    const others = this.#count === 1 ? "" : `; ${this.#count} in all`;
+    const others = this.#count === 1 ? "" : `; ${this.#count} warnings in total`;
     process.stderr.write(`${this.#first}${others}\n`);
   }
 }
@@ -151,9 +151,9 @@ export function callersPath(path: string): string {
 export function unreadable(file: string, error: unknown): CommandFailure {
   const { code } = error as NodeJS.ErrnoException;
   const reasons: Readonly<Record<string, string>> = {
-    ENOENT: `there is no file ${file}`,
-    EISDIR: `${file} cannot be read: it is a folder`,
-    EACCES: `${file} cannot be read: its rights do not allow it`,
+    ENOENT: `the file ${file} does not exist`,
+    EISDIR: `${file} cannot be read: it is a directory`,
+    EACCES: `${file} cannot be read: permission denied`,
   };
   const message = reasons[code ?? ""] ?? `${file} cannot be read: ${code ?? String(error)}`;
   return new CommandFailure(message, { cause: error });
@@ -166,7 +166,9 @@ export function unreadable(file: string, error: unknown): CommandFailure {
  */
 export function requireName(collection: string): void {
   if (!/^\s*[{[]/.test(collection)) return;
-  throw new CommandFailure(`${collection} is no name of a collection; the name comes first`);
+  throw new CommandFailure(
+    `expected a collection name, but got ${collection}; the name must come before the JSON`,
+  );
 }
 
 /** Ends a command with exit code 1 and this message, which is all that is printed. */

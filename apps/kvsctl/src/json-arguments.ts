@@ -73,14 +73,14 @@ function parseJson(text: string, wanted: string): DocumentValue {
     if (!(error instanceof SyntaxError)) throw error;
     const advice = text.trim().includes("\n")
       ? error.message
-      : "names and texts stand in double quotes, and all of it in single ones";
-    const message = `not JSON: ${shortened(text)}; expected ${wanted}\n  ${advice}`;
+      : "put field names and strings in double quotes, and the whole argument in single quotes";
+    const message = `invalid JSON: ${shortened(text)}; expected ${wanted}\n  ${advice}`;
     throw new CommandFailure(message, { cause: error });
   }
 }
 
 function unexpected(text: string, wanted: string): CommandFailure {
-  return new CommandFailure(`expected ${wanted}, not ${shortened(text)}`);
+  return new CommandFailure(`expected ${wanted}, but got ${shortened(text)}`);
 }
 
 function shortened(text: string): string {

@@ -7,7 +7,7 @@ const load = () => import("./ask-person.ts");
 
 /** The user and the password in a URL, still percent-encoded. */
 const IN_URL = /^kvss?:\/\/([^/?#:]*)(:[^/?#]*)?@/;
-const USE_VARIABLE = "give the password in KVS_PASSWORD";
+const USE_VARIABLE = "set KVS_PASSWORD to the password";
 
 interface LoginFlags {
   readonly user: string | undefined;
@@ -66,7 +66,8 @@ async function findCredentials(url: string, flags: LoginFlags): Promise<Credenti
     return { ...flags, password: await passwordOf() };
   }
   const given = ["KVS_USER", "KVS_API_KEY", "KVS_JWT"].filter((name) => variable(name));
-  if (given.length > 1) throw new CommandFailure(`${given.join(" and ")} are set; keep one`);
+  if (given.length > 1)
+    throw new CommandFailure(`${given.join(" and ")} are set; set only one of them`);
   const user = variable("KVS_USER");
   if (user !== undefined) return { ...flags, user, password: await passwordOf() };
   return { ...flags, apiKey: variable("KVS_API_KEY")?.trim(), jwt: variable("KVS_JWT")?.trim() };
@@ -95,7 +96,7 @@ function variable(name: string): string | undefined {
 async function setUp(invocation: Invocation, flags: LoginFlags, setupCode: string): Promise<void> {
   const { askNewPassword, askPerson } = await load();
   const askName = async (): Promise<string> =>
-    (await askPerson("Name of the administrator [admin]: ", "say --user NAME", false)) || "admin";
+    (await askPerson("Name of the administrator [admin]: ", "pass --user NAME", false)) || "admin";
   const [, userInUrl, passwordInUrl] = IN_URL.exec(invocation.options.url) ?? [];
   let { user } = flags;
   if (userInUrl === undefined) user ??= variable("KVS_USER") ?? (await askName());
@@ -121,7 +122,7 @@ function whoami(invocation: Invocation): Promise<void> {
     else if (type === "anonymous") await output.line("anonymous: the server needs no login");
     else
       await output.table(
-        ["name", "type", "proven by", "roles"],
+        ["name", "type", "login method", "roles"],
         [[name, type, method, roles.join(", ")]],
       );
   });

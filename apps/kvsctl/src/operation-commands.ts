@@ -79,5 +79,5 @@ function addListAndKill(
 function threshold(text: string): number | "off" {
   const ms = text === "off" ? text : durationMsOf(text);
   if (ms !== undefined) return ms;
-  throw new InvalidArgumentError("Give a time such as 20ms or 2s, or off.");
+  throw new InvalidArgumentError("It must be a duration such as 20ms or 2s, or off.");
 }

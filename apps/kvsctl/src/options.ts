@@ -66,7 +66,7 @@ export function extendedJson(verb: string): Option {
 export function count(text: string): number {
   const value = Number(text);
   if (/^\d+$/.test(text) && Number.isSafeInteger(value)) return value;
-  throw new InvalidArgumentError("It has to be a whole number.");
+  throw new InvalidArgumentError("It must be a whole number.");
 }
 
 export function collationOption(): Option {

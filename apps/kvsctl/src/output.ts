@@ -110,7 +110,7 @@ export class Output {
     await this.table(shown, rows);
     if (names.length === shown.length) return;
     await this.line(
-      `(no room for ${names.slice(shown.length).join(", ")}; --json shows everything)`,
+      `(columns not shown: ${names.slice(shown.length).join(", ")}; --json shows everything)`,
     );
   }
 

@@ -85,7 +85,7 @@ export function createProgram(version: string): Command {
   const program = new Command("kvsctl")
     .description("Reads and writes a KVS server's data, administers it, and inspects its files.")
     .version(version)
-    .showHelpAfterError("(--help lists what there is)")
+    .showHelpAfterError("(run kvsctl --help for usage)")
     .showSuggestionAfterError()
     .configureOutput({ outputError: (text, write) => write(explainUsage(text, true)) })
     .configureHelp({ subcommandTerm, commandUsage })
@@ -132,7 +132,7 @@ export function createProgram(version: string): Command {
       .join("|");
     const words = [...parentsOf(command).map((each) => each.name()), subcommandTerm(command)];
     if (below !== "") words.push(`<${below}>`);
-    command.showHelpAfterError(`(usage: ${words.join(" ")}; --help has more)`);
+    command.showHelpAfterError(`(usage: ${words.join(" ")}; add --help for details)`);
     command.configureOutput({ outputError: (text, write) => write(explainUsage(text, false)) });
   }
   addAliases(program);
@@ -758,7 +758,7 @@ function globalOption<Name extends keyof GlobalOptions>(
 function demoNodes(text: string): number {
   const nodes = count(text);
   if (nodes >= 1 && nodes <= DEMO_NODES_MAX) return nodes;
-  throw new InvalidArgumentError(`It has to be from 1 to ${DEMO_NODES_MAX}.`);
+  throw new InvalidArgumentError(`It must be from 1 to ${DEMO_NODES_MAX}.`);
 }
 
 /** Gathers `--type price=number --type zip=text`; `--type text` is for all other columns. */
@@ -770,7 +770,9 @@ function columnType(
   const type = COLUMN_TYPES.find((each) => each === text.slice(at + 1));
   if (type !== undefined && at !== 0)
     return new Map([...types, [at === -1 ? "*" : text.slice(0, at), type]]);
-  throw new InvalidArgumentError(`It is COLUMN=TYPE, with one of ${COLUMN_TYPES.join(", ")}.`);
+  throw new InvalidArgumentError(
+    `It must be COLUMN=TYPE, where TYPE is one of ${COLUMN_TYPES.join(", ")}.`,
+  );
 }
 
 /** Gathers `--rename Name=name`. */
@@ -781,5 +783,5 @@ function newName(
   const at = text.lastIndexOf("=");
   if (at > 0 && at < text.length - 1)
     return new Map([...names, [text.slice(0, at), text.slice(at + 1)]]);
-  throw new InvalidArgumentError("It is NAME=NEWNAME.");
+  throw new InvalidArgumentError("It must be NAME=NEWNAME.");
 }

@@ -39,5 +39,5 @@ export function quotaSize(text: string): number {
     /^(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?$/.exec(text.toLowerCase()) ?? [];
   const bytes = Math.ceil(Number(amount) * 1024 ** ["", "k", "m", "g", "t"].indexOf(unit));
   if (Number.isSafeInteger(bytes)) return bytes;
-  throw new InvalidArgumentError("It is a size such as 500MB or 1GB.");
+  throw new InvalidArgumentError("It must be a size such as 500MB or 1GB.");
 }

@@ -7,8 +7,8 @@ const EXIT_FAILED = 1;
 /** The command line is wrong. */
 const EXIT_USAGE = 2;
 const QUOTES_HINT =
-  '(a value with spaces, braces or quotes stands in single quotes: \'{"x":1,"y":2}\')\n';
-const DASH_HINT = "(keys and values that begin with - stand behind --: kvsctl get -- -key)\n";
+  '(put a value that contains spaces, braces or quotes in single quotes: \'{"x":1,"y":2}\')\n';
+const DASH_HINT = "(put -- before a key or value that starts with a dash: kvsctl get -- -key)\n";
 
 /** Commands that write their output when they have done their work: to repeat them may do it twice. */
 const CHANGING: ReadonlySet<string> = new Set(
@@ -25,8 +25,8 @@ export async function main(): Promise<void> {
       if (stream === process.stdout) {
         const what = `the output cannot be written (${error.code}) and is incomplete`;
         const advice = isChanging(process.argv)
-          ? "what was to change is changed: look before you try again"
-          : "free space or write it elsewhere, then try again";
+          ? "the change itself was applied, so check before you retry"
+          : "free up disk space or write the output elsewhere, then try again";
         process.stderr.write(`kvsctl: ${what}; ${advice}\n`);
       }
       process.exit(EXIT_FAILED);

@@ -23,7 +23,7 @@ export async function joinShared(
   const request = { store: { path, ...encryptionOf(flags) }, identify: () => identifyFile(path) };
   const shared = await SharedFolder.visit(environment, request).catch((error: unknown) => {
     if (!isKvsError(error, "TXN_KEYS_REQUIRED")) throw error;
-    const message = `${flags.dataDir} is encrypted; name its master keys with ${KEY_FLAGS}`;
+    const message = `${flags.dataDir} is encrypted; specify its master keys with ${KEY_FLAGS}`;
     throw new CommandFailure(message, { cause: error });
   });
   if (shared === undefined) return undefined;

@@ -9,7 +9,7 @@ export function time(text: string): number {
   const ms = timeAgo(text) ?? isoTime(text)?.ms;
   if (ms !== undefined) return ms;
   throw new InvalidArgumentError(
-    "It is a time such as 2026-03-01, 2026-03-01T12:00Z, or 2h for two hours ago.",
+    "It must be a time such as 2026-03-01, 2026-03-01T12:00Z, or 2h for two hours ago.",
   );
 }
 
@@ -27,7 +27,7 @@ export function moment(typed: string): Moment {
   if (/^(?:\d{10}|\d{13})$/.test(text)) {
     const asTime = new Date(Number(text.padEnd(13, "0"))).toISOString();
     throw new InvalidArgumentError(
-      `It is too short for a version; if it is a Unix time, write ${asTime}.`,
+      `It has too few digits for a version; if it is a Unix time, write ${asTime}.`,
     );
   }
   if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) {
@@ -38,16 +38,18 @@ export function moment(typed: string): Moment {
   const iso = isoTime(text);
   if (iso === undefined) {
     throw new InvalidArgumentError(
-      'It is a time such as 2026-03-01T12:00Z or "10m ago", or the version of a commit.',
+      'It must be a time such as 2026-03-01T12:00Z or "10m ago", or the version of a commit.',
     );
   }
   if (!iso.hasZone && new Date(iso.ms).getTimezoneOffset() !== 0) {
     throw new InvalidArgumentError(
-      "It needs a time and a zone: 2026-03-01T12:00Z, or 2026-03-01T12:00+01:00.",
+      "It must include a time and a time zone, such as 2026-03-01T12:00Z or 2026-03-01T12:00+01:00.",
     );
   }
   if (iso.ms > Date.now() + SKEW_MS) {
-    throw new InvalidArgumentError(`It is in the future; now it is ${new Date().toISOString()}.`);
+    throw new InvalidArgumentError(
+      `It must not be in the future; the current time is ${new Date().toISOString()}.`,
+    );
   }
   return { typed, at: { timeMs: iso.ms }, isRelative: false };
 }

@@ -30,7 +30,7 @@ export async function withSource<T>(
     const database = await folder.open(flags.database ?? "default");
     const names = isOfStore ? [] : await database.databases();
     if (names.length > 0 && !names.includes(database.name)) {
-      const advice = `--database chooses one that has some: ${names.join(", ")}`;
+      const advice = `use --database to select one that does: ${names.join(", ")}`;
       process.stderr.write(`kvsctl: the database ${database.name} has no data; ${advice}\n`);
     }
     return await body(database);
@@ -45,6 +45,6 @@ export function folderOf({ options }: Invocation): FolderFlags | undefined {
   if (dataDir !== undefined) return { dataDir, ...flags };
   if (flags.database === undefined) return undefined;
   throw new CommandFailure(
-    "--database goes with --data-dir; a server's database is named in --url",
+    "--database requires --data-dir; for a server, put the database name in --url",
   );
 }

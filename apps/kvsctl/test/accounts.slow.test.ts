@@ -50,11 +50,9 @@ test("a key with an own role does what its grants say, until it is revoked", asy
     /ingest +│ write@default\/events:insert[^]*read@\*\/"a:count"/,
   );
   expect(await as(admin, "api-key list --json")).not.toContain(ci.KVS_API_KEY.slice(-64));
-  expect(await as(admin, "role set bad select@shop")).toMatch(/^1 .*is no grant/);
-  expect(await as(admin, "api-key change ci --without-role ingest")).toBe(
-    "the API key ci is changed",
-  );
-  expect(await as(admin, "role remove ingest")).toBe("the role ingest is removed");
+  expect(await as(admin, "role set bad select@shop")).toMatch(/^1 .*invalid grant/);
+  expect(await as(admin, "api-key change ci --without-role ingest")).toBe("changed API key ci");
+  expect(await as(admin, "role remove ingest")).toBe("removed role ingest");
   await as(admin, "api-key revoke ci");
   expect(await as(ci, "whoami")).toMatch(/^1 /);
 });
@@ -69,7 +67,7 @@ test("a user is made with a password from standard input, changes it, and is dis
   });
   const own = { KVS_USER: name, KVS_PASSWORD: "old", KVS_NEW_PASSWORD: "new" };
 
-  expect(await as(own, "user password")).toBe(`the user ${name} is changed`);
+  expect(await as(own, "user password")).toBe(`changed user ${name}`);
   expect(await as({ ...own, KVS_PASSWORD: "new" }, "user list")).toMatch(/^1 .*needs admin access/);
   await as(admin, "user grant", name, "write@shop", "monitor");
   await as(admin, "user revoke", name, "read");

@@ -100,10 +100,10 @@ test("verify prints the head, finds a cut end with it, and names a changed line"
 
   expect(whole).toMatchObject({
     exitCode: 0,
-    stdout: expect.stringMatching(/^the chain holds/) as string,
+    stdout: expect.stringMatching(/^the hash chain is intact/) as string,
   });
   expect([torn.exitCode, cut.exitCode, changed.exitCode]).toEqual([0, 1, 1]);
-  expect(torn.stdout).toContain("torn end");
+  expect(torn.stdout).toContain("look like an incomplete write");
   expect(JSON.parse(cut.stdout)).toMatchObject({ ok: false, problem: { type: "cut" } });
   expect(changed.stdout).toContain(`changed: ${files().at(-1)}:${text.split("\n").length - 1}: `);
   expect((await audit("verify", "audit")).stderr).toContain("--key-file");
@@ -117,8 +117,8 @@ test("settings that would record nothing, or keep nothing, are refused", () => {
     text: "audit:\n  dir: a\n  keep_for: 90d\n  rules: [login, write@shop]\n",
   };
 
-  expect(load({ auditRules: "write" })).toThrow(/there is no audit log without audit\.dir/);
-  expect(load({ auditDir: "a", auditRules: "writes" })).toThrow(/"writes" is no rule/);
+  expect(load({ auditRules: "write" })).toThrow(/cannot be used without audit\.dir/);
+  expect(load({ auditDir: "a", auditRules: "writes" })).toThrow(/invalid audit rule "writes"/);
   expect(load({ auditDir: "a", auditKeepFor: "90" })).toThrow(/such as 90d/);
   expect(loadConfig({ file, variables: {}, flags: {} })).toMatchObject({
     auditRules: "login,write@shop",

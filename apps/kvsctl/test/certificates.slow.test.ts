@@ -57,15 +57,18 @@ test.skipIf(process.platform === "win32")("only their owner reads private keys",
 });
 
 test.each([
-  [["authority"], "authority.pem exists; a new authority needs another folder"],
-  [["client", "ann"], "client-ann.pem exists; to renew the certificate, say --replace"],
+  [
+    ["authority"],
+    "authority.pem already exists; to create a new authority, choose another directory",
+  ],
+  [["client", "ann"], "client-ann.pem already exists; to renew the certificate, pass --replace"],
   [["client", "a\nb"], "no control characters"],
-  [["client", "bob", "--dir", "elsewhere"], "there is no authority in"],
+  [["client", "bob", "--dir", "elsewhere"], "there is no certificate authority in"],
   [["node", "n2", "--host", "db:5000"], "without a port"],
   [["node", "n2", "--days", "0"], "from 1 to"],
-  [["revoke", "certificates/authority.pem"], "is not one that"],
-  [["revoke", "certificates/client-ann.key"], "holds no certificate"],
-  [["show", "missing.pem"], "there is no file"],
+  [["revoke", "certificates/authority.pem"], "was not issued by the authority"],
+  [["revoke", "certificates/client-ann.key"], "does not contain a PEM-encoded certificate"],
+  [["show", "missing.pem"], "missing.pem does not exist"],
 ])("certificates %j is refused, and changes nothing", async (words, message) => {
   const contents = (): string[] => readdirSync(fileOf("")).map((name) => read(name));
   const before = contents();
@@ -137,9 +140,9 @@ test.skipIf(process.platform === "win32")(
     try {
       expect(await secure("put", "k", "v", ...asAnn)).toMatchObject({ exitCode: 0, stderr: "" });
       expect((await secure("get", "k", "--tls-server-name", "other")).stderr).toContain(
-        "for another name",
+        "does not match the host name",
       );
-      expect((await run("get", "k", "--url", server.url)).stderr).toContain("takes only TLS");
+      expect((await run("get", "k", "--url", server.url)).stderr).toContain("requires TLS");
       expect((await run("get", "k", ...asAnn)).stderr).toContain(
         "needs a URL that begins with kvss://",
       );

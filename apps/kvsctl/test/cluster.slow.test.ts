@@ -35,7 +35,7 @@ test("cluster status shows the nodes and who leads", async () => {
 
   expect(exitCode).toBe(0);
   expect(stdout).toMatch(/│ n7 +│ 127\.0\.0\.1:\d+ │ leader │ up /);
-  expect(stdout).toContain("n7 leads, term 1");
+  expect(stdout).toContain("n7 is the leader, term 1");
   const asJson = await run("--json", "cluster", "status");
   expect(JSON.parse(asJson.stdout)).toMatchObject({
     leaderName: "n7",
@@ -60,12 +60,13 @@ test("cluster status never shows a killed leader as up", async () => {
   );
   const status = async (): Promise<string> =>
     (await run("cluster", "status", "--url", `kvs://${addresses.join(",")}`)).stdout;
-  const allUp = /(?:│ up .*){3}election timeout: 0 \d+ ms, 1 \d+ ms, 2 \d+ ms\n.*(\d) leads/s;
+  const allUp =
+    /(?:│ up .*){3}election timeout: 0 \d+ ms, 1 \d+ ms, 2 \d+ ms\n.*(\d) is the leader/s;
   const [, dead] = await vi.waitUntil(async () => allUp.exec(await status()), PATIENCE.timeoutMs);
 
   await nodes[Number(dead)]!.stop("SIGKILL");
 
-  for (let row = ""; !row.includes("does not answer");) {
+  for (let row = ""; !row.includes("unreachable");) {
     row = (await status()).split("\n").find((line) => line.startsWith(`│ ${dead} `)) ?? "";
     expect(row).not.toContain("│ up ");
   }
@@ -75,7 +76,7 @@ test("a server alone has nobody to hand leadership to", async () => {
   const ending = await run("cluster", "transfer", "n2");
 
   expect(ending.exitCode).toBe(1);
-  expect(ending.stderr).toContain("no node is called n2; the nodes are n7");
+  expect(ending.stderr).toContain("unknown node n2; the nodes are n7");
 });
 
 test("a server is copied while it is written to, and the copy is a server of its own", async () => {
@@ -97,7 +98,7 @@ test("a server is copied while it is written to, and the copy is a server of its
   await db.close();
 
   expect(copied).toMatchObject({ exitCode: 0, stderr: "" });
-  expect(copied.stdout).toMatch(/^all\.copy has all databases of the server: [\d.]+ [kM]B\n/);
+  expect(copied.stdout).toMatch(/^backed up all databases to all\.copy \([\d.]+ [kM]B\)\n/);
   expect(await run("backup", "all.copy")).toMatchObject({ exitCode: 1, stdout: "" });
   expect(readdirSync(folder).filter((name) => name.startsWith("all.copy"))).toEqual(["all.copy"]);
   const bytes = readFileSync(join(folder, "all.copy"));

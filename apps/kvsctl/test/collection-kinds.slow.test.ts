@@ -77,7 +77,9 @@ test("a repeated import into a time series stores no point twice, and an export 
   const undated = await run("import", "heat", write("undated.jsonl", '{"at":"noon"}\n'));
   await lines("export", "heat", "out.csv");
 
-  expect(undated.stderr).toContain("record 1, line 1: a point of this time series needs a date");
+  expect(undated.stderr).toContain(
+    "record 1, line 1: a point in this time series must have a date",
+  );
   expect(
     readFileSync(join(folder, "out.csv"), "utf8").trim().split("\r\n").slice(1).toSorted(),
   ).toEqual([
@@ -151,7 +153,9 @@ test.each(
     await load("mdy");
     write("days.csv", `${text.replace("03/03/2026,hall", "03/03/2026,roof")}c,04/03/2026,hall\n`);
 
-    expect((await load("dmy")).stderr).toMatch(/another document with its id.*nothing was stored/);
+    expect((await load("dmy")).stderr).toMatch(
+      /a different document already has the id.*nothing was stored/,
+    );
     expect(await tally("--skip")).toMatchObject({ inserted: 1, existing: 2 });
     expect(await tally("--replace")).toMatchObject({ inserted: 0, existing: 1, replaced: 2 });
     expect(await tally()).toMatchObject({ inserted: 0, existing: 3 });
@@ -173,8 +177,8 @@ test("an id that points share replaces none of them, and --by-time lets a point 
 
   expect((await load([2])).stderr).toContain("--by-time");
   expect((await load([2], "--by-time")).stdout).toContain("imported 1 document");
-  expect((await load([1, 2, 3])).stdout).toContain("imported 1 document, 2 there already");
-  expect((await load([4], "--replace")).stderr).toContain("several points have its id, 1");
+  expect((await load([1, 2, 3])).stdout).toContain("imported 1 document, 2 already present");
+  expect((await load([4], "--replace")).stderr).toContain("several points have the id 1");
   expect(await lines("count", "counted")).toEqual(["3"]);
 });
 

@@ -154,7 +154,9 @@ test("a collection comes back into a running server with its exact values, index
   expect(result).toMatchObject({ collection: "found", documents: ORDERS });
   expect(await withServer((live) => contentOf(live, "found"))).toEqual(before);
   expect(await withServer(async (live) => (await live.stats()).collections)).toEqual(["found"]);
-  expect(await failure(...words, "--into", "found")).toContain("a restore overwrites nothing");
+  expect(await failure(...words, "--into", "found")).toContain(
+    "a restore never overwrites a collection",
+  );
   expect(scratchFolders()).toEqual([]);
 });
 
@@ -195,7 +197,9 @@ test("an interrupted restore is not resumed by words that mean a later moment by
 
   for (const [into, at] of Object.entries(forms)) {
     const refusal = await failure(...words, into, ...at);
-    const advised = /holds an interrupted restore .* give --at (\S+) to resume/.exec(refusal)![1]!;
+    const advised = /contains an interrupted restore .* pass --at (\S+) to resume/.exec(
+      refusal,
+    )![1]!;
     expect((await run(...words, into, "--at", advised)).stderr).toMatch(/^resuming the restore/);
     expect(await withServer((live) => live.collection(into).distinct("_id"))).toEqual(["Monday"]);
   }
@@ -205,8 +209,10 @@ test("an interrupted restore is not resumed by words that mean a later moment by
 test("once the newest commit is unpacked, the advice to resume names its version", () => {
   const [flags, unpacked] = [{ from: "target", dataDir: "" }, { version: 42 } as RestoredBackup];
 
-  expect(resumeAdvice(flags, "scratch")).toMatch(/^repeat the command to resume/);
-  expect(resumeAdvice(flags, "scratch", unpacked)).toMatch(/^repeat the command with --at 42 to/);
+  expect(resumeAdvice(flags, "scratch")).toMatch(/^run the command again to resume/);
+  expect(resumeAdvice(flags, "scratch", unpacked)).toMatch(
+    /^run the command again with --at 42 to/,
+  );
 });
 
 test("the log names the accident, and the version before it restores a data directory", async () => {
@@ -286,13 +292,13 @@ test("a damaged object fails every command with its name, and a restore resumes 
   writeFileSync(file, readFileSync(join(folder, "part")).fill(7, 100, 110));
   const refusal = await failure("backups", "verify", "--from", "damaged", "--scratch-dir", ".");
   expect(refusal).toContain(part);
-  expect(refusal).toContain("kvsctl backups take");
+  expect(refusal).toContain("kvsctl backup take");
   expect(await failure(...restore)).toContain(part);
   renameSync(join(folder, "part"), file);
 
-  expect(await failure(...restore, "--at", "0s ago")).toContain("is a later moment by now");
+  expect(await failure(...restore, "--at", "0s ago")).toContain("now refers to a later time");
   expect(await lines(...restore)).toEqual([
-    expect.stringMatching(/^restored all data into the folder mended, as of/),
+    expect.stringMatching(/^restored all data into the directory mended, as of/),
   ]);
   expect(scratchFolders()).toEqual([]);
   rmSync(join(folder, "damaged"), { recursive: true });
@@ -321,7 +327,7 @@ test("encrypted backups need the key flags, also for a small dropped collection 
 
   expect(await failure(...words)).toContain("--key-file");
   expect(await failure(...words, "--key-file", keys)).toContain(
-    "--database chooses another database: crm",
+    "or select another database with --database: crm",
   );
   await lines(...words, "--key-file", keys, "--database", "crm");
 
@@ -351,7 +357,7 @@ test("the rules of documents come back, unless the original has got others since
 
     await live.collection("tasks").dropRules();
     expect((await run(...words, "--into", "closed")).stderr).toContain(
-      'those of the backup are {"read":',
+      'the rules in the backup are {"read":',
     );
     expect(await live.collections("closed")).toEqual([
       { name: "closed", id: expect.any(Number), options: {} },
@@ -372,7 +378,7 @@ test("a collection of another database comes back without its rules", async () =
   );
 
   expect(await withServer((live) => live.collection("pages").rules())).toBeUndefined();
-  expect(stderr).toContain('those of the backup are {"read":{}}');
+  expect(stderr).toContain('the rules in the backup are {"read":{}}');
 });
 
 test("a view comes back, and so does the order of an index with numeric fields", async () => {
@@ -441,16 +447,16 @@ test.each(["empty", "drop"])(
 );
 
 test.each([
-  ["restore", 2, "name a file, or a backup target with --from"],
+  ["restore", 2, "specify a backup file, or a backup target with --from"],
   ["restore a.copy --from target", 2, "not both"],
-  ["restore s3://shop", 2, "named with --from"],
-  ["restore target", 1, "named with --from"],
-  ["restore a.copy --at 10m", 2, "a file is restored whole"],
+  ["restore s3://shop", 2, "backup target, use --from"],
+  ["restore target", 1, "backup target, use --from"],
+  ["restore a.copy --at 10m", 2, "a backup file can only be restored in full"],
   ["restore --from target --into a", 2, "need --collection"],
   ["restore --from target --collection a --data-dir b", 2, "cannot be used with"],
   ["restore --from target --at yesterday", 2, '"10m ago"'],
-  ["restore --from target --at 2020-01-01T00:00Z", 1, "choose a moment from"],
-  ["restore --from target --collection orders --into again", 1, "kvsctl backups log shows"],
+  ["restore --from target --at 2020-01-01T00:00Z", 1, "choose a time from"],
+  ["restore --from target --collection orders --into again", 1, "kvsctl backup log shows"],
   [
     "restore --from target --collection default.orders",
     1,
@@ -458,7 +464,7 @@ test.each([
   ],
   ["restore --from target --url kvs://127.0.0.1:1", 2, "--url needs --collection"],
   ["restore --from target --timeline 5", 1, "in timeline 5 cannot be restored"],
-  ["restore --from targt", 1, "holds no backups"],
+  ["restore --from targt", 1, "contains no backups"],
   ["backups list", 2, "--from"],
   ["backups log --from file://target", 1, "three slashes"],
   ["backups verify --from target --scratch-dir absent", 1, "--scratch-dir"],
@@ -484,7 +490,10 @@ test("a time series comes back with its points, its retention and its indexes", 
 
   const ending = await run(...words);
 
-  expect(ending).toMatchObject({ exitCode: 0, stderr: expect.stringContaining("have expired") });
+  expect(ending).toMatchObject({
+    exitCode: 0,
+    stderr: expect.stringContaining("have already expired"),
+  });
   const wanted = await contentOf(source, "readings");
   expect(await withServer((live) => contentOf(live, "readings"))).toEqual(wanted);
 });

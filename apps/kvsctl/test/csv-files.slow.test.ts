@@ -33,7 +33,9 @@ test("a renamed column is nested by its new name", async () => {
 test("a record with values for a member and for members of it is a bad one", async () => {
   const ending = await run("import", "both", write("both.csv", "a,a.b\nx,\n,y\nx,y\n"));
 
-  expect(ending.stderr).toContain("record 3, line 4: it has a value for a, and values for members");
+  expect(ending.stderr).toContain(
+    "record 3, line 4: the record has values both for a and for fields nested in it",
+  );
   expect(await values("find", "both", WITHOUT_ID)).toEqual([{ a: "x" }, { a: { b: "y" } }]);
 });
 
@@ -48,7 +50,7 @@ test.each(["ada@example.com", "https://example.com/a", "2026-01-31"])(
     );
 
     expect(said).toContain(
-      "  the first line was taken for names; if it is a record, say --header 0",
+      "  the first line was used as the header; if it is a record, pass --header 0",
     );
   },
 );
@@ -167,7 +169,7 @@ test("an export for spreadsheets has the mark, keeps codes, and comes back", asy
   await lines("import", "recoded", "codes.csv", "--unescape");
 
   expect(plain.stdout).toMatch(/^\uFEFF_id,01,n\r\na,00123,-1.5\r\n/);
-  expect(plain.stderr).toContain("--spreadsheet keeps them");
+  expect(plain.stderr).toContain("--spreadsheet preserves them");
   const rows = readFileSync(join(folder, "codes.csv"), "utf8").split("\r\n");
   expect(rows[0]).toBe('\uFEFF_id,"=""01""",n');
   expect(rows.slice(1, -1).map((row) => row.slice(2, -",-1.5".length))).toEqual([
@@ -181,7 +183,9 @@ test("an export for spreadsheets has the mark, keeps codes, and comes back", asy
   ]);
   expect(said.join("\n")).toContain("--unescape stores its text");
   expect(await values("find", "recoded")).toEqual(documents);
-  expect((await run("export", "codes", "codes.json", "--bom")).stderr).toContain("are for CSV");
+  expect((await run("export", "codes", "codes.json", "--bom")).stderr).toContain(
+    "apply only to CSV",
+  );
 });
 
 test("a spreadsheet gets integers of more than 15 digits as texts", async () => {

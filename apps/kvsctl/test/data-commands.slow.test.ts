@@ -73,8 +73,12 @@ describe("queries", () => {
     expect(await values(...find, "--after", first.next)).toEqual([
       { documents: [PEOPLE[0]], next: null },
     ]);
-    expect(await failure(...find, "--after", "null")).toContain("after is not a token");
-    expect(await failure(...find, "--page", "--live")).toContain("have no pages");
+    expect(await failure(...find, "--after", "null")).toContain(
+      '"after" is not a valid page token',
+    );
+    expect(await failure(...find, "--page", "--live")).toContain(
+      "cannot be used with --live or --tail",
+    );
   });
 
   test("a pipeline is a word, a file or standard input", async () => {
@@ -89,8 +93,12 @@ describe("queries", () => {
       "$out has written the results",
     ]);
     expect(await values("find", "copy")).toEqual(PEOPLE);
-    expect(await failure("aggregate", "people", "none.json")).toContain("no file none.json");
-    expect(await failure("aggregate", "people", write("empty.json", ""))).toMatch(/not nothing\n$/);
+    expect(await failure("aggregate", "people", "none.json")).toContain(
+      "the file none.json does not exist",
+    );
+    expect(await failure("aggregate", "people", write("empty.json", ""))).toMatch(
+      /but got nothing\n$/,
+    );
     expect(await failure("aggregate", "people", "[1]")).toContain("expected a pipeline such as");
   });
 
@@ -161,8 +169,8 @@ describe("update", () => {
     expect(await said("--filter", '{"n":1}', "--many")).toBe("0 matched 0 documents, changed 0");
     expect(await said("--filter", '{"_id":"x"}', "--upsert")).toBe("0 inserted x");
     expect(await said("y", "--upsert")).toBe("0 inserted y");
-    expect(await said()).toMatch(/^2 .*either by an id or by --filter/);
-    expect(await said("x", "--filter", "{}")).toMatch(/^2 .*either by an id or by --filter/);
+    expect(await said()).toMatch(/^2 .*either a document id or --filter/);
+    expect(await said("x", "--filter", "{}")).toMatch(/^2 .*either a document id or --filter/);
     expect(await said("x", "--many")).toMatch(/^2 .*--many needs --filter/);
     expect(await values("distinct", "tasks", "n")).toEqual([1, 3]);
   });
@@ -199,7 +207,7 @@ describe("watch", () => {
     await db.collection("events").insert({ _id: "later" });
 
     expect(exitCode).toBe(130);
-    const [, token = ""] = /go on with --from (\S+)\n$/.exec(stderr) ?? [];
+    const [, token = ""] = /resume with --from (\S+)\n$/.exec(stderr) ?? [];
     expect(idsIn((await lines("watch", "--from", token, "--no-follow")).join())).toEqual(["later"]);
   });
 
@@ -249,8 +257,12 @@ describe("administration", () => {
       { name: "leads", options: { validator: { n: { $gt: 0 } }, validationAction: "warn" } },
     ]);
     expect(await lines("databases")).toEqual(["crm", "default"]);
-    expect(await failure("drop-database", "crm", "--yes")).toContain("names the database default");
-    expect(await failure("drop-database", "crm", ...crm)).toContain("--yes drops the database");
+    expect(await failure("drop-database", "crm", "--yes")).toContain(
+      "selects the database default",
+    );
+    expect(await failure("drop-database", "crm", ...crm)).toContain(
+      "pass --yes to delete the database",
+    );
     expect(await lines("drop-database", "crm", "--yes", ...crm)).toEqual(["dropped crm"]);
     expect(await values("databases", "--json")).toEqual([{ name: "default" }]);
   });
@@ -271,7 +283,7 @@ describe("administration", () => {
     expect(await values("change-log", "status", "--json")).toMatchObject([
       { mode: "on", maxAgeMs: 172_800_000 },
     ]);
-    expect(await lines("checkpoint")).toEqual(["the checkpoint is written"]);
+    expect(await lines("checkpoint")).toEqual(["checkpoint complete"]);
   });
 
   test("keys expire, are written by version, and are scanned in a range", async () => {
@@ -326,7 +338,7 @@ describe("--data-dir", () => {
     for (const [line, expected] of commands)
       expect((await lines(...line.split(" "), ...inShop)).join(), line).toContain(expected);
     expect(await failure("aggregate", "people", '[{"$out":"copy"}]', ...inShop)).toMatch(
-      /^1 .*--data-dir only reads/,
+      /^1 .*--data-dir is read-only/,
     );
 
     expect(contentsOf(join(folder, "app"))).toEqual(before);
@@ -339,14 +351,16 @@ describe("--data-dir", () => {
     await (await open(join(folder, "secret"), { encryption })).close();
     const count = (...words: string[]) => failure("count", "people", "--data-dir", ...words);
 
-    expect(await count("none")).toMatch(/^1 kvsctl: there is no folder none; /);
+    expect(await count("none")).toMatch(/^1 kvsctl: the directory none does not exist; /);
     expect(existsSync(join(folder, "none"))).toBe(false);
     expect(await count(keyFile)).toMatch(/^1 kvsctl: master.keys is a file; /);
-    expect(await count(".")).toMatch(/^1 kvsctl: . holds no data of KVS; /);
-    expect(await count("data")).toMatch(/^1 .* has data open; .* leave out --data-dir/);
+    expect(await count(".")).toMatch(/^1 kvsctl: . contains no KVS data; /);
+    expect(await count("data")).toMatch(/^1 .* data is in use by .* omit --data-dir/);
     expect(await count("secret")).toMatch(/^1 .*encrypted; .*--key-file/);
     expect(await count("secret", "--key-file", keyFile)).toMatch(/^0 /);
     expect(await count("app")).toMatch(/^0 .*default has no data; --database .*: shop\n/);
-    expect(await failure("count", "people", "--database", "shop")).toContain("named in --url");
+    expect(await failure("count", "people", "--database", "shop")).toContain(
+      "put the database name in --url",
+    );
   });
 });

@@ -152,7 +152,7 @@ test(
     expect([...ofReader.files.keys()]).toEqual(["nodes/solo/cluster.json", "summary.json"]);
     expect(ofReader.json("summary.json").missing).toHaveLength(5);
     expect(ofReader.stderr).toContain(
-      "missing nodes/solo/health.json: FORBIDDEN: the account lacks the right; the role monitor",
+      "missing nodes/solo/health.json: FORBIDDEN: the account lacks a required permission; grant it the role monitor",
     );
     expect(readFileSync(join(folder, "logs/kvs.log"), "utf8")).toContain(`${MARK}-stranger`);
     expect(ofFiles.files.get("log.jsonl")).toContain("a query was slow");
@@ -209,8 +209,8 @@ test("without anything to describe, or with a file in the way, the command fails
   ]);
 
   expect(noServer).toMatch(new RegExp(`^[1-9].*${port}`));
-  expect(noData).toMatch(/^1 .*holds no data of KVS/);
-  expect(inTheWay).toMatch(/^1 .*taken exists already/);
+  expect(noData).toMatch(/^1 .*contains no KVS data/);
+  expect(inTheWay).toMatch(/^1 .*taken already exists/);
   expect(ofDamaged.json("data-dir/node.json")).toBe("damaged");
   expect(ofDamaged.json("data-dir/page-headers.json")).toEqual({
     "pages.kvs": ["damaged", "damaged"],

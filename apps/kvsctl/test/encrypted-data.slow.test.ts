@@ -63,10 +63,12 @@ test("encrypted data: served, checked, copied, restored, with the master key alo
   expect([refused.exitCode, refused.stderr]).toEqual([1, expect.stringContaining("--key-file")]);
   expect(await run("check", "--key-file", keys)).toMatchObject({
     exitCode: 0,
-    stdout: "./kvs-data is sound\n",
+    stdout: "no problems found in ./kvs-data\n",
   });
 
-  expect((await run("copy", "data.copy", "--key-file", keys)).stdout).toContain("is a copy of");
+  expect((await run("copy", "data.copy", "--key-file", keys)).stdout).toContain(
+    "copied ./kvs-data to",
+  );
   expect(readFileSync(join(folder, "data.copy")).includes("yellow-bird")).toBe(false);
   const restored = await run("restore", "data.copy", "--data-dir", "again");
   expect([restored.exitCode, restored.stdout]).toEqual([0, expect.stringContaining("encrypted")]);
@@ -88,7 +90,7 @@ test("keys are listed, wrapped anew, and rotated", async () => {
   writeFileSync(keys, both);
 
   const rewrapped = await run("keys", "rewrap", "--key-file", keys);
-  expect(rewrapped.stdout).toBe("2 keys are wrapped with the master key new\n");
+  expect(rewrapped.stdout).toBe("wrapped 2 keys with the master key new\n");
   writeFileSync(keys, both.split("\n")[1]!); // the old master key is destroyed
   expect((await run("keys", "rotate", "--key-file", keys, "--json")).stdout).toContain('"keyId":2');
   const { stdout } = await run("keys", "list", "--json");
@@ -109,13 +111,15 @@ test("data move from a key file to a command", async () => {
   const command = `command cat '${fresh}'`;
   await makeData("--encryption-key-file", old);
   expect((await run("check", "--key-source", command)).stderr).toContain("the master key old");
-  expect((await run("check", "--other-key-source", command)).stderr).toContain("wraps no keys");
+  expect((await run("check", "--other-key-source", command)).stderr).toContain(
+    "only decrypts keys",
+  );
 
   const sources = ["--key-source", command, "--other-key-source", "file old.keys"];
   const moved = await run("keys", "rewrap", ...sources);
   rmSync(old);
 
-  expect(moved.stdout).toBe("2 keys are wrapped with the master key new\n");
+  expect(moved.stdout).toBe("wrapped 2 keys with the master key new\n");
   const flags = ["--encryption-key-source", command];
   server = await ServerProcess.start({ dataDir: join(folder, "kvs-data"), flags });
   expect((await run("get", "canary")).stdout).toBe("yellow-bird\n");
@@ -126,11 +130,11 @@ test("plain data are copied and restored, and have no keys", async () => {
   expect((await run("keys", "list")).stdout).toBe("./kvs-data is not encrypted\n");
   expect((await run("keys", "rotate")).stderr).toContain("--key-file or --key-variable");
   const twice = await run("keys", "rotate", "--key-file", "x", "--key-variable", "Y");
-  expect(twice.stderr).toContain("in one place");
+  expect(twice.stderr).toContain("pass only one of");
   const copied = JSON.parse((await run("copy", "data.copy", "--json")).stdout) as { bytes: number };
   expect(copied.bytes).toBeGreaterThan(10_000);
   const absent = await run("restore", "absent", "--data-dir", "again");
-  expect(absent.stderr).toBe("kvsctl: there is no file absent\n");
+  expect(absent.stderr).toBe("kvsctl: the file absent does not exist\n");
   mkdirSync(join(folder, "used"));
   writeFileSync(join(folder, "used", "sessions"), "");
   const used = await run("restore", "data.copy", "--data-dir", "used");

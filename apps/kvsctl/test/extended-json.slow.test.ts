@@ -95,7 +95,7 @@ test("ids become texts if that is asked for, or if an earlier import has made te
 
   expect(repeated).toMatchObject({
     existing: 2,
-    hints: [expect.stringContaining("ids are stored as texts")],
+    hints: [expect.stringContaining("ids were stored as strings")],
   });
   expect(further).toMatchObject({ hints: [expect.stringContaining("--type _id=text")] });
   expect(await values("export", "texts")).toEqual([

@@ -55,8 +55,8 @@ test("the folder of a read replica or a standby is never written, and is read on
     const newest = await run("get", "greeting");
     const local = await run("get", "greeting", "--consistency", "local");
 
-    expect(written.stderr).toContain(`is that of ${kind}`);
-    expect(newest.stderr).toMatch(new RegExp(`is that of ${kind}.*--consistency local`));
+    expect(written.stderr).toContain(`belongs to ${kind}`);
+    expect(newest.stderr).toMatch(new RegExp(`belongs to ${kind}.*--consistency local`));
     expect(local.stdout, local.stderr).toContain("hello");
     expect(contentsOf(join(folder, name))).toEqual(before);
   }

@@ -123,8 +123,8 @@ test.each([
   ["class A { constructor() { this.a = get(1) } }; new A()", "in a constructor"],
   ["function* f() { yield get(1) }; [...f()]", "a generator"],
   ["({ get a() { return get(0) } }).a ? 1 : 2", "a getter"],
-  ["await 0; ((a) => a.b)(get({}))", "write await"],
-  ["await 0; const a = [get(1)]; a[0] + 1", "write await"],
+  ["await 0; ((a) => a.b)(get({}))", "add await before the call"],
+  ["await 0; const a = [get(1)]; a[0] + 1", "add await before the call"],
 ])("%s says that it cannot wait", async (code, message) => {
   expect(await resultOf(code)).toContain(message);
 });

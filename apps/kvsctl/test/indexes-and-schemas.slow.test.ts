@@ -28,7 +28,7 @@ test("indexes are created, listed and dropped", async () => {
     { name: "a_-1_7_1", unique: true, state: "ready" },
     { name: "old", key: { at: 1 }, expireAfterSeconds: 60, partialFilter: { a: 2 } },
   ]);
-  expect(await lines("index", "drop", "indexed", "old")).toEqual(["index old is dropped"]);
+  expect(await lines("index", "drop", "indexed", "old")).toEqual(["dropped index old"]);
   expect((await lines("index", "list", "indexed")).join("\n")).toMatch(/a_-1_7_1.*unique.*ready/u);
   expect(await run("index", "drop", "indexed", "old")).toMatchObject({ exitCode: 1 });
 });
@@ -66,7 +66,7 @@ test("a schema is checked, set, printed and dropped", async () => {
   expect(await run("schema", "check", "shaped", "shape.json")).toMatchObject({
     exitCode: 1,
     stdout:
-      '"a": name is missing, and must be present (required)\ndocuments that break the schema: 1 of 1\n',
+      '"a": name is missing, and must be present (required)\ndocuments that violate the schema: 1 of 1\n',
   });
   expect(
     await values(

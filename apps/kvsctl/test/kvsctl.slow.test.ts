@@ -80,9 +80,9 @@ test("prepared transactions of the running server are listed and decided", async
     { globalId: "two", coordinator: "of the test", keyCount: 1 },
   ]);
   expect(await lines("txn", "commit", "one")).toEqual([
-    expect.stringMatching(/^transaction one is committed, with version \d+$/u),
+    expect.stringMatching(/^committed transaction one at version \d+$/u),
   ]);
-  expect(await lines("txn", "rollback", "two")).toEqual(["transaction two is rolled back"]);
+  expect(await lines("txn", "rollback", "two")).toEqual(["rolled back transaction two"]);
   expect((await run("txn", "rollback", "nobody")).stderr).toContain("TXN_UNKNOWN_PREPARED");
   expect(await lines("txn", "in-doubt")).toEqual(["no transaction is in doubt"]);
   expect(await db.kv.get(["prepared", "one"])).toBe("one");
@@ -133,7 +133,7 @@ test("put, get and del", async () => {
   expect(await lines("get", "text", "--json")).toEqual(['"no JSON"']);
   expect(await lines("del", "text")).toEqual(["deleted text"]);
   expect(await run("get", "text")).toEqual({ exitCode: 1, stdout: "", stderr: "" });
-  expect(await run("del", "text")).toMatchObject({ exitCode: 1, stdout: "there is no text\n" });
+  expect(await run("del", "text")).toMatchObject({ exitCode: 1, stdout: "key text not found\n" });
   expect(await run("del", "text", "--json")).toMatchObject({ stdout: '{"deleted":false}\n' });
 });
 
@@ -148,7 +148,7 @@ test("keys and values may be negative, begin with a dash, or have parts", async 
   expect(await values("get", '["user",7]', ...json)).toEqual([[1, 2]]);
   const refused = await run("get", "-key");
   expect(refused.exitCode).toBe(2);
-  expect(refused.stderr).toContain("stand behind --: kvsctl get -- -key");
+  expect(refused.stderr).toContain("starts with a dash: kvsctl get -- -key");
 });
 
 test("scan lists keys in order, with a prefix and a limit", async () => {
@@ -277,7 +277,7 @@ test("bad records are named by number and line, and the others are stored", asyn
 
   expect(ending.exitCode).toBe(1);
   expect(ending.stderr).toMatch(
-    /^record 2, line 2: not JSON: .*\nrecord 3, line 4: a document is an object, .*\nrecord 4, line 5: .*_id cannot be a list\nrecord 5, line 6: .*_id.*\n$/,
+    /^record 2, line 2: invalid JSON: .*\nrecord 3, line 4: a document must be an object, .*\nrecord 4, line 5: .*_id cannot be an array\nrecord 5, line 6: .*_id.*\n$/,
   );
   expect(ending.stdout).toMatch(/^imported 2 documents, 4 bad \(/);
   expect(await values("export", "bad")).toMatchObject([{ a: 1 }, { a: 2 }]);
@@ -290,7 +290,7 @@ test("--stop-on-error stops at the first bad record; what stood before it is sto
 
   expect(ending.exitCode).toBe(1);
   expect(ending.stderr).toMatch(
-    /^kvsctl: record 2, line 2: not JSON: .*\n {2}1 document of the file stored; the same command goes on/,
+    /^kvsctl: record 2, line 2: invalid JSON: .*\n {2}1 document from the file stored; to import the rest, run the same command/,
   );
   expect(await values("export", "stopped")).toMatchObject([{ a: 1 }]);
 });
@@ -313,12 +313,12 @@ test("an import that Ctrl-C stopped says how to go on, and goes on", async () =>
 
   expect(stopped.exitCode).toBe(130);
   expect(stopped.stderr).toMatch(
-    /kvsctl: stopped; \d+ documents? of the file stored; the same command goes on/,
+    /kvsctl: stopped; \d+ documents? from the file stored; to import the rest, run the same command/,
   );
   const goingOn = await run("import", "long", file, "--json");
   const { inserted, existing } = JSON.parse(goingOn.stdout) as Record<string, number>;
   expect(inserted! + existing!).toBe(count);
-  expect(existing).toBe(Number(/(\d+) documents? of the file/.exec(stopped.stderr)![1]));
+  expect(existing).toBe(Number(/(\d+) documents? from the file/.exec(stopped.stderr)![1]));
 });
 
 test("an empty file is imported as nothing", async () => {
@@ -352,38 +352,42 @@ test("mistakes are told in a line, with what was meant", async () => {
     [
       ["find", '{"a":1}', "people"],
       1,
-      /\{"a":1\} is no name of a collection; the name comes first/,
+      /expected a collection name, but got \{"a":1\}; the name must come before/,
     ],
-    [["export", "x.jsonl", "people"], 1, /the file comes last: kvsctl export people x\.jsonl/],
-    [["restore", "none"], 1, /^kvsctl: there is no file none\n$/],
-    [["history", "check", "."], 1, /^kvsctl: \. cannot be read: it is a folder\n$/],
-    [["keys", "list", "--data-dir", "none"], 1, /^kvsctl: none holds no data of KVS; /],
+    [["export", "x.jsonl", "people"], 1, /the file must come last: kvsctl export people x\.jsonl/],
+    [["restore", "none"], 1, /^kvsctl: the file none does not exist\n$/],
+    [["history", "check", "."], 1, /^kvsctl: \. cannot be read: it is a directory\n$/],
+    [["keys", "list", "--data-dir", "none"], 1, /^kvsctl: none contains no KVS data; /],
     [["get", "x", "--jsno"], 2, /unknown option '--jsno'\n\(Did you mean --json\?\)/],
-    [["find", "people", '{"filer":{}}'], 1, /no member "filer", .*did you mean "filter"\?\n$/],
     [
-      ["find", "people", '{"age":5}'],
+      ["find", "people", '{"filer":{}}'],
       1,
-      /conditions stand in its filter: \{"filter":\{"age":…\}\}\n$/,
+      /unknown query option "filer" .*did you mean "filter"\?\n$/,
     ],
-    [["find", "people", "{age:5}"], 1, /^kvsctl: not JSON: .*; expected a query such as /],
+    [["find", "people", '{"age":5}'], 1, /put conditions in "filter": \{"filter":\{"age":…\}\}\n$/],
+    [["find", "people", "{age:5}"], 1, /^kvsctl: invalid JSON: .*; expected a query such as /],
     [["find", "people", '{"filter":{"a":{"$foo":1}}}'], 1, /\$foo.*\(QUERY_/],
-    [["export", "people", "people.txt"], 1, /people.txt has no known extension; export to .jsonl/],
+    [
+      ["export", "people", "people.txt"],
+      1,
+      /people.txt has an unknown extension; export to .jsonl/,
+    ],
     [
       ["import", "bad.jsonl", "people"],
       1,
-      /no file people; the file comes last: kvsctl import people bad.jsonl/,
+      /the file people does not exist; the file must come last: kvsctl import people bad.jsonl/,
     ],
-    [["import", "x", "a.xlsx"], 1, /there is no file a.xlsx/],
+    [["import", "x", "a.xlsx"], 1, /the file a.xlsx does not exist/],
     [["insert", "people", "[1]"], 1, /expected a document such as/],
-    [["insert", "bad$name", "{}"], 1, /"bad\$name" is no name of a collection/],
-    [["import", "x", "none.json"], 1, /there is no file none\.json/],
-    [["import", "x", "."], 1, /say --format json, jsonl or csv/],
-    [["import", "x", ".", "--format", "csv"], 1, /\. cannot be read: it is a folder/],
+    [["insert", "bad$name", "{}"], 1, /invalid collection name "bad\$name"/],
+    [["import", "x", "none.json"], 1, /the file none\.json does not exist/],
+    [["import", "x", "."], 1, /pass --format json, jsonl or csv/],
+    [["import", "x", ".", "--format", "csv"], 1, /\. cannot be read: it is a directory/],
     [["import", "x", "a.json", "--format", "xml"], 2, /Allowed choices are json, jsonl, csv/],
     [["export", "people", "people.tsv"], 1, /export to \.csv/],
     [["export", "people", "none/people.json"], 1, /cannot be written \(ENOENT\)/],
-    [["get", "x", "--url", "http://x"], 1, /begins with kvs:\/\/.*\(BAD_URL\)/],
-    [["page", "dump", "x"], 2, /has to be a whole number/],
+    [["get", "x", "--url", "http://x"], 1, /must start with kvs:\/\/.*\(BAD_URL\)/],
+    [["page", "dump", "x"], 2, /must be a whole number/],
   ];
   for (const [words, exitCode, message] of cases) {
     const ending = await run(...words);
@@ -422,9 +426,9 @@ test("without a server it says how to start one", async () => {
 
   expect(ending.exitCode).toBe(1);
   expect(ending.stderr).toBe(
-    "kvsctl: no server answers at 127.0.0.1:1 (CONNECTION_FAILED)\n" +
+    "kvsctl: cannot connect to a server at 127.0.0.1:1 (CONNECTION_FAILED)\n" +
       "  is the server running? start it with: npm start\n" +
-      "  another one: --url kvs://host:port/database, or KVS_URL\n",
+      "  to use another server, pass --url kvs://host:port/database or set KVS_URL\n",
   );
 });
 
@@ -457,9 +461,11 @@ test("values that no document can hold are refused; what is rounded is told", as
   expect({ exitCode, lines: stderr.split("\n") }).toEqual({
     exitCode: 1,
     lines: [
-      expect.stringMatching(/^record 1, line 1: 1e400 is beyond what a number can hold; /),
-      expect.stringMatching(/^record 2, line 2: 18446744073709551617 has more than 64 bits; /),
-      expect.stringMatching(/^record 3, line 3: "7" is no date; /),
+      expect.stringMatching(/^record 1, line 1: 1e400 is out of range for a number; /),
+      expect.stringMatching(
+        /^record 2, line 2: the integer 18446744073709551617 does not fit in 64 bits; /,
+      ),
+      expect.stringMatching(/^record 3, line 3: "7" is not a valid date; /),
       "record 4, line 4: 3.14159265358979323846 is kept as 3.141592653589793",
       "",
     ],
@@ -487,10 +493,12 @@ test("JSON whose quotes the shell took away is stored as text, with a warning", 
   const { exitCode, stderr } = await run("put", "[user,7]", "{x:1}");
 
   expect(exitCode).toBe(0);
-  expect(stderr).toContain("the key is stored as text, for it is no JSON: [user,7]\n");
-  expect(stderr).toContain("the value is stored as text, for it is no JSON: {x:1}\n");
+  expect(stderr).toContain("the key is not valid JSON, so it is stored as a string: [user,7]\n");
+  expect(stderr).toContain("the value is not valid JSON, so it is stored as a string: {x:1}\n");
   expect(stderr).toContain(`in single quotes: '{"x":1}'\n`);
-  expect((await run("put", "a", "{x:1,", "y:2}")).stderr).toContain("stands in single quotes");
+  expect((await run("put", "a", "{x:1,", "y:2}")).stderr).toContain(
+    "braces or quotes in single quotes",
+  );
 });
 
 test("a second file of the same name is stored or refused, never passed over", async () => {
@@ -510,12 +518,12 @@ test("a second file of the same name is stored or refused, never passed over", a
 
   expect(refused).toMatchObject({ exitCode: 1, stdout: "" });
   expect(refused.stderr).toMatch(
-    /^kvsctl: record 1, line 2: there is another document with its id, visits\.csv:000000001; nothing was stored\n {2}--replace .*\n {2}--skip .*\n {2}--name NAME .*\n$/,
+    /^kvsctl: record 1, line 2: a different document already has the id visits\.csv:000000001; nothing was stored\n {2}--replace .*\n {2}--skip .*\n {2}--name NAME .*\n$/,
   );
   expect((await lines("import", "visits", "june/visits.csv", "--name", "june")).slice(1)).toEqual([
     "  columns of text: day, visits",
-    '  visits is text, for line 3 has "?"; --null TEXT leaves out fields that say so',
-    '  visits is a text in line 2, "7"; documents that were there have a number, as 7',
+    '  visits is stored as text because line 3 has "?"; --null TEXT treats that text as a missing value',
+    '  visits is a string in line 2 ("7"), but existing documents have a number (7)',
   ]);
   expect(await values("find", "visits", '{"projection":{"day":1,"_id":0}}')).toEqual(
     ["june-01", "june-02", "may-01", "may-02"].map((day) => ({ day })),
@@ -530,7 +538,7 @@ test("dates that stay text are told, with the option that reads them", async () 
   const file = write("bank.csv", "day;amount\n31.01.2026;7,50\n");
 
   expect((await lines("import", "bank", file)).at(-1)).toMatch(
-    /^ {2}day is text, for line 2 has "31\.01\.2026"; --type day=dmy /,
+    /^ {2}day is stored as text because line 2 has "31\.01\.2026"; --type day=dmy /,
   );
   await lines("import", "bank", file, "--type", "day=dmy", "--replace");
   expect(await values("find", "bank", '{"projection":{"_id":0}}')).toEqual([
@@ -545,9 +553,9 @@ test("an import tells where its members differ from those of documents that were
 
   expect((await lines("import", "customers", file)).slice(3)).toEqual(
     [
-      'balance is a text in line 2, "n/a"; documents that were there have a number, as 7',
-      "documents that were there spell members another way; to have one spelling: --rename Name=name --rename 'Birth Date=birth_date'",
-      "members that are new to the collection: remarks",
+      'balance is a string in line 2 ("n/a"), but existing documents have a number (7)',
+      "existing documents spell some field names differently; to match them, pass --rename Name=name --rename 'Birth Date=birth_date'",
+      "fields that are new to the collection: remarks",
     ].map((hint) => `  ${hint}`),
   );
   const renames = ["--rename", "Name=name", "--rename", "Birth Date=birth_date"];
@@ -573,7 +581,7 @@ test("a file of CSV without names is noticed", async () => {
   const file = write("nameless.csv", "1,Ada\n2,Eve\n");
 
   expect((await lines("import", "nameless", file)).at(-1)).toBe(
-    "  the first line was taken for names; if it is a record, say --header 0",
+    "  the first line was used as the header; if it is a record, pass --header 0",
   );
   expect((await lines("import", "nameless", file, "--header", "0", "--replace")).at(-1)).toBe(
     "  columns of numbers: column_1",
@@ -601,9 +609,9 @@ test("records of a second pipe are not taken for those of the first", async () =
 
   expect(second.exitCode).toBe(1);
   expect(second.stderr).toMatch(
-    /there is an equal document .* stdin:000000001; nothing was stored\n {2}--resume .*\n {2}--name /,
+    /an identical document .* stdin:000000001; nothing was stored\n {2}--resume .*\n {2}--name /,
   );
-  expect(resumed.stdout).toMatch(/^imported 0 documents, 3 there already/);
+  expect(resumed.stdout).toMatch(/^imported 0 documents, 3 already present/);
   expect(named.stdout).toMatch(/^imported 3 documents \(/);
 });
 
@@ -619,7 +627,7 @@ test("documents are replaced and changed, each only if it is there", async () =>
   ]);
   expect(await run("replace", "staff", "8", "{}")).toMatchObject({
     exitCode: 1,
-    stdout: "there is no 8 in staff\n",
+    stdout: "document 8 not found in staff\n",
   });
   expect(await run("update", "staff", "8", '{"$set":{"a":1}}')).toMatchObject({ exitCode: 1 });
   await lines("replace", "staff", "8", '{"name":"Bob"}', "--upsert");
@@ -630,10 +638,10 @@ test("documents are replaced and changed, each only if it is there", async () =>
   const wrong = [
     [
       '{"age":37}',
-      /^kvsctl: a change names what it does: \{"\$set":\{"age":37\}\}; kvsctl replace puts/,
+      /^kvsctl: an update must use operators, such as \{"\$set":\{"age":37\}\}; to replace the whole document, use kvsctl replace/,
     ],
-    ['{"$sett":{"age":37}}', /"\$sett" is no update operator; did you mean \$set\?/],
-    ['{"$set":7}', /\$set takes an object of paths, not a number/],
+    ['{"$sett":{"age":37}}', /unknown update operator "\$sett"; did you mean \$set\?/],
+    ['{"$set":7}', /\$set must be an object, .*, but got a number/],
   ] as const;
   for (const [change, message] of wrong) {
     const { exitCode, stderr } = await run("update", "staff", "7", change);
@@ -675,18 +683,20 @@ test("documents are deleted by id and by filter, and only with --yes where nobod
   expect(await run("delete", "numbers", "n:000000001", "n:000000003")).toEqual({
     exitCode: 1,
     stdout: "deleted 1 document\n",
-    stderr: "kvsctl: there is no n:000000001 in numbers\n",
+    stderr: "kvsctl: not found in numbers: n:000000001\n",
   });
   const some = ["delete", "numbers", "--filter", '{"n":{"$lt":1000}}'];
   expect(await run(...some)).toEqual({
     exitCode: 1,
     stdout: "",
-    stderr: "kvsctl: 997 documents of numbers would be deleted; --yes does it\n",
+    stderr: "kvsctl: this would delete 997 documents from numbers; pass --yes to confirm\n",
   });
   expect(await rest()).toBe(1997);
   expect(await values(...some, "--yes", "--json")).toEqual([{ deleted: 997 }]);
   expect(await rest()).toBe(1000);
-  expect((await run("empty", "numbers")).stderr).toContain("1000 documents of numbers would be");
+  expect((await run("empty", "numbers")).stderr).toContain(
+    "this would delete 1000 documents from numbers",
+  );
   expect(await lines("empty", "numbers", "--yes")).toEqual(["deleted 1000 documents"]);
   expect(await lines("empty", "numbers")).toEqual(["deleted 0 documents"]);
   const listed = async (): Promise<unknown> => (await values("stats", "--json"))[0];
@@ -703,11 +713,14 @@ test("documents are deleted by id and by filter, and only with --yes where nobod
   );
   await lines("insert", "numbers", "{}");
   const wrong = [
-    [["delete", "numbers"], /say which documents: their ids, or --filter/],
-    [["delete", "numbers", '{"n":1}'], /\{"n":1\} is no id; conditions stand behind --filter/],
+    [["delete", "numbers"], /specify either document ids or a filter, such as --filter/],
+    [
+      ["delete", "numbers", '{"n":1}'],
+      /no document has the id \{"n":1\}; to delete by a filter, pass it with --filter/,
+    ],
     [
       ["delete", "numbers", "--filter", '{"filter":{"n":1}}'],
-      /the conditions stand in --filter themselves/,
+      /pass the conditions directly, without a "filter" wrapper/,
     ],
     [
       ["empty", "nmbers", "--yes"],

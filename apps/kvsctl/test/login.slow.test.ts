@@ -34,7 +34,7 @@ test("the command in a new server's log creates the administrator, who then logs
   const wrong = await run("whoami --user root", { KVS_PASSWORD: "guess" });
   const unasked = await run("whoami --user root");
 
-  expect(before.stderr).toMatch(/needs a login.*kvsctl setup.*\n.*--user NAME/);
+  expect(before.stderr).toMatch(/requires a login.*kvsctl setup.*\n.*--user NAME/);
   expect(created).toMatchObject({ exitCode: 0, stderr: "" });
   expect(JSON.parse(asRoot.stdout)).toMatchObject({ name: "root", roles: ["admin"] });
   expect(wrong).toMatchObject({

@@ -69,7 +69,7 @@ test("a server grows to three nodes, loses one, and is recovered from the last",
   await grow("n3", three);
   expect(await run("n3", "get", "key")).toBe("value");
 
-  expect(await run("n1", "cluster", "remove", "n2")).toContain("n2 is no member any more");
+  expect(await run("n1", "cluster", "remove", "n2")).toContain("n2 is no longer a member");
   await expect.poll(async () => [...(await roles("n1")).keys()]).toEqual(["n1", "n3"]);
   await stop("n2");
   await run("n1", "put", "key", "newer");
@@ -81,8 +81,10 @@ test("a server grows to three nodes, loses one, and is recovered from the last",
   expect(await run("", ...list, "--consistency", "local")).toBe("default");
 
   const recover = ["cluster", "recover", "--data-dir", "n3"];
-  expect(await run("", ...recover)).toMatch(/WARNING[^]*LOST FOR GOOD[^]*Nothing was changed/);
-  expect(await run("", ...recover, "--accept-loss")).toContain("Done: n3 is a cluster of one");
+  expect(await run("", ...recover)).toMatch(/WARNING[^]*PERMANENTLY LOST[^]*Nothing was changed/);
+  expect(await run("", ...recover, "--accept-loss")).toContain(
+    "Done: n3 is now a single-node cluster",
+  );
   await start("n3", three);
   expect(await run("n3", "get", "key")).toBe("newer");
   expect([...(await roles("n3")).keys()]).toEqual(["n3"]);
@@ -93,5 +95,5 @@ test("a server grows to three nodes, loses one, and is recovered from the last",
     flags: ["--port", String(one), ...flags],
   });
   expect(refused.exitCode).toBe(1);
-  expect(refused.stderr).toContain("belong to another cluster than the one to join");
+  expect(refused.stderr).toContain("belongs to a different cluster than the one being joined");
 });

@@ -38,18 +38,18 @@ test("an operator finds the transaction that keeps a write waiting, and kills it
     );
     return /which operation (\d+) holds/.exec(listed)![1]!;
   }, 120_000);
-  expect(await run(`operations kill ${id}`)).toContain(`operation ${id} is killed`);
+  expect(await run(`operations kill ${id}`)).toContain(`killed operation ${id}`);
 
   await written;
   await expect(holder.commit()).rejects.toMatchObject({ code: "OPERATION_KILLED" });
-  expect(await run(`operations kill ${id}`)).toMatch(/^1 .*has no operation \d+: it has ended/);
-  expect(await run("operations kill one")).toContain("It has to be a whole number");
+  expect(await run(`operations kill ${id}`)).toMatch(/^1 .*has no operation \d+: it has finished/);
+  expect(await run("operations kill one")).toContain("It must be a whole number");
   expect(await run("connections")).toContain("billing");
   expect(JSON.parse(await run("top --json"))).toMatchObject({
     collection: "orders",
     inserts: { count: 1 },
   });
-  expect(await run("slow-queries")).toContain("of queries that took 100 ms or more");
-  expect(await run("slow-queries --threshold 2s")).toContain("that took 2.0 s or more");
-  expect(await run("slow-queries --threshold off")).toContain("notes no slow queries");
+  expect(await run("slow-queries")).toMatch(/query shapes? took 100 ms or more/);
+  expect(await run("slow-queries --threshold 2s")).toContain("took 2.0 s or more");
+  expect(await run("slow-queries --threshold off")).toContain("is not recording slow queries");
 });

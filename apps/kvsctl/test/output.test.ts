@@ -55,7 +55,7 @@ test("what has no room is named", async () => {
 
   await screen.output.documents([{ _id: "1", a: 1, b: 2 }]);
 
-  expect(screen.text).toContain("(no room for b; --json shows everything)");
+  expect(screen.text).toContain("(columns not shown: b; --json shows everything)");
 });
 
 test("stored text commands no terminal", async () => {

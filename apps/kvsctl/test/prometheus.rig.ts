@@ -298,7 +298,7 @@ test(
     await expect.poll(ofNodes, PATIENTLY).toContain("KvsNoLeader kvs");
     const { alerts } = (await rules()).find(({ name }) => name === "KvsNoLeader")!;
     expect(alerts.map(({ annotations }) => annotations["summary"])).toEqual([
-      "kvs has no leader and takes no writes.",
+      "kvs has no leader and cannot accept writes.",
     ]);
   },
 );

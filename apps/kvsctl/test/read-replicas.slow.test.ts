@@ -82,10 +82,10 @@ test("read replicas with TLS and logins serve both kinds of clients, until kvsct
   expect(new Set(asked)).toEqual(new Set([`127.0.0.1:${replicas[1]!.mongodbPort}`]));
   expect(await root.collection("copies").count()).toBe(2);
 
-  expect(await kvsctl("cluster", "remove", "us-a")).toContain("us-a is no read replica any more");
+  expect(await kvsctl("cluster", "remove", "us-a")).toContain("us-a is no longer a read replica");
   await vi.waitFor(async () => {
     const { replicas: listed } = await root.cluster().getClusterStatus();
     expect(listed).toMatchObject([{ name: "us-b", source: "n1" }]);
-    expect(replicas[0]!.log.join()).toContain("this read replica gets no more data");
+    expect(replicas[0]!.log.join()).toContain("this read replica no longer receives data");
   }, PATIENT);
 });

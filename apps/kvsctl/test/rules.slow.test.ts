@@ -55,8 +55,8 @@ test("explain prints a verdict for each operation if the rules tell them apart",
   expect(await lines("rules", "explain", "chat", "a", "--as", "{}")).toEqual([
     "read: allowed",
     "insert: allowed",
-    'update: refused, because there is no rule "write"',
-    'delete: refused, because the rule "delete" is false',
+    'update: refused, because there is no "write" rule',
+    'delete: refused, because the "delete" rule is false',
   ]);
 });
 
@@ -67,15 +67,15 @@ test("a mistake changes nothing, and its cause is named", async () => {
   for (const [words, message] of [
     ['set posts {"read":{"owner":"4711user.sub"}}', "a shell has replaced $$"],
     ["set posts {read:{owner:4711user.sub}}", "a shell has replaced $$"],
-    [`set posts {${banned},"read":{"n":{"$nin":["4711banned"]}}}`, "in place of $$banned"],
+    [`set posts {${banned},"read":{"n":{"$nin":["4711banned"]}}}`, "instead of $$banned"],
     ['set posts {"read":{"owner":"$user.sub"}}', "a variable begins with $$"],
-    ['set posts {"read":{"end":{"$ne":"4711NOW"}}}', "in place of $$NOW"],
+    ['set posts {"read":{"end":{"$ne":"4711NOW"}}}', "instead of $$NOW"],
     ['set posts {"raed":{}}', "raed"],
     [`set posts ${write("empty.json", "")}`, "not nothing"],
     ["drop psots", "did you mean posts?"],
     ["explain psots a --as {}", "did you mean posts?"],
-    ["explain posts a --as ada", "--as takes claims such as"],
-    ["explain posts a --as {}", "there is no such document\n  $$user.sub is missing"],
+    ["explain posts a --as ada", "--as must be claims such as"],
+    ["explain posts a --as {}", "the document does not exist\n  $$user.sub is missing"],
   ] as const) {
     const { exitCode, stdout, stderr } = await run("rules", ...words.split(" "));
     expect([exitCode, stdout + stderr]).toEqual([1, expect.stringContaining(message)]);

@@ -64,7 +64,7 @@ test("a vector comes as JSON or from a file, alone or with words", async () => {
 });
 
 test.for([
-  [["search", "recipes"], 2, "give words, or --vector"],
+  [["search", "recipes"], 2, "specify the words to search for, or --vector"],
   [["search", "recipes", "--vector", '[1,"a"]'], 1, "expected a vector such as"],
   [["search", "recipes", "--vector", "[1,2,3]"], 1, "3 dimensions"],
   [["search", "recipse", "pie"], 1, "recipes"],

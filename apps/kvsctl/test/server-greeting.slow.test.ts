@@ -7,7 +7,7 @@ const SERVER =
 const WORKED = { exitCode: 0, output: expect.stringMatching(/hello.*world/) };
 
 function start(shells: Shells, flags = ""): Promise<() => string> {
-  return shells.start(`${SERVER} ${flags}`, "Ctrl-C stops it");
+  return shells.start(`${SERVER} ${flags}`, "Press Ctrl-C to stop the server");
 }
 
 /** Runs the indented lines of the greeting. The variable stands for the person who answers the prompt for a password. */

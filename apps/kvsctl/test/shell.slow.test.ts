@@ -95,7 +95,7 @@ describe("scripts", () => {
       await run("shell", "--eval", 'db.users.insert({ _id: "ada" }).then(print); 1'),
     ).toMatchObject({
       exitCode: 1,
-      stderr: expect.stringMatching(/^kvsctl: not awaited: .*DUPLICATE_ID/) as string,
+      stderr: expect.stringMatching(/^kvsctl: unhandled error: .*DUPLICATE_ID/) as string,
     });
   });
 

@@ -70,15 +70,15 @@ test("the commits of a killed, encrypted server are exported, and its files stay
   const done = await exportWith("lost.jsonl", ...flags, "--extended-json", "canonical");
   const again = await exportWith("lost.jsonl", ...flags);
 
-  expect(running.stderr).toContain("a server has ./kvs-data open; stop it first");
-  expect(withoutKey.stderr).toContain("the data are encrypted");
-  expect(withoutFork.stderr).toContain("has not noted a fork");
+  expect(running.stderr).toContain("./kvs-data is in use by a server; stop the server first");
+  expect(withoutKey.stderr).toContain("the data is encrypted");
+  expect(withoutFork.stderr).toContain("has no record of a fork");
   expect(done.stdout).toMatch(
     new RegExp(
       `^exported 4 changes after version ${fork} .* to lost.jsonl\nWARNING: .* 1 prepared transaction with .*\n.*\n$`,
     ),
   );
-  expect(again.stderr).toContain("lost.jsonl exists");
+  expect(again.stderr).toContain("lost.jsonl already exists");
   expect(linesOf(readFileSync(join(folder, "lost.jsonl"), "utf8"))).toMatchObject([
     { op: "create", database: "default", collection: "orders" },
     { op: "put", id: "A-2", document: { total: { $numberLong: "1152921504606846976" } } },

@@ -107,7 +107,9 @@ test("a standby of a backup target is promoted under a MongoDB driver, and conti
   const standby = ["--standby-of", target, "--standby-poll-interval", "1h"];
   await start("b", "--backup-to", target, ...standby, ...gateway(1));
   await untilHealth("b", { standby: { state: "following" } });
-  expect((await run("b", "standby", "promote")).stderr).toMatch(/has no fence.*--primary/);
+  expect((await run("b", "standby", "promote")).stderr).toMatch(
+    /does not contain a fence.*--primary/,
+  );
   await using driver = new MongoClient(`mongodb://127.0.0.1:${gateways[0]}/?replicaSet=kvs`);
   const orders = driver.db("shop").collection("orders");
   await orders.insertOne({ site: "a" });
@@ -117,7 +119,7 @@ test("a standby of a backup target is promoted under a MongoDB driver, and conti
   expect(JSON.parse(promoted.stdout)).toMatchObject({ isPlanned: true });
   await orders.insertOne({ site: "b" });
   expect(await orders.distinct("site")).toEqual(["a", "b"]);
-  expect((await run("a", "cluster", "status")).stdout).toMatch(/takes no writes/);
+  expect((await run("a", "cluster", "status")).stdout).toMatch(/does not accept writes/);
   await untilHealth("a", { standby: { role: "fenced" } });
   await untilHealth("b", { backup: { state: "ok", timeline: 2 } });
 }, 300_000);

@@ -59,7 +59,7 @@ test.each(["SIGTERM", "SIGINT", "SIGKILL"] as const)(
 
     expect(await run("check")).toEqual({
       exitCode: 0,
-      stdout: "./kvs-data is sound\n",
+      stdout: "no problems found in ./kvs-data\n",
       stderr: "",
     });
     await start();
@@ -77,7 +77,7 @@ test("check names a damaged page, and fails", async () => {
 
   expect(ending.exitCode).toBe(1);
   expect(ending.stdout).toMatch(/pages\.kvs page 4: checksum, expected \d+, found \d+\n/);
-  expect(ending.stdout).toContain("restore the data from a copy");
+  expect(ending.stdout).toContain("restore the data from a backup");
   const values = (await run("check", "--json")).stdout.trim().split("\n");
   expect(JSON.parse(values[0]!)).toMatchObject({
     where: expect.stringContaining("page 4") as string,
@@ -91,7 +91,7 @@ test("wal verify tells segments, records and the end of the log, and fails where
   expect(whole.stderr).toBe("");
   expect(whole.exitCode).toBe(0);
   expect(whole.stdout).toMatch(
-    /\.wal {2}base 0 {2}\d+ records {2}\d+ bytes {2}epochs 2 to 2 {2}not sealed\n\d+ files, \d+ records, \d+ bytes, positions 0 to \d+, epoch 2: clean\n$/,
+    /\.wal {2}base 0 {2}\d+ records {2}\d+ bytes {2}epochs 2 to 2 {2}not encrypted\n\d+ files, \d+ records, \d+ bytes, positions 0 to \d+, epoch 2: clean\n$/,
   );
   const values = (await run("wal", "verify", "--json")).stdout.trim().split("\n");
   expect(JSON.parse(values[0]!)).toMatchObject({ base: 0, keyIds: [] });
@@ -111,7 +111,7 @@ test("recover does what the next start would, once, and refuses data in use", as
 
   const first = await run("recover");
   expect(first).toMatchObject({ exitCode: 0, stderr: "" });
-  expect(first.stdout).toMatch(/^\.\/kvs-data is recovered, in [\d.]+ s\n/);
+  expect(first.stdout).toMatch(/^recovered \.\/kvs-data in [\d.]+ s\n/);
   expect(first.stdout).toMatch(/log read: [\d.]+ MiB, \d+ records\n/);
   const second: unknown = JSON.parse((await run("recover", "--json")).stdout);
   expect(second).toMatchObject({ wasClean: true, undoneBatches: 0 });
@@ -120,7 +120,7 @@ test("recover does what the next start would, once, and refuses data in use", as
   expect((await run("get", "key")).stdout).toBe("value\n");
   const inUse = await run("recover");
   expect(inUse.exitCode).toBe(1);
-  expect(inUse.stderr).toContain("a server has ./kvs-data open; stop it first");
+  expect(inUse.stderr).toContain("./kvs-data is in use by a server; stop the server first");
   expect((await run("recover", "--data-dir", "nothing")).exitCode).toBe(1);
 });
 
@@ -151,7 +151,7 @@ test("page dump prints bytes, and the entries of a tree's page", async () => {
   expect(header.stdout).toMatch(/^page 0 \(header\), intact\n00000000 /);
   expect(entries.stdout).toMatch(/^page \d+ \(leaf\), intact\n[^]*\npage \d+ \(leaf\): tree /);
   expect(none.exitCode).toBe(1);
-  expect(none.stderr).toMatch(/^kvsctl: there is no page \d+: the file has pages 0 to \d+\n$/);
+  expect(none.stderr).toMatch(/^kvsctl: page \d+ does not exist: the file has pages 0 to \d+\n$/);
 });
 
 test("data that a server has open is left alone", async () => {
@@ -163,7 +163,7 @@ test("data that a server has open is left alone", async () => {
     expect(ending).toEqual({
       exitCode: 1,
       stdout: "",
-      stderr: "kvsctl: a server has ./kvs-data open; stop it first\n",
+      stderr: "kvsctl: ./kvs-data is in use by a server; stop the server first\n",
     });
   }
 });
@@ -172,7 +172,7 @@ test("a folder without data is refused, and stays as it is", async () => {
   expect(await run("check", "--data-dir", folder)).toEqual({
     exitCode: 1,
     stdout: "",
-    stderr: `kvsctl: ${folder} holds no data of KVS; name the folder with --data-dir\n`,
+    stderr: `kvsctl: ${folder} contains no KVS data; specify the data directory with --data-dir\n`,
   });
 });
 
@@ -201,5 +201,5 @@ test("get has the last write of a killed server, and changes none of its files",
 test("compact says how much the node gave back", async () => {
   await start();
 
-  expect((await run("compact")).stdout).toMatch(/^\S+ gave back \d+\.\d MB\n$/);
+  expect((await run("compact")).stdout).toMatch(/^\S+ freed \d+\.\d MB\n$/);
 });

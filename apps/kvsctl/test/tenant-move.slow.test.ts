@@ -167,7 +167,7 @@ test("the page's restore brings one tenant back to a moment, and leaves the othe
   await untilBackedUp(version);
 
   expect(await run(line.replace(" --yes", ""))).toMatch(/^1 .*add --yes/);
-  expect(await run(line)).toContain("the tenant careless holds the data of careless as of");
+  expect(await run(line)).toContain("restored the tenant careless with the data of careless as of");
   expect(await run(line.replace("careless", "look"))).toMatch(/^1 .*has no complete tenant look/s);
 
   expect(await contentsOf(db)).toEqual(before);
@@ -175,7 +175,9 @@ test("the page's restore brings one tenant back to a moment, and leaves the othe
   await (await open("old", "careless", login)).kv.put("k", 1);
   await roots.old.tenants().drop("careless");
   await createTenant("careless");
-  expect(await run(line)).toMatch(/^1 .*an earlier one of that name.*add --source careless/s);
+  expect(await run(line)).toMatch(
+    /^1 .*a different tenant of the same name.*add --source careless/s,
+  );
   await roots.old.tenants().setState("look", "readOnly");
   await run(`${line.replace("careless", "look")} --source careless`);
   expect(await contentsOf(await open("old", "look"))).toEqual(before);
@@ -510,20 +512,22 @@ test("a move that cannot work says why, and one that was made can be taken back"
   await roots.old.users().create("ann", { tenant: "twice", password: "ann", roles: ["read"] });
   await roots.new.users().create("ann", { password: "another", roles: ["admin"] });
 
-  expect(await run("tenant move twice")).toMatch(/^1 .*name the new cluster/);
-  expect(await run(`tenant move nobody ${to}`)).toMatch(/^1 .*there is no tenant called "nobody"/);
+  expect(await run("tenant move twice")).toMatch(/^1 .*specify the new cluster/);
+  expect(await run(`tenant move nobody ${to}`)).toMatch(/^1 .*tenant "nobody" does not exist/);
   expect(await run(`tenant move twice ${to}`, { KVS_TO_PASSWORD: "" })).toMatch(/KVS_TO_PASSWORD/);
   expect(await run(`tenant move twice --to kvs://root@${hostOf("old")}`)).toMatch(
-    /^1 .*has a tenant called "twice" already/,
+    /^1 .*already has a tenant named "twice"/,
   );
-  expect(await run(`tenant move twice ${to}`)).toMatch(/^1 .*has a user called "ann"/);
-  expect(await run("tenant move twice --take-back")).toMatch(/^1 .*no move has taken/);
+  expect(await run(`tenant move twice ${to}`)).toMatch(/^1 .*already has a user named "ann"/);
+  expect(await run("tenant move twice --take-back")).toMatch(
+    /^1 .*has not been moved to another cluster/,
+  );
   await roots.new.users().remove("ann");
   expect(await run(`tenant move twice ${to} --address kvss://front/twice`)).toContain(
     "has moved to kvss://front/twice",
   );
   await roots.new.tenants().drop("twice");
   expect(await run(`tenant move twice ${to}`)).toMatch(/^1 .*could not be activated/);
-  expect(await run("tenant move twice --take-back")).toContain("is back");
+  expect(await run("tenant move twice --take-back")).toContain("is active here again");
   await (await open("old", "twice", login)).kv.put("k", 1);
 });

@@ -98,15 +98,15 @@ test("the commands of the page take a tenant from its creation to its end", asyn
     /^mongodb +mongodb:\/\/acme:\w{40}@127\.0\.0\.1:\d+\/acme$/m,
   );
   expect(printed.get("tenant show")).toMatch(
-    /^storage +2 KB of 5 GB\nlimits +1000 requests a second, 100 connections, 64 MB for queries$/m,
+    /^storage +2 KB of 5 GB\nlimits +1000 requests per second, 100 connections, 64 MB for queries$/m,
   );
-  expect(printed.get("tenant drop")).toBe("the tenant acme is dropped");
-  expect(await run("tenant show acme")).toMatch(/^1 .*there is no tenant called "acme"/);
+  expect(printed.get("tenant drop")).toBe("the tenant acme was deleted");
+  expect(await run("tenant show acme")).toMatch(/^1 .*tenant "acme" does not exist/);
 });
 
 test("a wrong quota, and a drop that nobody confirms, are refused with what to do", async () => {
-  expect(await run("tenant create a --storage lots")).toMatch(/It is a size such as 500MB/);
-  expect(await run("tenant set secret")).toMatch(/^1 .*name a quota/);
+  expect(await run("tenant create a --storage lots")).toMatch(/It must be a size such as 500MB/);
+  expect(await run("tenant set secret")).toMatch(/^1 .*nothing to change; pass --storage/);
   expect(await run("tenant drop secret")).toMatch(/^1 .*add --yes/);
 });
 
@@ -183,10 +183,12 @@ test("no command of MongoDB's port shows a tenant anything of another, and its q
   ]);
   expect(await answerTo({ serverStatus: 1 })).toMatch(/^refused/);
   expect(await answerTo({ find: "secretOrders" }, client.db("secret"))).toMatch(
-    /^refused: .*no right/,
+    /^refused: .*no permissions/,
   );
   expect((await described("driver")).usage.bytesIn).toBeGreaterThan(20_000);
-  await expect(db.collection("c").insertOne({})).rejects.toThrow(/its quota is 10240; delete data/);
+  await expect(db.collection("c").insertOne({})).rejects.toThrow(
+    /its quota is 10240 bytes; delete data/,
+  );
   expect((await db.collection("c").deleteMany({})).deletedCount).toBe(1);
   await run("tenant suspend driver");
   await vi.waitFor(
@@ -266,8 +268,8 @@ test("a tenant can neither dump its database nor take part in a transaction acro
     Promise.all(both.map((tx) => tx.put("k", 1))),
   );
 
-  await expect(across).rejects.toThrow(/FORBIDDEN: the accounts of a tenant may not/);
-  await expect(dump()).rejects.toThrow(/FORBIDDEN: the accounts of a tenant may not/);
+  await expect(across).rejects.toThrow(/FORBIDDEN: a tenant's account cannot/);
+  await expect(dump()).rejects.toThrow(/FORBIDDEN: a tenant's account cannot/);
   expect([await db.kv.get("k"), await other.kv.get("k")]).toEqual([undefined, undefined]);
 });
 
@@ -309,7 +311,7 @@ test.each(["merge", "update"])(
             .aggregate([...COPIES, { $merge: "items" }])
             .toArray();
 
-    await expect(refusal).rejects.toThrow(/its quota is 1048576.* were written before/);
+    await expect(refusal).rejects.toThrow(/its quota is 1048576.* were already written/);
     expect((await described(name)).storageBytes).toBeLessThan(4 << 20);
     expect((await items.deleteMany({})).deletedCount).toBeGreaterThanOrEqual(400);
   },

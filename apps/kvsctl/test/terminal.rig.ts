@@ -95,7 +95,7 @@ test("the shell pages, completes, takes pastes, survives Ctrl-C, and keeps a his
 
   await type(`db.runaway.updateMany(${JSON.stringify(RUNAWAY_FILTER)}, {$set: {a: 1}})\r`, /\n/);
   await untilOperations(db, "runaway", 1);
-  await enter("\u0003", "stopped; a write that was being committed goes on");
+  await enter("\u0003", "stopped; a write that was already committing will still complete");
   await untilOperations(db, "runaway", 0);
   await type('print("loop" + "ing"); for (;;);\r', /looping/);
   await enter("\u0003", "stopped");

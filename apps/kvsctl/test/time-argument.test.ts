@@ -54,7 +54,7 @@ test.each([
 );
 
 test("a time in the future is refused, and so is one without a zone outside UTC", () => {
-  expect(() => moment("2026-03-01T13:00Z")).toThrow("now it is 2026-03-01T12:00:00.000Z");
+  expect(() => moment("2026-03-01T13:00Z")).toThrow("the current time is 2026-03-01T12:00:00.000Z");
 
   vi.stubEnv("TZ", "Europe/Berlin");
 

@@ -113,5 +113,5 @@ test("three nodes keep every answered write while TLS comes, a node joins, and t
   const numbers = Array.from({ length: writer.answeredCount }, (_, at) => at);
   expect(await Promise.all(numbers.map((at) => database.kv.get(`k${at}`)))).toEqual(numbers);
   await expect(secure(old.certificate)).rejects.toThrow("is not signed by a known authority");
-  expect([...nodes.values()].flatMap(({ log }) => log).join()).not.toContain("was not reloaded");
+  expect([...nodes.values()].flatMap(({ log }) => log).join()).not.toContain("could not reload");
 });

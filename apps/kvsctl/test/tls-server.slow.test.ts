@@ -27,7 +27,7 @@ const FAULTY: readonly (readonly [string, KeyPair, string])[] = [
   ["that has expired", await own.node("n2", days(-2, -1)), "has expired"],
   ["that is not valid yet", await own.node("n2", days(1, 2)), "is not valid yet"],
   ["that is revoked", revoked, "is revoked"],
-  ["that signs itself", await selfSigned(), "is signed by itself"],
+  ["that signs itself", await selfSigned(), "is self-signed"],
 ];
 
 const server = new TestServer(texts);
@@ -72,7 +72,7 @@ describe("the server", () => {
     expect(peer.isEncrypted).toBe(true);
   });
 
-  test.for([...FAULTY, ["for servers only", undefined, "is not made for this use"] as const])(
+  test.for([...FAULTY, ["for servers only", undefined, "is not valid for this purpose"] as const])(
     "refuses a certificate %s at each listener, and says why",
     async ([, pair, problem]) => {
       const tls = { authority, ...(pair ?? (await own.node("n2", { usages: ["server"] }))) };
@@ -99,7 +99,7 @@ describe("the server", () => {
       "a client certificate is required",
     );
     await expect(network.connect(peerUrl, { tls: { authority, ...ann } })).rejects.toThrow(
-      "is not a node's",
+      "is not a node certificate",
     );
   });
 
@@ -144,10 +144,10 @@ describe("the server", () => {
 
     expect([answer.status, String(Buffer.from(answer.body!))]).toEqual([
       426,
-      "this port takes only TLS: use kvss:// or https://\n",
+      "this port requires TLS: use kvss:// or https://\n",
     ]);
     await expect(connect(server.url.replace("kvss", "kvs"))).rejects.toThrow(
-      "takes only TLS; write kvss://",
+      "requires TLS; use kvss://",
     );
   });
 
@@ -169,8 +169,8 @@ describe("the server", () => {
 describe("a client", () => {
   test.for([
     ...FAULTY,
-    ["for clients only", { usages: ["client"] }, "is not made for this use"] as const,
-    ["of another host", { hosts: ["db.example"] }, "is for another name"] as const,
+    ["for clients only", { usages: ["client"] }, "is not valid for this purpose"] as const,
+    ["of another host", { hosts: ["db.example"] }, "does not match the host name"] as const,
   ])("refuses a server with a certificate %s, and says why", async ([, made, problem]) => {
     const pair = "key" in made ? made : await own.node("n2", made);
     let arrivals = 0;
@@ -194,7 +194,9 @@ describe("a client", () => {
 
     const error: unknown = await connect(server.url, { tls }).catch((thrown: unknown) => thrown);
 
-    expect(explain(error)).toMatch(/not signed by a known authority.*\n.*--tls-authority FILE/);
+    expect(explain(error)).toMatch(
+      /not signed by a known authority.*\n.*--tls-authority-file FILE/,
+    );
   });
 
   test("does not fall back at a server without TLS", async () => {
@@ -206,7 +208,7 @@ describe("a client", () => {
     });
 
     await expect(connect(`kvss://127.0.0.1:${listener.port}`)).rejects.toThrow(
-      "does not speak TLS; write kvs://",
+      "does not use TLS; connect with kvs://",
     );
 
     await listener.close();
@@ -214,17 +216,23 @@ describe("a client", () => {
   });
 
   test.for<readonly [TlsOptions, string]>([
-    [{ authority: "authority.pem" }, "tls.authority is the content of a PEM file, not its name"],
-    [{ authority: "nothing" }, 'authority: it has no "BEGIN CERTIFICATE"'],
-    [{ certificate: ann.certificate }, "belong together"],
-    [{ certificate: ann.certificate, key: revoked.key }, "key: it does not match the certificate"],
+    [
+      { authority: "authority.pem" },
+      "tls.authority must be the contents of a PEM file, not a file name",
+    ],
+    [{ authority: "nothing" }, 'authority: the file has no PEM block "BEGIN CERTIFICATE"'],
+    [{ certificate: ann.certificate }, "must be specified together"],
+    [
+      { certificate: ann.certificate, key: revoked.key },
+      "key: the key does not match the certificate",
+    ],
     [{ ca: authority } as TlsOptions, "authority"],
   ])("names the mistake in its options: %#", async ([tls, message]) => {
     await expect(connect(server.url, { tls })).rejects.toThrow(message);
   });
 
   test("refuses options of TLS for a plain URL", async () => {
-    await expect(connect("kvs://127.0.0.1:1", { tls: {} })).rejects.toThrow("write kvss://");
+    await expect(connect("kvs://127.0.0.1:1", { tls: {} })).rejects.toThrow("use kvss://");
   });
 });
 
@@ -236,18 +244,24 @@ describe("files", () => {
     passphrase: "x",
   });
   const BAD: readonly (readonly [Partial<Texts>, RegExp])[] = [
-    [{ key: ann.key }, /the key \S+: it does not match the certificate/],
-    [{ key: String(encryptedKey) }, /the key \S+: it is encrypted with a passphrase/],
-    [{ key: texts.key.slice(0, 100) }, /the key \S+: it has no whole private key/],
-    [{ certificate: "" }, /the certificate \S+: it is empty/],
-    [{ certificate: texts.key }, /the certificate \S+: it has no "BEGIN CERTIFICATE"/],
-    [FAULTY[1]![1], /the certificate \S+: it has expired/],
+    [{ key: ann.key }, /the key \S+: the key does not match the certificate/],
+    [{ key: String(encryptedKey) }, /the key \S+: the key is encrypted with a passphrase/],
+    [
+      { key: texts.key.slice(0, 100) },
+      /the key \S+: the file does not contain a complete private key/,
+    ],
+    [{ certificate: "" }, /the certificate \S+: the file is empty/],
+    [
+      { certificate: texts.key },
+      /the certificate \S+: the file has no PEM block "BEGIN CERTIFICATE"/,
+    ],
+    [FAULTY[1]![1], /the certificate \S+: it expired at/],
     [FAULTY[2]![1], /the certificate \S+: it is not valid before/],
     [
       { authority: authority + other.certificate.slice(0, 200) },
-      /the authority \S+: it is cut off/,
+      /the authority \S+: the file is truncated/,
     ],
-    [{ revoked: "" }, /the list of revoked certificates \S+: it is empty/],
+    [{ revoked: "" }, /the certificate revocation list \S+: the file is empty/],
   ];
 
   test.for(BAD)(
@@ -276,7 +290,7 @@ describe("files", () => {
     for (const changed of harmful) {
       await server.reload({ ...texts, ...changed });
 
-      expect(server.log.at(-1)).toMatch(/^a TLS file was not reloaded/);
+      expect(server.log.at(-1)).toMatch(/^could not reload a TLS file/);
       expect(await shownBy(server)).toBe(fingerprintOf(texts));
       expect(await get("/ready", { authority, ...ann })).toMatch(/^200/);
     }

@@ -75,7 +75,7 @@ test("prepared transactions are listed, and decided in place of their coordinato
 
   const committed = await run("txn", "commit", "one", "--data-dir", "kvs-data");
   expect(committed).toMatchObject({ exitCode: 0, stderr: "" });
-  expect(committed.stdout).toMatch(/^transaction one is committed, with version \d+\n$/);
+  expect(committed.stdout).toMatch(/^committed transaction one at version \d+\n$/);
   const rolledBack = await run("txn", "rollback", "two", "--json", "--data-dir", "kvs-data");
   expect(JSON.parse(rolledBack.stdout)).toEqual({ globalId: "two", outcome: "rolled-back" });
 
@@ -164,7 +164,7 @@ test("a history that kept its level is said so; one that did not fails, with the
   );
   const kept = await check(good);
   expect(kept).toMatchObject({ exitCode: 0, stderr: "" });
-  expect(kept.stdout).toContain("strict-serializable: kept");
+  expect(kept.stdout).toContain("strict-serializable: satisfied");
 
   // Write skew: each read what the other appended to, before it did.
   const skew = history(
@@ -197,7 +197,7 @@ test("a history that kept its level is said so; one that did not fails, with the
   const violated = await check(skew, "--level", "serializable");
   expect(violated.exitCode).toBe(1);
   expect(violated.stdout).toContain("write-skew (forbidden by serializable)");
-  expect(violated.stdout).toContain("nothing speaks against snapshot");
+  expect(violated.stdout).toContain("found no violation of snapshot");
   const allowed = await check(skew, "--level", "snapshot", "--json");
   expect(allowed.exitCode).toBe(0);
   expect(JSON.parse(allowed.stdout)).toMatchObject({
@@ -231,7 +231,7 @@ test("what is no history is refused, with its line", async () => {
   expect(bad).toMatchObject({ exitCode: 1, stdout: "" });
   expect(bad.stderr).toContain("line 1");
   const missing = await run("history", "check", "missing.jsonl");
-  expect(missing.stderr).toBe("kvsctl: there is no file missing.jsonl\n");
+  expect(missing.stderr).toBe("kvsctl: the file missing.jsonl does not exist\n");
   const piped = await runKvsctl(["history", "check", "-", "--json"], {
     cwd: folder,
     input: formatHistory(history([EMPTY], false)),

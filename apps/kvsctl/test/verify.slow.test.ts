@@ -122,14 +122,16 @@ test("verify names the node whose document differs, all agree after its repair, 
     onStderr: (text, kill) => void (/^waiting for .*\n$/.test(text) && kill("SIGINT")),
   });
 
-  expect(interrupted).toMatchObject(ended(130, "the verification goes on", "stderr"));
+  expect(interrupted).toMatchObject(
+    ended(130, "the verification continues on the server", "stderr"),
+  );
 });
 
 test("a single server is verified while it runs, and a damaged page is found in its folder", async () => {
   const server = await start("sole");
   await fill(server);
   const run = (...words: string[]): Promise<Ending> => cluster(server, "verify", ...words);
-  expect(await run("--last")).toMatchObject(ended(1, "no verification has ended yet", "stderr"));
+  expect(await run("--last")).toMatchObject(ended(1, "no verification has finished yet", "stderr"));
 
   const first = await run("--json");
 
@@ -139,7 +141,7 @@ test("a single server is verified while it runs, and a damaged page is found in 
   expect(await cluster(server, "repair", "sole")).toMatchObject(ended(1, "backup", "stderr"));
 
   await server.stop();
-  expect(await run("--data-dir", "sole")).toMatchObject(ended(0, "compared with no other"));
+  expect(await run("--data-dir", "sole")).toMatchObject(ended(0, "not compared with another copy"));
   spoil("sole", "is wrong");
 
   expect(await run("--data-dir", "sole")).toMatchObject(ended(1, ": 1 damaged page: "));
@@ -189,7 +191,7 @@ n2: first difference: key \x1b[2J\nverdict: ok is extra
 n3: 300 damaged pages: 7, 9, …
 r1: it does not answer
 index "\x9b" of collection "b" of database "a": it is short
-backup: last proved by a restore at 1970-01-01T00:00:00.000Z (2 h ago)
+backup: last verified by a test restore at 1970-01-01T00:00:00.000Z (2 h ago)
 the scheduled run took 5.0 s, and ended at 1970-01-01T01:00:00.000Z (60 min ago)
 verdict: failed
 Repair n2.

@@ -114,7 +114,7 @@ export async function makeRevocationList(
 /** The entries of all lists in a PEM text; serial numbers in upper case, as Node.js writes them. */
 export function readRevocations(text: string): Revocations {
   const lists = x509.PemConverter.decode(text).map((bytes) => new x509.X509Crl(bytes));
-  if (lists.length === 0) throw new Error("it has no list (PEM)");
+  if (lists.length === 0) throw new Error("no PEM-encoded revocation list was found");
   const entries = lists.flatMap((list) => list.entries);
   return new Map(entries.map((each) => [each.serialNumber.toUpperCase(), each.revocationDate]));
 }

@@ -69,7 +69,7 @@ export class CertificateFolder {
     );
     if (taken !== undefined) {
       throw new CommandFailure(
-        `${taken} exists; a new authority needs another folder: --dir FOLDER`,
+        `${taken} already exists; to create a new authority, choose another directory with --dir`,
       );
     }
     const pair = await makeAuthority(validFor(days));
@@ -99,7 +99,9 @@ export class CertificateFolder {
     const pair = this.#readAuthority();
     const [authority, certificate] = [new X509Certificate(pair.certificate), readCertificate(file)];
     if (certificate.raw.equals(authority.raw) || !certificate.verify(authority.publicKey)) {
-      throw new CommandFailure(`${file} is not one that ${this.authority.certificate} has signed`);
+      throw new CommandFailure(
+        `${file} was not issued by the authority ${this.authority.certificate}`,
+      );
     }
     // Of two commands at once, the later one would write a list without the other's entry.
     const lock = `${this.revokedFile}.lock`;
@@ -119,7 +121,7 @@ export class CertificateFolder {
   }
 
   revocations(): Revocations {
-    return parseFile(this.revokedFile, "list of revoked certificates", readRevocations);
+    return parseFile(this.revokedFile, "certificate revocation list", readRevocations);
   }
 
   async #issue(
@@ -132,7 +134,7 @@ export class CertificateFolder {
     const authority = this.#readAuthority();
     const taken = [files.certificate, files.key].find((each) => existsSync(each));
     if (taken !== undefined && !replace) {
-      throw new CommandFailure(`${taken} exists; to renew the certificate, say --replace`);
+      throw new CommandFailure(`${taken} already exists; to renew the certificate, pass --replace`);
     }
     const { from, until } = validFor(days);
     const end = new X509Certificate(authority.certificate).validToDate;
@@ -149,7 +151,7 @@ export class CertificateFolder {
     const files = this.authority;
     if (!existsSync(files.certificate)) {
       throw new CommandFailure(
-        `there is no authority in ${this.path}; make one: kvsctl certificates authority`,
+        `there is no certificate authority in ${this.path}; create one with: kvsctl certificate create-authority`,
       );
     }
     const certificate = readCertificate(files.certificate);
@@ -164,7 +166,7 @@ export class CertificateFolder {
     }
     if (certificate.validToDate < new Date()) {
       throw new CommandFailure(
-        `${files.certificate} has expired; make a new authority in another folder`,
+        `${files.certificate} has expired; create a new authority in another directory`,
       );
     }
     return {
@@ -193,7 +195,7 @@ function parseFile<T>(file: string, what: string, parse: (text: string) => T): T
   try {
     return parse(text);
   } catch (cause) {
-    throw new CommandFailure(`${file} holds no ${what} (PEM)`, { cause });
+    throw new CommandFailure(`${file} does not contain a PEM-encoded ${what}`, { cause });
   }
 }
 
@@ -227,7 +229,7 @@ function writing(file: string, write: () => unknown): void {
     const { code } = cause as NodeJS.ErrnoException;
     const why =
       code === "EEXIST"
-        ? "exists; if no other kvsctl is at work, remove it"
+        ? "already exists; if no other kvsctl is running, remove it"
         : `cannot be written (${code})`;
     throw new CommandFailure(`${file} ${why}`, { cause });
   }

@@ -24,7 +24,7 @@ interface Change extends AccountFlags {
 
 export const createUser: Action = changing("user", "created", async (users, change) => {
   if (change.certificateOnly === true && change.passwordStdin === true) {
-    throw new CommandFailure("--certificate-only and --password-stdin contradict each other");
+    throw new CommandFailure("--certificate-only and --password-stdin cannot be used together");
   }
   const password = change.certificateOnly === true ? undefined : await newPassword(change);
   const { name, role: roles, limit: limits, tenant } = change;
@@ -97,7 +97,7 @@ export const createKey: Action = (
     const expiry = expires === undefined ? {} : { expiresAtMs: Date.now() + expires };
     const key = await database.users().createApiKey(name, { roles, limits, tenant, ...expiry });
     await (output.isJson ? output.value({ name, key, ...expiry }) : output.line(key));
-    if (output.isTerminal) process.stderr.write("keep this key: it cannot be shown again\n");
+    if (output.isTerminal) process.stderr.write("save this key now: it cannot be shown again\n");
   });
 
 export const listUsers: Action = listing(
@@ -142,7 +142,7 @@ async function tell(
   { what, name, outcome }: Readonly<Record<"what" | "name" | "outcome", string>>,
 ): Promise<void> {
   if (output.isJson) await output.value({ name, outcome });
-  await output.say(`the ${what} ${name} is ${outcome}`);
+  await output.say(`${outcome} ${what} ${name}`);
 }
 
 function listing<T>(
@@ -155,21 +155,21 @@ function listing<T>(
       const { output } = invocation;
       const items = await list(database.users());
       if (output.isJson) for (const item of items) await output.value(item);
-      else if (items.length === 0) await output.say("there are none");
+      else if (items.length === 0) await output.say("none found");
       else await output.table(headings, items.flatMap(rowsOf));
     });
 }
 
 async function newPassword({ passwordStdin }: AccountFlags): Promise<string> {
   if (passwordStdin === true) return (await readText(process.stdin)).replace(/\r?\n$/, "");
-  const otherWay = "give the new password in KVS_NEW_PASSWORD, or with --password-stdin";
+  const otherWay = "set KVS_NEW_PASSWORD to the new password, or pass --password-stdin";
   return process.env["KVS_NEW_PASSWORD"] || askNewPassword(otherWay);
 }
 
 /** The password of the login, unless that was by certificate or by the URL. */
 async function oldPassword({ options }: Invocation): Promise<string> {
   const password = (await options.credentials?.(options.url))?.password;
-  const otherWay = "give the old password in KVS_PASSWORD";
+  const otherWay = "set KVS_PASSWORD to the old password";
   return password ?? (process.env["KVS_PASSWORD"] || askPerson("Old password: ", otherWay, true));
 }
 
@@ -181,7 +181,7 @@ function parseGrant(text: string): Grant {
     ) ?? [];
   if (access === undefined) {
     const examples = "read, admin@shop, write@shop/orders:insert, read@*/prices";
-    throw new CommandFailure(`${JSON.stringify(text)} is no grant; write one such as ${examples}`);
+    throw new CommandFailure(`invalid grant ${JSON.stringify(text)}; examples: ${examples}`);
   }
   return {
     access: access as Grant["access"],

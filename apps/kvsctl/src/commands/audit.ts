@@ -72,28 +72,28 @@ function summaryOf(verdict: AuditVerdict, flags: VerifyFlags): string[] {
   const notes: readonly (readonly [isDue: boolean, text: string])[] = [
     [
       tornBytes > 0,
-      `torn end: the last ${tornBytes} bytes look like a write that a crash cut short, or one under way`,
+      `the last ${tornBytes} bytes look like an incomplete write, either interrupted by a crash or still in progress`,
     ],
-    [lostRecords > 0, `records that the server could not write, and counted: ${lostRecords}`],
+    [lostRecords > 0, `records lost because the server could not write them: ${lostRecords}`],
     [
       crashes > 0,
-      `starts without a stop before them, where the last records may be missing: ${crashes}`,
+      `restarts without a clean shutdown, before which records may be missing: ${crashes}`,
     ],
     [
       !isStopped,
-      "the last record is no stop: the server runs or has crashed, or the end was cut off",
+      "the log does not end with a stop record: the server is running or has crashed, or the log was truncated",
     ],
     [
       flags.keyFile === undefined,
-      "without a key, whoever can write the files can make a chain that holds",
+      "without a key, anyone who can write the files can forge a valid chain",
     ],
     [
       flags.head === undefined,
-      "keep the head elsewhere; given as --head, it shows whether the log was cut or rewritten",
+      "store the head elsewhere, and pass it as --head next time to detect a truncated or rewritten log",
     ],
   ];
   return [
-    `the chain holds: records ${firstSeq} to ${head.seq} in ${files} ${files === 1 ? "file" : "files"}`,
+    `the hash chain is intact: records ${firstSeq} to ${head.seq} in ${files} ${files === 1 ? "file" : "files"}`,
     `head: ${formatAuditPosition(head)}`,
     ...notes.filter(([isDue]) => isDue).map(([, text]) => `note: ${text}`),
   ];
@@ -181,7 +181,7 @@ async function savePosition(file: string, position: AuditPosition): Promise<void
     await renameFile(`${path}.new`, path);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    throw new CommandFailure(`the position cannot be written to ${file} (${code})`, {
+    throw new CommandFailure(`cannot write the position to ${file} (${code})`, {
       cause: error,
     });
   }
@@ -191,7 +191,7 @@ function positionOf(text: string, source: string): AuditPosition {
   const position = parseAuditPosition(text);
   if (position !== undefined) return position;
   throw new CommandFailure(
-    `${source} is no position; that is "seq" and "hash" of a record, as SEQ:HASH`,
+    `${source} must contain a position in the form SEQ:HASH, from the "seq" and "hash" of a record`,
   );
 }
 

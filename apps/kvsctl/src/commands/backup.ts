@@ -35,8 +35,8 @@ export function backup(invocation: Invocation, file: string): Promise<void> {
     }
     const bytes = await writeCopy(createNodeEnvironment(), copy, callersPath(file));
     if (output.isJson) return output.value({ bytes });
-    await output.say(`${file} has all databases of the server: ${sizeOf(bytes)}`);
-    await output.say(`  kvsctl restore ${file} --data-dir FOLDER makes a data directory of it`);
+    await output.say(`backed up all databases to ${file} (${sizeOf(bytes)})`);
+    await output.say(`  restore it with: kvsctl backup restore ${file} --data-dir FOLDER`);
   });
 }
 
@@ -45,12 +45,12 @@ async function* copyOf(database: Database): AsyncGenerator<Uint8Array, void, und
     yield* wholeCopy(database.backup().copy());
   } catch (error) {
     if (isKvsError(error, ...CUT_OFF_CODES)) {
-      const message = `the server went away before the copy was whole (${error.code})`;
-      throw new CommandFailure(`${message}; begin it again`, { cause: error });
+      const message = `lost the connection to the server before the backup was complete (${error.code})`;
+      throw new CommandFailure(`${message}; run the command again`, { cause: error });
     }
     if (!isKvsError(error, "PROTOCOL_UNKNOWN_CODE")) throw error;
-    const advice = "upgrade it, or stop it and use kvsctl copy where its data are";
-    const message = `the server is too old to be copied while it runs; ${advice}`;
+    const advice = "upgrade it, or stop it and run kvsctl copy on its data directory";
+    const message = `the server is too old to be backed up while it is running; ${advice}`;
     throw new CommandFailure(message, { cause: error });
   }
 }

@@ -30,7 +30,8 @@ export interface VerifyFlags extends TargetFlags {
 }
 
 const TAKE_ADVICE =
-  "kvsctl backups take, or continuousBackup.take() in a program, makes a full backup from which later moments can be restored";
+  "to make later changes restorable, take a new full backup with kvsctl backup take, " +
+  "or with continuousBackup.take() in a program";
 
 /** Has the server take a full backup. */
 export function take(invocation: Invocation): Promise<void> {
@@ -65,14 +66,14 @@ export function log({ output }: Invocation, flags: TargetFlags): Promise<void> {
       const { kind, name, count, timeMs, versionBefore } = deletion;
       const what = {
         drop: `dropped ${name}`,
-        replace: `replaced ${name} by ${name.startsWith("tenant ") ? "a restore" : "a rename or $out"}`,
+        replace: `replaced ${name} through ${name.startsWith("tenant ") ? "a restore" : "a rename or $out"}`,
         delete: `deleted ${count} from ${name}`,
         series: `deleted ${count} or more from ${name}, a few at a time`,
       }[kind];
       if (output.isJson) await output.value(deletion);
-      else await output.line(`${isoOf(timeMs)}  ${what}  (before it: --at ${versionBefore})`);
+      else await output.line(`${isoOf(timeMs)}  ${what}  (to undo: --at ${versionBefore})`);
     }
-    if (isEmpty) await output.say("the backups have no drop and no large deletion");
+    if (isEmpty) await output.say("the backups contain no drops or large deletions");
   });
 }
 
@@ -83,7 +84,7 @@ export function verify({ output }: Invocation, flags: VerifyFlags): Promise<void
     const scratchPath = await mkdtemp(join(parent, "kvs-verify-")).catch(
       (error: NodeJS.ErrnoException) => {
         throw new CommandFailure(
-          `no folder can be made in ${parent} (${error.code}); name another with --scratch-dir`,
+          `cannot create a directory in ${parent} (${error.code}); choose another location with --scratch-dir`,
         );
       },
     );
@@ -141,13 +142,13 @@ export async function withTarget(
   try {
     if (!(await hasAny(target, "manifests/")) && !(await hasAny(target, "timelines/"))) {
       throw new CommandFailure(
-        `${target.url} holds no backups; give --from what the server has as --backup-to`,
+        `${target.url} contains no backups; --from must match the server's --backup-to`,
       );
     }
     await body({ target, keyProvider }, progress);
   } catch (error) {
     if (!isKvsError(error, "ARCHIVE_KEY_MISMATCH") || keyProvider !== undefined) throw error;
-    const message = `${withoutCode(error)} (${error.code})\n  say where the master keys are: ${KEY_FLAGS}`;
+    const message = `${withoutCode(error)} (${error.code})\n  specify the master keys with ${KEY_FLAGS}`;
     throw new CommandFailure(message, { cause: error });
   } finally {
     progress.clear();
@@ -163,7 +164,7 @@ async function hasAny(target: ObjectStore, prefix: string): Promise<boolean> {
 async function printWindow(output: Output, window: RestoreWindow): Promise<void> {
   const spans = [
     ...window.ranges.map(({ fromMs, toMs, timeline, isNewest, isPlain }) => {
-      const end = isNewest ? ", the newest commit" : isPlain ? ", without the key" : "";
+      const end = isNewest ? ", the newest commit" : isPlain ? ", restorable without a key" : "";
       return { fromMs, text: `${isoOf(fromMs)} to ${isoOf(toMs)}${end} (timeline ${timeline})` };
     }),
     ...window.gaps.map(({ fromMs, toMs }) => {
@@ -203,7 +204,7 @@ function failOnProblems({ problems, ranges }: RestoreWindow): void {
   const lines = problems.map(({ message, code }) => `\n  ${message} (${code})`);
   if (ranges.at(-1)?.isNewest !== true) lines.push(`\n  ${TAKE_ADVICE}`);
   throw new CommandFailure(
-    `the target is incomplete, and only the window that is shown can be restored:${lines.join("")}`,
+    `the backup target is incomplete; only the window shown can be restored:${lines.join("")}`,
   );
 }
 

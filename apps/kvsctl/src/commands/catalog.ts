@@ -44,7 +44,7 @@ export function listDatabases(invocation: Invocation): Promise<void> {
   const { output } = invocation;
   const list = async (names: readonly string[]): Promise<void> => {
     for (const name of names) await (output.isJson ? output.value({ name }) : output.line(name));
-    if (names.length === 0 && output.isTerminal) await output.say("no database holds data");
+    if (names.length === 0 && output.isTerminal) await output.say("no databases contain data");
   };
   return withSource(invocation, async (database) => list(await database.databases()), {
     isOfStore: true,
@@ -60,18 +60,18 @@ export function dropDatabase(
   const { output } = invocation;
   return withDatabase(invocation, async (database) => {
     if (name !== database.name) {
-      const problem = `the URL names the database ${database.name}, not ${name}`;
+      const problem = `the URL selects the database ${database.name}, not ${name}`;
       throw new CommandFailure(`${problem}; add --url kvs://HOST:PORT/${name}`);
     }
     if (!yes) {
       const collections = counted((await database.collections()).length, "collection");
       const question = `delete all keys and ${collections} of ${name}? (y/N) `;
-      const answer = await askPerson(question, "--yes drops the database", false);
+      const answer = await askPerson(question, "pass --yes to delete the database", false);
       if (!/^y(?:es)?$/i.test(answer.trim())) throw new CommandFailure("nothing was deleted");
     }
     const dropped = await database.dropDatabase();
     if (!dropped) process.exitCode = 1;
-    await report(output, { dropped }, dropped ? `dropped ${name}` : `${name} holds no data`);
+    await report(output, { dropped }, dropped ? `dropped ${name}` : `${name} contains no data`);
   });
 }
 
@@ -105,7 +105,7 @@ export function createCollection(
   const options = createOptionsOf(flags);
   return withDatabase(invocation, async (database) => {
     const created = await database.createCollection(name, options);
-    const text = created ? `created ${name}` : `${name} exists with these options`;
+    const text = created ? `created ${name}` : `${name} already exists with these options`;
     await report(invocation.output, { created }, text);
   });
 }
@@ -118,7 +118,7 @@ export function changeCollection(
   const options = changesOf(flags);
   if (Object.keys(options).length === 0)
     throw new CommandFailure(
-      "say what to change: --validator, --level or --action; --size or --max; --expire-after or --granularity",
+      "nothing to change; pass --validator, --level, --action, --size, --max, --expire-after or --granularity",
     );
   return withDatabase(invocation, async (database) => {
     const changed = await database.changeCollection(name, options);
@@ -144,7 +144,7 @@ function createOptionsOf(flags: CollectionFlags): CreateCollectionOptions {
   const { timeseries, expireAfterSeconds, ...shared } = changesOf(flags);
   if (timeField === undefined && (metaField ?? timeseries ?? expireAfterSeconds) !== undefined) {
     const problem =
-      "--meta-field, --granularity, --bucket-span and --expire-after are for a time series";
+      "--meta-field, --granularity, --bucket-span and --expire-after apply only to a time series";
     throw new CommandFailure(`${problem}; add --time-field`);
   }
   return {
@@ -164,7 +164,7 @@ function secondsOf(text: string): number | "off" {
   const seconds = /^\d+$/.test(text) ? Number(text) : (durationMsOf(text) ?? Number.NaN) / 1000;
   if (Number.isSafeInteger(seconds)) return seconds;
   throw new CommandFailure(
-    `--expire-after takes seconds, a duration such as 30d, or off, not ${text}`,
+    `--expire-after must be a number of seconds, a duration such as 30d, or off, but got ${text}`,
   );
 }
 
@@ -202,9 +202,11 @@ export function showChangeLog(invocation: Invocation): Promise<void> {
 export function setChangeLog(invocation: Invocation, flags: RetentionFlags): Promise<void> {
   const maxAgeMs = flags.maxAge === undefined ? undefined : durationMsOf(flags.maxAge);
   if (flags.maxAge !== undefined && maxAgeMs === undefined)
-    throw new CommandFailure(`--max-age takes a duration such as 12h or 7d, not ${flags.maxAge}`);
+    throw new CommandFailure(
+      `--max-age must be a duration such as 12h or 7d, but got ${flags.maxAge}`,
+    );
   if ((flags.mode ?? maxAgeMs ?? flags.maxBytes) === undefined)
-    throw new CommandFailure("say what to change: --mode, --max-age or --max-bytes");
+    throw new CommandFailure("nothing to change; pass --mode, --max-age or --max-bytes");
   return withDatabase(invocation, async (database) => {
     const present = await database.changeRetention();
     await database.setChangeRetention({
@@ -221,7 +223,11 @@ function printChangeLog(output: Output, status: ChangeLogStatus): Promise<void> 
   const hours = Number((maxAgeMs / 3_600_000).toPrecision(4));
   const size = `${megabytes(bytes)} of at most ${megabytes(maxBytes)}`;
   const state = `${isOn ? "on" : "off"} (mode ${mode})`;
-  return report(output, status, `the change log is ${state}, and holds ${size} for ${hours} h`);
+  return report(
+    output,
+    status,
+    `the change log is ${state}; it uses ${size}, and keeps changes for up to ${hours} h`,
+  );
 }
 
 function report(output: Output, value: object, text: string): Promise<void> {

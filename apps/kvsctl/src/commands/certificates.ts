@@ -57,9 +57,9 @@ export async function client(
   const files = await folder.makeClient(checkName(name), flags);
   await tell(invocation, files, [
     "Use it with a kvss:// URL and:",
-    `--tls-certificate ${files.certificate}`,
-    `--tls-key ${files.key}`,
-    `--tls-authority ${folder.authority.certificate}`,
+    `--tls-certificate-file ${files.certificate}`,
+    `--tls-key-file ${files.key}`,
+    `--tls-authority-file ${folder.authority.certificate}`,
   ]);
 }
 
@@ -148,7 +148,7 @@ function folderOf({ dir }: CertificateFlags): CertificateFolder {
 function checkName(name: string): string {
   if (name !== "" && name.length <= NAME_LENGTH_MAX && !/[\p{Cc}\p{Cs}]/u.test(name)) return name;
   throw new CommandFailure(
-    `a name has 1 to ${NAME_LENGTH_MAX} characters, and no control characters`,
+    `the name must have 1 to ${NAME_LENGTH_MAX} characters, and no control characters`,
   );
 }
 

@@ -62,7 +62,7 @@ export async function reportById(
 ): Promise<void> {
   if (!isDone) process.exitCode = 1;
   if (output.isJson) await output.value({ [done]: isDone });
-  else await output.say(isDone ? `${done} ${id}` : `there is no ${id} in ${collection}`);
+  else await output.say(isDone ? `${done} ${id}` : `document ${id} not found in ${collection}`);
 }
 
 export interface DeleteFlags {
@@ -85,20 +85,24 @@ export function deleteDocuments(
     });
   }
   if (flags.filter !== undefined || ids.length === 0) {
-    throw new CommandFailure('say which documents: their ids, or --filter \'{"age":{"$lt":3}}\'');
+    throw new CommandFailure(
+      'specify either document ids or a filter, such as --filter \'{"age":{"$lt":3}}\'',
+    );
   }
   return withDatabase(invocation, async (database) => {
     const documents = documentsOf(database, collection);
     const named = await Promise.all(ids.map((word) => resolveId(documents, word)));
     for (const id of named) {
       if (typeof id !== "string" || !id.startsWith("{") || (await hasId(documents, id))) continue;
-      throw new CommandFailure(`${id} is no id; conditions stand behind --filter`);
+      throw new CommandFailure(
+        `no document has the id ${id}; to delete by a filter, pass it with --filter`,
+      );
     }
     const results = await Promise.all(named.map((id) => deleteById(documents, id)));
     const missing = ids.filter((_id, at) => results[at] === false);
     if (missing.length > 0) process.exitCode = 1;
     if (missing.length > 0 && !invocation.output.isJson)
-      process.stderr.write(`kvsctl: there is no ${missing.join(", ")} in ${collection}\n`);
+      process.stderr.write(`kvsctl: not found in ${collection}: ${missing.join(", ")}\n`);
     await sayDeleted(invocation, ids.length - missing.length);
   });
 }
@@ -106,7 +110,9 @@ export function deleteDocuments(
 export function parseFilter(text: string): object {
   const filter = parseObject(text, 'a filter such as {"age":{"$lt":3}}');
   if (entriesOf(filter).length !== 1 || memberOf(filter, "filter") === undefined) return filter;
-  throw new CommandFailure("the conditions stand in --filter themselves: --filter '{\"age\":3}'");
+  throw new CommandFailure(
+    'pass the conditions directly, without a "filter" wrapper: --filter \'{"age":3}\'',
+  );
 }
 
 /** Deletes all documents of a collection. */
@@ -143,7 +149,7 @@ export function drop(
       await database.collection(collection).drop();
     } catch (error) {
       if (!isKvsError(error, "PROTOCOL_UNKNOWN_CODE")) throw error;
-      const message = `the server is too old to drop ${collection}: it is empty, and still listed`;
+      const message = `the server is too old to drop ${collection}; the collection was emptied, but still exists`;
       throw new CommandFailure(message, { cause: error });
     }
     await invocation.output.say(`dropped ${collection}`);
@@ -208,7 +214,7 @@ async function deleteConfirmed(
 }
 
 function howFar({ count }: Deletion): string {
-  return `${counted(count, "document")} deleted so far; the same command goes on`;
+  return `${counted(count, "document")} deleted so far; run the same command again to continue`;
 }
 
 /** Says how many documents it is about, and asks. @throws {CommandFailure} if nobody can answer. */
@@ -216,7 +222,7 @@ async function isWanted(database: Database, found: Found): Promise<boolean> {
   let count = 0;
   for await (const _id of idsOf(database, found)) count++;
   if (count === 0) return true; // it says so at its end
-  return confirmDeletion(`${counted(count, "document")} of ${found.collection}`);
+  return confirmDeletion(`${counted(count, "document")} from ${found.collection}`);
 }
 
 /** The ids of what a filter finds, as of one moment. */

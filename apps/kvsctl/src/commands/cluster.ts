@@ -41,21 +41,21 @@ export function clusterStatus(invocation: Invocation): Promise<void> {
     }
     await printNodes(invocation, status, quarantined);
     if (status.isStandby === true) {
-      return output.say("this site takes no writes; see: kvsctl standby status");
+      return output.say("this site does not accept writes; see: kvsctl standby status");
     }
     const { leaderName, nodeName, term, role, preferredRegion, survival } = status;
-    const leads = leaderName === undefined ? "nobody leads" : `${leaderName} leads`;
+    const leader = leaderName === undefined ? "no leader" : `${leaderName} is the leader`;
     const prefers = preferredRegion === undefined ? "" : `, preferred region ${preferredRegion}`;
     for (const line of timingLines(timings)) await output.line(line);
-    await output.line(`${leads}, term ${term}${prefers}`);
+    await output.line(`${leader}, term ${term}${prefers}`);
     if (survival !== undefined) await output.line(survivalText(survival));
     const repairs = quarantined.map(
-      (name) => `${name} is quarantined, and serves no data: kvsctl cluster repair ${name}`,
+      (name) => `${name} is quarantined and serves no data; run: kvsctl cluster repair ${name}`,
     );
     for (const advice of [...locationAdvice(status), ...memberAdvice(status), ...repairs])
       await output.say(advice);
     if (role === "leader") return undefined;
-    return output.line(`(as ${nodeName} knows it; how far each is, only the leader knows)`);
+    return output.line(`(as reported by ${nodeName}; only the leader knows each node's progress)`);
   });
 }
 
@@ -167,7 +167,7 @@ export function transfer(invocation: Invocation, to: string | undefined): Promis
     const before = await database.cluster().getClusterStatus();
     const leaderName = await database.cluster().transferLeadership(to);
     if (output.isJson) await output.value({ leaderName });
-    else await output.line(`${leaderName} leads`);
+    else await output.line(`${leaderName} is the leader`);
     const notice = returnNotice(before, leaderName);
     if (notice !== undefined) await output.say(notice);
   });
@@ -202,7 +202,9 @@ export function addNode(invocation: Invocation, { name, expires }: AddFlags): Pr
     if (output.isJson) return output.value({ ...token, address: leader?.address });
     const until = new Date(token.expiresAtMs).toISOString();
     await output.line(`--join ${leader?.address ?? "HOST:PORT"} --join-token ${token.token}`);
-    return output.say(`Start the new node with these flags of kvs-server, once, before ${until}.`);
+    return output.say(
+      `Start the new node with these kvs-server flags. The token works once, and expires at ${until}.`,
+    );
   });
 }
 
@@ -218,7 +220,9 @@ export function removeNode(invocation: Invocation, name: string): Promise<void> 
     // A read replica has no id, and is gone with the answer.
     while (ids.length > 0 && !(await isGone(invocation, database, Math.min(...ids)))) {
       if (performance.now() > endMs) {
-        throw new CommandFailure(`${name} is to go, and not gone yet; see: kvsctl cluster status`);
+        throw new CommandFailure(
+          `timed out waiting for ${name} to leave; its removal was accepted, so check kvsctl cluster status`,
+        );
       }
       await sleep(POLL_MS);
     }
@@ -226,7 +230,7 @@ export function removeNode(invocation: Invocation, name: string): Promise<void> 
     const other = isListed ? "read replica" : "read replica or known standby node";
     const what = ids.length > 0 ? "member" : other;
     if (output.isJson) await output.value({ removed: name });
-    else await output.line(`${name} is no ${what} any more; stop it, and remove its data`);
+    else await output.line(`${name} is no longer a ${what}; stop it and delete its data`);
   });
 }
 
@@ -252,7 +256,7 @@ function rowOf(
   isQuarantined: boolean,
 ): readonly string[] {
   const { name, address, role, isLeader, matchIndex, isActive } = member;
-  if (member.isPresumed === true) return [name, address, role, "no answer yet", "", ""];
+  if (member.isPresumed === true) return [name, address, role, "no response yet", "", ""];
   const count = Math.max(0, commitIndex - (matchIndex ?? 0));
   // Of a silent node only the past is known: it may have lost its data since.
   const known = isActive === false ? `${count}+` : String(count);
@@ -269,5 +273,5 @@ function rowOf(
 
 function stateOf(isActive: boolean | undefined): string {
   if (isActive === undefined) return "";
-  return isActive ? "up" : "does not answer";
+  return isActive ? "up" : "unreachable";
 }

@@ -9,7 +9,7 @@ export function compact(invocation: Invocation, { convert }: CompactOptions): Pr
     const result = await database.compact({ convert });
     if (output.isJson) return output.value(result);
     const { bytesFreed, node = "the server", askedNodes } = result;
-    await output.line(`${node} gave back ${megabytes(bytesFreed)}`);
+    await output.line(`${node} freed ${megabytes(bytesFreed)}`);
     if (askedNodes.length > 0)
       await output.line(`compacting in the background: ${askedNodes.join(", ")}`);
   });
@@ -18,6 +18,6 @@ export function compact(invocation: Invocation, { convert }: CompactOptions): Pr
 export function checkpoint(invocation: Invocation): Promise<void> {
   return withDatabase(invocation, async (database) => {
     await database.checkpoint();
-    await invocation.output.say("the checkpoint is written");
+    await invocation.output.say("checkpoint complete");
   });
 }

@@ -88,8 +88,8 @@ async function startServer(
     });
   } catch (error) {
     if (!isKvsError(error, "NET_ADDRESS_IN_USE", "NET_DENIED")) throw error;
-    const problem = error.code === "NET_DENIED" ? "needs more rights" : "is in use";
-    throw new CommandFailure(`port ${port} ${problem}; leave out --port to get a free one`, {
+    const problem = error.code === "NET_DENIED" ? "requires elevated privileges" : "is in use";
+    throw new CommandFailure(`port ${port} ${problem}; omit --port to use a free port`, {
       cause: error,
     });
   }

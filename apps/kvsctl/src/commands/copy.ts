@@ -14,7 +14,7 @@ export function copy(invocation: Invocation, file: string, flags: OfflineFlags):
   return withStoppedNode(createNodeEnvironment(), flags, async ({ store }) => {
     const bytes = await store.copyTo(callersPath(file), { bytesPerSecond: Infinity });
     if (invocation.output.isJson) await invocation.output.value({ bytes });
-    else await invocation.output.say(`${file} is a copy of ${flags.dataDir}: ${sizeOf(bytes)}`);
+    else await invocation.output.say(`copied ${flags.dataDir} to ${file} (${sizeOf(bytes)})`);
   });
 }
 
@@ -35,13 +35,16 @@ export async function restore(
   });
   await opened.catch((error: unknown) => {
     if ((error as NodeJS.ErrnoException).code !== "EISDIR") throw unreadable(file, error);
-    throw new CommandFailure(`${file} is a folder; a backup target is named with --from`);
+    throw new CommandFailure(`${file} is a directory; to restore from a backup target, use --from`);
   });
   const report = await restoreCopy(environment, source, callersPath(dataDir));
   if (invocation.output.isJson) return invocation.output.value(report);
   const made = new Date(report.createdMs).toISOString();
-  await invocation.output.say(`${dataDir} holds what was copied at ${made}, ${report.pages} pages`);
-  if (report.isEncrypted) await invocation.output.say("it is encrypted: it needs its master key");
+  await invocation.output.say(
+    `restored the backup of ${made} into ${dataDir} (${report.pages} pages)`,
+  );
+  if (report.isEncrypted)
+    await invocation.output.say("the data is encrypted; you need its master key to open it");
 }
 
 /**
@@ -51,5 +54,7 @@ export async function restore(
 function requireNoTruncatedLog(dataDir: string): void {
   const path = callersPath(dataDir);
   if (!existsSync(join(path, "sessions")) || existsSync(storePaths(path).pages)) return;
-  throw new CommandFailure(`${dataDir} holds the log of a node; restore into an empty directory`);
+  throw new CommandFailure(
+    `${dataDir} already contains a node's log; restore into an empty directory`,
+  );
 }

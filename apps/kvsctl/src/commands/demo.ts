@@ -33,7 +33,7 @@ export async function demo(invocation: Invocation, options: DemoOptions): Promis
     process.off("exit", killAll);
     for (const signal of STOP_SIGNALS) process.off(signal, stop);
   }
-  await invocation.output.say("All nodes are stopped, and their data is removed.");
+  await invocation.output.say("Stopped all nodes and removed their data.");
 }
 
 /** Waits until a node leads. @returns It; `undefined` if somebody wants to stop before. */
@@ -45,7 +45,7 @@ async function whenReady(cluster: DemoCluster, signal: AbortSignal): Promise<Dem
       throw new CommandFailure(`${broken.name} did not start\n${broken.complaint}`);
     }
     if (performance.now() > endMs) {
-      throw new CommandFailure(`no node leads after ${READY_MS / 1000} s`);
+      throw new CommandFailure(`no leader was elected within ${READY_MS / 1000} s`);
     }
     const leader = await cluster.leader();
     if (leader !== undefined) return leader;
@@ -72,10 +72,11 @@ async function tell({ output }: Invocation, cluster: DemoCluster, leader: DemoNo
     ["node", "address", "process", ""],
     nodes.map((node) => {
       const { name, port, pid } = node;
-      return [name, `127.0.0.1:${port}`, String(pid), node === leader ? "leads" : ""];
+      return [name, `127.0.0.1:${port}`, String(pid), node === leader ? "leader" : ""];
     }),
   );
-  const others = nodes.length === 1 ? "Enter here starts it again" : "the others go on";
+  const others =
+    nodes.length === 1 ? "press Enter here to restart it" : "the other nodes keep running";
   const variables = Object.entries({
     KVS_URL: url,
     ...(mongodbUri !== undefined && { MONGODB_URI: `'${mongodbUri}'` }),
@@ -103,13 +104,13 @@ async function watch(
   const isAttended = process.stdin.isTTY && output.isTerminal;
   const tellEnd = async (node: DemoNode): Promise<void> => {
     const how = await node.ended;
-    const advice = isAttended ? "; Enter starts it again" : "";
-    if (!signal.aborted) await output.say(`${node.name} has ended (${how})${advice}`);
+    const advice = isAttended ? "; press Enter to restart it" : "";
+    if (!signal.aborted) await output.say(`${node.name} has exited (${how})${advice}`);
   };
   const restart = (): void => {
     for (const node of cluster.nodes.filter(({ hasEnded }) => hasEnded)) {
       node.restart();
-      void output.say(`${node.name} starts again (process ${node.pid})`);
+      void output.say(`${node.name} is restarting (process ${node.pid})`);
       void tellEnd(node);
     }
   };
@@ -119,5 +120,5 @@ async function watch(
   if (isAttended) process.stdin.on("data", restart);
   await (isAttended ? stopped : Promise.race([stopped, ends]));
   if (isAttended) process.stdin.off("data", restart).pause();
-  if (!signal.aborted) throw new CommandFailure("every node has ended");
+  if (!signal.aborted) throw new CommandFailure("all nodes have exited");
 }

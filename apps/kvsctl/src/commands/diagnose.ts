@@ -15,7 +15,8 @@ export interface DiagnoseFlags {
 const loadFiles = (): Promise<typeof Files> => import("../diagnose/data-directory.ts");
 
 const CONTENTS =
-  "It has no keys, documents, values of queries, accounts or secrets. It names nodes and their addresses, and the databases, " +
+  "The archive contains no keys, documents, query values, accounts or secrets. " +
+  "It names nodes and their addresses, and the databases, " +
   "collections and fields of slow or running queries.";
 
 /** Writes one archive for a bug report, from the running nodes or from a data directory: docs/operating/diagnose.md. */
@@ -41,7 +42,7 @@ export async function diagnose(
   if (output.isJson) return output.value({ file, nodes, missing });
   for (const { part, reason } of missing)
     process.stderr.write(`kvsctl: missing ${part}: ${reason}\n`);
-  await output.line(`wrote ${file} about ${dataDir ?? nodes.join(", ")}`);
+  await output.line(`wrote ${file} with diagnostics for ${dataDir ?? nodes.join(", ")}`);
   await output.say(CONTENTS);
 }
 
@@ -55,7 +56,7 @@ async function writeArchive(file: string, folder: string, files: Report["files"]
     await writeFile(callersPath(file), archive, { flag: "wx", mode: 0o600 });
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
-    const problem = code === "EEXIST" ? "exists already" : `cannot be written (${code})`;
-    throw new CommandFailure(`${file} ${problem}; name another file`, { cause });
+    const problem = code === "EEXIST" ? "already exists" : `cannot be written (${code})`;
+    throw new CommandFailure(`${file} ${problem}; choose another file name`, { cause });
   }
 }

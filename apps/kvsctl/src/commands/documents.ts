@@ -49,7 +49,7 @@ export function find(
   const limit = isShort ? TERMINAL_DOCUMENTS + 1 : wanted;
   const asked: FindQuery = { ...given, ...(limit === undefined ? {} : { limit }) };
   if (flags.live === true && folderOf(invocation) !== undefined)
-    throw new CommandFailure("--live follows a server; leave --data-dir out, and give --url");
+    throw new CommandFailure("--live requires a server; use --url instead of --data-dir");
   return withSource(invocation, async (database) => {
     const exact = flags.extendedJson !== undefined;
     const found = database.collection(collection).find(asked, { exact });
@@ -70,7 +70,7 @@ function page(
   flags: FindFlags,
 ): Promise<void> {
   if (flags.live === true || flags.tail === true)
-    throw new CommandFailure("--live and --tail have no pages; leave --page and --after out");
+    throw new CommandFailure("--page and --after cannot be used with --live or --tail");
   const { output } = invocation;
   const query = {
     ...given,
@@ -98,9 +98,9 @@ function tail(
   { limit, ...query }: FindQuery,
   flags: FindFlags,
 ): Promise<void> {
-  if (flags.live === true) throw new CommandFailure("give either --tail or --live");
+  if (flags.live === true) throw new CommandFailure("--tail and --live cannot be used together");
   if (folderOf(invocation) !== undefined)
-    throw new CommandFailure("--tail follows a server; leave --data-dir out, and give --url");
+    throw new CommandFailure("--tail requires a server; use --url instead of --data-dir");
   const { output } = invocation;
   const wanted = flags.limit ?? limit;
   return withSource(invocation, async (database) => {
@@ -157,7 +157,8 @@ export async function printDocuments(
   }
   if (!isTable(output, flags)) return count > 0;
   await (count === 0 ? output.say("nothing found") : output.documents(rows));
-  if (count > rows.length) await output.line(`(the first ${TERMINAL_DOCUMENTS}; ${flags.more})`);
+  if (count > rows.length)
+    await output.line(`(showing the first ${TERMINAL_DOCUMENTS}; ${flags.more})`);
   return count > 0;
 }
 
@@ -207,10 +208,10 @@ function checkMembers(query: object): void {
     const closest = closestName(name, QUERY_MEMBERS);
     const advice =
       closest === undefined
-        ? `conditions stand in its filter: {"filter":{"${name}":…}}`
+        ? `put conditions in "filter": {"filter":{"${name}":…}}`
         : `did you mean "${closest}"?`;
     throw new CommandFailure(
-      `a query has no member "${name}", only ${QUERY_MEMBERS.join(", ")}; ${advice}`,
+      `unknown query option "${name}" (expected one of ${QUERY_MEMBERS.join(", ")}); ${advice}`,
     );
   }
 }

@@ -27,11 +27,12 @@ export function providerOf(flags: Omit<OfflineFlags, "dataDir">): KeyProvider | 
   if (keyFile !== undefined) sources.push({ type: "file", path: callersPath(keyFile) });
   if (keyVariable !== undefined) sources.push({ type: "variable", name: keyVariable });
   if (keySource !== undefined) sources.push(parseKeySource(keySource, callersPath));
-  if (sources.length > 1)
-    throw new CommandFailure(`the master keys are in one place: ${KEY_FLAGS}`);
+  if (sources.length > 1) throw new CommandFailure(`pass only one of ${KEY_FLAGS}`);
   if (otherKeySource === undefined) return sources[0] && keyProvider(sources[0]);
   if (sources[0] === undefined) {
-    throw new CommandFailure(`--other-key-source wraps no keys, and needs ${KEY_FLAGS}`);
+    throw new CommandFailure(
+      `--other-key-source only decrypts keys, so it also requires ${KEY_FLAGS}`,
+    );
   }
   return keyProvider(sources[0], parseKeySource(otherKeySource, callersPath));
 }
@@ -62,8 +63,8 @@ export async function keysOf(
   const provider = providerOf(flags);
   if (provider === undefined) {
     if ((await listKeys(environment, path)) === undefined) return {};
-    const message = "the data are encrypted; say where their master keys are";
-    throw new CommandFailure(`${message}: ${KEY_FLAGS}`);
+    const message = "the data is encrypted; specify its master keys";
+    throw new CommandFailure(`${message} with ${KEY_FLAGS}`);
   }
   const keys = await dataKeysOf(environment, path, provider);
   return keys === undefined ? {} : { keys };

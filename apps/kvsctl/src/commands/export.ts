@@ -64,10 +64,10 @@ export async function exportCollection(
   const format =
     flags.format ?? (hasMark && file === "-" ? "csv" : exportFormatOf(file, collection));
   if (hasMark && format !== "csv") {
-    throw new CommandFailure("--bom and --spreadsheet are for CSV; export to .csv");
+    throw new CommandFailure("--bom and --spreadsheet apply only to CSV; export to .csv");
   }
   if (format === "csv" && flags.extendedJson !== undefined) {
-    throw new CommandFailure("--extended-json is for .jsonl and .json; CSV has no types");
+    throw new CommandFailure("--extended-json applies only to .jsonl and .json; CSV has no types");
   }
   const losses = new Losses();
   const onLoss = (text: string): void => losses.push(`kvsctl: ${text}`);
@@ -76,7 +76,7 @@ export async function exportCollection(
     if (problem !== undefined) throw new CommandFailure(`${problem}; nothing was exported`);
     if ((await descriptionOf(database, collection))?.rules !== undefined)
       process.stderr.write(
-        `kvsctl: an export lacks the rules of ${collection}; save them with kvsctl rules show\n`,
+        `kvsctl: the export does not include the rules of ${collection}; save them with kvsctl rules show\n`,
       );
     const documents = (): AsyncIterable<object> =>
       database.collection(collection).find({}, { exact: format !== "csv" });
@@ -103,14 +103,14 @@ export async function exportCollection(
 
 function exportFormatOf(file: string, collection: string): SourceFormat {
   if (/\.(?:tsv|tab)$/i.test(file)) {
-    throw new CommandFailure("an export separates fields by commas; export to .csv");
+    throw new CommandFailure("tab-separated export is not supported; export to .csv");
   }
   const format = /\.geojsonl$/i.test(file) ? undefined : formatOf(file); // it would get no lines
   if (format !== undefined) return format;
   if (formatOf(collection) !== undefined) {
-    throw new CommandFailure(`the file comes last: kvsctl export ${file} ${collection}`);
+    throw new CommandFailure(`the file must come last: kvsctl export ${file} ${collection}`);
   }
-  throw new CommandFailure(`${file} has no known extension; export to .jsonl or .json, or to .csv`);
+  throw new CommandFailure(`${file} has an unknown extension; export to .jsonl, .json or .csv`);
 }
 
 export function jsonLayout(
@@ -123,7 +123,7 @@ export function jsonLayout(
     const text = toJson(format === "geojson" ? featureOf(document) : document, extendedJson, notes);
     for (const loss of notes.losses) losses.push(`kvsctl: ${loss}`);
     if (text.length > RECORD_BYTES_MAX) {
-      losses.push("kvsctl: the JSON of a document is longer than kvsctl import reads");
+      losses.push("kvsctl: a document's JSON is too long for kvsctl import to read back");
     }
     return text;
   };
@@ -160,7 +160,7 @@ export async function intoFile<T>(
     const isHeld = process.platform === "win32" && syscall === "rename";
     const advice = isHeld
       ? "close the program that has it open"
-      : "check the folder, its permissions and the free disk space";
+      : "check the directory, its permissions and the free disk space";
     throw new CommandFailure(`${file} cannot be written (${code}); ${advice}`, { cause: error });
   }
 }

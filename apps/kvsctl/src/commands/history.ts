@@ -89,10 +89,14 @@ function linesOf(verdict: Verdict, asked: HistoryLevel): string[] {
   if (linearizability?.violation !== undefined) lines.push(linearizability.violation.text);
   if (linearizability?.verdict === "unknown") {
     const keys = linearizability.unknownKeys.slice(0, 5).join(", ");
-    lines.push(`the search for an order of these keys was cut short: ${keys}`);
+    lines.push(`the linearizability check was cut short for these keys: ${keys}`);
   }
-  lines.push(level === undefined ? "no level that is known" : `nothing speaks against ${level}`);
-  lines.push(isKept ? `${asked}: kept` : `${asked}: violated, or not decided`);
+  lines.push(
+    level === undefined
+      ? "the history satisfies no known isolation level"
+      : `found no violation of ${level}`,
+  );
+  lines.push(isKept ? `${asked}: satisfied` : `${asked}: violated or inconclusive`);
   return lines;
 }
 

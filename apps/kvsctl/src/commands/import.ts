@@ -183,18 +183,20 @@ function choice(error: TakenId, { tally, isIntoSeries }: Importer): CommandFailu
   const stored =
     inserted === 0
       ? "nothing was"
-      : `${counted(inserted, "document")} of the file ${inserted === 1 ? "was" : "were"}`;
+      : `${counted(inserted, "document")} from the file ${inserted === 1 ? "was" : "were"}`;
   const choices = error.isEqual
-    ? ["--resume       if this goes on with an import that was interrupted"]
+    ? ["--resume       to continue an interrupted import"]
     : [
-        "--replace      if the file corrects what is there",
-        "--skip         if what is there is to stay, and only the others to be stored",
+        "--replace      to overwrite the existing documents",
+        "--skip         to keep the existing documents, and import only the others",
       ];
   if (error.isMade)
-    choices.push("--name NAME    if these are other records: their ids begin with NAME");
+    choices.push(
+      "--name NAME    to import the records as new documents, with ids that start with NAME",
+    );
   else if (isIntoSeries)
     choices.push(
-      "--by-time      if points may share an id: another time or series makes a new point",
+      "--by-time      to store a record as a new point if its time or series differs, even with the same id",
     );
   const lines = [`${error.message}; ${stored} stored`, ...choices];
   return new CommandFailure(lines.join("\n  "), { cause: error });
@@ -203,16 +205,16 @@ function choice(error: TakenId, { tally, isIntoSeries }: Importer): CommandFailu
 /** How far an import came that did not come to its end, and how to go on. */
 function advice({ tally, isRepeatable }: Importer, isNamed: boolean): string {
   const command = isNamed ? "the same command" : "the same command with --resume";
-  const who = isRepeatable ? "" : "with an account that may also read the collection, ";
+  const who = isRepeatable ? "" : " as an account that can also read the collection";
   return (
-    `${counted(storedOf(tally), "document")} of the file stored; ` +
-    `${who}${command} goes on, and leaves them as they are`
+    `${counted(storedOf(tally), "document")} from the file stored; ` +
+    `to import the rest, run ${command}${who}`
   );
 }
 
 function sayProblem(text: string, count: number, progress: ImportProgress): void {
   if (count <= PROBLEMS_SHOWN) progress.say(text);
-  if (count === PROBLEMS_SHOWN + 1) progress.say("further bad records are only counted");
+  if (count === PROBLEMS_SHOWN + 1) progress.say("further bad records are counted, but not shown");
 }
 
 async function report(
@@ -237,7 +239,7 @@ async function report(
       ...(hints.length === 0 ? {} : { hints }),
     });
   } else {
-    const existing = tally.existing === 0 ? "" : `, ${tally.existing} there already`;
+    const existing = tally.existing === 0 ? "" : `, ${tally.existing} already present`;
     const replaced = tally.replaced === 0 ? "" : `, ${tally.replaced} replaced`;
     const bad = tally.bad === 0 ? "" : `, ${tally.bad} bad`;
     const rate = `${seconds.toFixed(1)} s, ${documentsPerSecond} documents/s`;
@@ -259,7 +261,7 @@ const PLURALS = {
   date: "dates",
   dmy: "dates, day first",
   mdy: "dates, month first",
-  excel: "dates, as Excel counts days",
+  excel: "dates, as Excel serial numbers",
   unix: "dates, as seconds since 1970",
   "unix-ms": "dates, as milliseconds since 1970",
   "unix-us": "dates, as microseconds since 1970",
@@ -270,7 +272,7 @@ const PLURALS = {
 async function sayHints(output: Output, hints: readonly string[]): Promise<void> {
   for (const hint of hints.slice(0, HINTS_SHOWN)) await output.say(`  ${hint}`);
   const more = hints.length - HINTS_SHOWN;
-  if (more > 0) await output.say(`  ${more} more such hints; --json shows all of them`);
+  if (more > 0) await output.say(`  ${more} more hints; --json shows all of them`);
 }
 
 /** Tells the types of the columns of CSV. */
@@ -289,8 +291,8 @@ function sizeOf(file: string, collection: string): number | undefined {
   const stats = statSync(callersPath(file), { throwIfNoEntry: false });
   if (stats === undefined) {
     const isSwapped = existsSync(callersPath(collection));
-    const hint = isSwapped ? `; the file comes last: kvsctl import ${file} ${collection}` : "";
-    throw new CommandFailure(`there is no file ${file}${hint}`);
+    const hint = isSwapped ? `; the file must come last: kvsctl import ${file} ${collection}` : "";
+    throw new CommandFailure(`the file ${file} does not exist${hint}`);
   }
   return stats.isFile() ? stats.size : undefined;
 }

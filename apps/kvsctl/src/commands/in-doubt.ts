@@ -43,12 +43,12 @@ export function decideInDoubt(
     if (isCommit) {
       const { version } = await prepared.commitPrepared(globalId);
       if (output.isJson) await output.value({ globalId, outcome: "committed", version });
-      else await output.say(`transaction ${globalId} is committed, with version ${version}`);
+      else await output.say(`committed transaction ${globalId} at version ${version}`);
       return;
     }
     await prepared.rollbackPrepared(globalId);
     if (output.isJson) await output.value({ globalId, outcome: "rolled-back" });
-    else await output.say(`transaction ${globalId} is rolled back`);
+    else await output.say(`rolled back transaction ${globalId}`);
   });
 }
 

@@ -120,7 +120,7 @@ export function changeIndex(
   { hide, unhide, expireAfter }: IndexChangeFlags,
 ): Promise<void> {
   if ((hide ?? unhide ?? expireAfter) === undefined)
-    throw new CommandFailure("say what to change: --hide, --unhide or --expire-after");
+    throw new CommandFailure("nothing to change; pass --hide, --unhide or --expire-after");
   const index = {
     name,
     ...((hide ?? unhide) !== undefined && { hidden: hide === true }),
@@ -130,7 +130,7 @@ export function changeIndex(
   return withDatabase(invocation, async (database) => {
     const changed = await database.changeCollection(collection, { index });
     if (output.isJson) await output.value({ name, changed });
-    else await output.say(`index ${name} ${changed ? "is changed" : "already has these options"}`);
+    else await output.say(`index ${name} ${changed ? "was changed" : "already has these options"}`);
   });
 }
 
@@ -139,11 +139,11 @@ export function dropIndex(invocation: Invocation, collection: string, name: stri
   return withDatabase(invocation, async (database) => {
     if (!(await database.collection(collection).dropIndex(name))) {
       throw new CommandFailure(
-        `${collection} has no index ${name}; kvsctl index list ${collection} names its indexes`,
+        `${collection} has no index ${name}; list its indexes with: kvsctl index list ${collection}`,
       );
     }
     await (output.isJson
       ? output.value({ name, dropped: true })
-      : output.say(`index ${name} is dropped`));
+      : output.say(`dropped index ${name}`));
   });
 }

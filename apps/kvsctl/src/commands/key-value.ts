@@ -18,7 +18,7 @@ export function get(
     const entry = await database.kv.getEntry(parseKey(key));
     if (entry === undefined) {
       process.exitCode = 1;
-      if (invocation.output.isTerminal) process.stderr.write(`kvsctl: there is no key ${key}\n`);
+      if (invocation.output.isTerminal) process.stderr.write(`kvsctl: key ${key} not found\n`);
     } else if (
       typeof entry.value === "string" &&
       !invocation.output.isJson &&
@@ -43,7 +43,7 @@ export function put(
 ): Promise<void> {
   const ttlMs = ttl === undefined ? undefined : durationMsOf(ttl);
   if (ttl !== undefined && ttlMs === undefined)
-    throw new CommandFailure(`--ttl takes a duration such as 90s or 12h, not ${ttl}`);
+    throw new CommandFailure(`--ttl must be a duration such as 90s or 12h, but got ${ttl}`);
   const notes = { losses: [] };
   const parsed = fromJsonOrText(value, notes);
   noteLosses(notes);
@@ -63,8 +63,8 @@ export function put(
 function warnOfText(what: "key" | "value", text: string, looksLikeJson: RegExp): void {
   if (!looksLikeJson.test(text)) return;
   process.stderr.write(
-    `kvsctl: the ${what} is stored as text, for it is no JSON: ${text}\n` +
-      `  if the shell took its quotes away, put it in single quotes: '${QUOTED_EXAMPLES[what]}'\n`,
+    `kvsctl: the ${what} is not valid JSON, so it is stored as a string: ${text}\n` +
+      `  if the shell removed its quotes, put it in single quotes: '${QUOTED_EXAMPLES[what]}'\n`,
   );
 }
 
@@ -83,7 +83,7 @@ export function remove(
     );
     if (!wasThere) process.exitCode = 1;
     if (invocation.output.isJson) await invocation.output.value({ deleted: wasThere });
-    else await invocation.output.say(wasThere ? `deleted ${key}` : `there is no ${key}`);
+    else await invocation.output.say(wasThere ? `deleted ${key}` : `key ${key} not found`);
   });
 }
 
@@ -122,7 +122,7 @@ export function scan(invocation: Invocation, flags: ScanFlags): Promise<void> {
     }
     const hasMore = isShort && rows.length > TERMINAL_ENTRIES;
     await output.table(["key", "value", "version"], hasMore ? rows.slice(0, -1) : rows);
-    if (hasMore) await output.line(`(the first ${TERMINAL_ENTRIES}; --limit N shows more)`);
+    if (hasMore) await output.line(`(showing the first ${TERMINAL_ENTRIES}; --limit N shows more)`);
   });
 }
 

@@ -35,7 +35,7 @@ export async function listDataKeys(invocation: Invocation, flags: OfflineFlags):
     new Date(createdMs).toISOString(),
     masterKeyName,
   ]);
-  await output.table(["key", "state", "made", "master key"], rows);
+  await output.table(["key", "state", "created", "master key"], rows);
 }
 
 /** Seals a stopped server's data with a fresh key, and what will come into the cluster's log. */
@@ -45,9 +45,10 @@ export function rotateKeys(invocation: Invocation, flags: OfflineFlags): Promise
     const rotated = await store.rotateKeys();
     if (invocation.output.isJson) return invocation.output.value(rotated);
     const { keyId, rewrittenPages, destroyed, kept } = rotated;
-    await invocation.output.say(`${rewrittenPages} pages are re-encrypted with key ${keyId}`);
-    if (destroyed.length > 0) await invocation.output.say(`destroyed: ${destroyed.join(", ")}`);
-    if (kept.length > 0) await invocation.output.say(`still needed: ${kept.join(", ")}`);
+    await invocation.output.say(`re-encrypted ${rewrittenPages} pages with key ${keyId}`);
+    if (destroyed.length > 0)
+      await invocation.output.say(`destroyed keys: ${destroyed.join(", ")}`);
+    if (kept.length > 0) await invocation.output.say(`keys still needed: ${kept.join(", ")}`);
   });
 }
 
@@ -57,7 +58,7 @@ export function rewrapKeys(invocation: Invocation, flags: OfflineFlags): Promise
     const count = (await store.rewrapKeys()) + ((await log?.ring.rewrap()) ?? 0);
     const name = store.keys().at(-1)?.masterKeyName;
     if (invocation.output.isJson) await invocation.output.value({ count, masterKeyName: name });
-    else await invocation.output.say(`${count} keys are wrapped with the master key ${name}`);
+    else await invocation.output.say(`wrapped ${count} keys with the master key ${name}`);
   });
 }
 
@@ -66,7 +67,7 @@ async function withKeys(
   body: (store: Store, log: LogKeys | undefined) => Promise<void>,
 ): Promise<void> {
   if (providerOf(flags) === undefined) {
-    throw new CommandFailure(`say where the master keys are: ${KEY_FLAGS}`);
+    throw new CommandFailure(`specify the master keys with ${KEY_FLAGS}`);
   }
   const environment = createNodeEnvironment();
   const data = await stoppedData(environment, flags);

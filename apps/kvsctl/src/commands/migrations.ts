@@ -31,7 +31,8 @@ export function undeclareCollections(invocation: Invocation): Promise<void> {
     const undeclared = await undeclare(database);
     if (output.isJson) return output.value({ undeclared });
     return output.say(
-      `undeclared ${counted(undeclared.length, "collection")}; the next migrate declares its own`,
+      `undeclared ${counted(undeclared.length, "collection")}; ` +
+        "the next migrate() call declares the collections in its definition",
     );
   });
 }

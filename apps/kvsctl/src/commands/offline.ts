@@ -46,9 +46,9 @@ export async function check(invocation: Invocation, flags: OfflineFlags): Promis
   }
   if (problems.length > 0) {
     process.exitCode = 1;
-    await output.say(`${problems.length} problems; restore the data from a copy`);
+    await output.say(`problems found: ${problems.length}; restore the data from a backup`);
   } else if (output.isJson) await output.value({ problems: 0 });
-  else await output.say(`${dataDir} is sound`);
+  else await output.say(`no problems found in ${dataDir}`);
 }
 
 /** Prints the records of the log: a line for each, and the first bytes of what it holds. */
@@ -88,7 +88,7 @@ export async function walVerify(invocation: Invocation, flags: OfflineFlags): Pr
 
 function describeSegment(segment: SegmentCheck): string {
   const { path, base, recordCount, payloadBytes, firstEpoch, lastEpoch, keyIds } = segment;
-  const keys = keyIds.length === 0 ? "not sealed" : `keys ${keyIds.join(", ")}`;
+  const keys = keyIds.length === 0 ? "not encrypted" : `keys ${keyIds.join(", ")}`;
   const compressed =
     segment.compressedCount === 0 ? "" : `, ${segment.compressedCount} of them compressed`;
   return (
@@ -109,7 +109,7 @@ export async function pageDump(
   try {
     const pages = Math.ceil((await file.size()) / PAGE_BYTES);
     if (page >= pages) {
-      throw new CommandFailure(`there is no page ${page}: the file has pages 0 to ${pages - 1}`);
+      throw new CommandFailure(`page ${page} does not exist: the file has pages 0 to ${pages - 1}`);
     }
     const bytes = new Uint8Array(PAGE_BYTES);
     const read = await readFullyAt(file, bytes, page * PAGE_BYTES);

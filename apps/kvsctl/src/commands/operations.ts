@@ -24,11 +24,15 @@ export function killOperation(invocation: Invocation, id: number): Promise<void>
     if (!(await database.operations().kill(id))) {
       const { nodeName } = await database.cluster().getClusterStatus();
       throw new CommandFailure(
-        `node ${nodeName} has no operation ${id}: it has ended, or runs on another node, which --url must name`,
+        `node ${nodeName} has no operation ${id}: it has finished, ` +
+          "or is running on another node (select that node with --url)",
       );
     }
     if (output.isJson) await output.value({ id, isKilled: true });
-    else await output.say(`operation ${id} is killed; a write that was being committed goes on`);
+    else
+      await output.say(
+        `killed operation ${id}; a write that was already committing will still complete`,
+      );
   });
 }
 
@@ -81,8 +85,8 @@ export function listSlowQueries(invocation: Invocation, threshold?: number | "of
     }
     await output.say(
       thresholdMs === undefined
-        ? "the server notes no slow queries; add --threshold 100ms"
-        : `${counted(queries.length, "shape")} of queries that took ${duration(thresholdMs)} or more`,
+        ? "the server is not recording slow queries; to turn this on, add --threshold 100ms"
+        : `${counted(queries.length, "query shape")} took ${duration(thresholdMs)} or more`,
     );
   });
 }
@@ -132,7 +136,7 @@ function linesOfSlow(query: SlowQuery): string[] {
   const { database, collection, shape, count, timeMs, timeMsMax, plan, suggestedIndex } = query;
   const lines = [
     `${database}.${collection}  ${query.text ?? shape}`,
-    `${counted(count, "time")}, ${duration(timeMs)} in all, ${duration(timeMsMax)} at most; plan: ${plan}`,
+    `${counted(count, "time")}, ${duration(timeMs)} in total, ${duration(timeMsMax)} at most; plan: ${plan}`,
     `examined ${query.keysExamined} keys and ${query.documentsExamined} documents, returned ${query.documentsReturned}`,
   ];
   if (suggestedIndex !== undefined) {
@@ -166,5 +170,5 @@ function cellsOf(...usages: readonly Usage[]): [count: number, time: string] {
 }
 
 function noteOmitted(count: number): void {
-  if (count > 0) process.stderr.write(`kvsctl: ${count} younger ones are left out\n`);
+  if (count > 0) process.stderr.write(`kvsctl: ${count} newer entries are not shown\n`);
 }

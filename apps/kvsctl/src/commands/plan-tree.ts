@@ -46,11 +46,11 @@ function branchesOf(explanation: Explanation): Branch[] {
   const { plan, rejectedPlans, isCached, keysExamined, documentsExamined } = explanation;
   const { suggestedIndex } = explanation;
   const branches = [planOf(plan)];
-  if (plan.isCovered) branches.push({ text: "take the fields from the index alone" });
-  if (plan.filtersDocuments) branches.push({ text: "test the filter on what is read" });
-  if (plan.sortsDocuments) branches.push({ text: "sort, because no index gives the order" });
+  if (plan.isCovered) branches.push({ text: "read the fields from the index alone" });
+  if (plan.filtersDocuments) branches.push({ text: "apply the filter to the documents read" });
+  if (plan.sortsDocuments) branches.push({ text: "sort, because no index provides the order" });
   branches.push({ text: examined(keysExamined, documentsExamined) });
-  if (isCached) branches.push({ text: "the plan is that of an earlier query of this shape" });
+  if (isCached) branches.push({ text: "the plan was cached from an earlier query of this shape" });
   if (rejectedPlans.length > 0)
     branches.push({ text: "rejected plans", branches: rejectedPlans.map(planOf) });
   if (suggestedIndex !== undefined)

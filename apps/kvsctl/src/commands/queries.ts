@@ -60,7 +60,7 @@ export async function aggregate(
 ): Promise<void> {
   requireName(collection);
   if (given === undefined && process.stdin.isTTY) {
-    throw new CommandFailure(`expected ${PIPELINE}, or the name of a file that holds one`);
+    throw new CommandFailure(`expected ${PIPELINE}, or the name of a file that contains one`);
   }
   const pipeline = parseList(await jsonOrFile(given ?? "-"), PIPELINE);
   const options = { ...queryOptionsOf(flags), exact: flags.extendedJson !== undefined };

@@ -84,7 +84,8 @@ export function purgeJobs(invocation: Invocation, name: string, flags: PurgeFlag
       const stats = await queue.stats();
       const count = state === "all" ? stats.ready + stats.delayed + stats.failed : stats[state];
       if (count === 0) return report(invocation.output, "purged", 0);
-      if (!(await confirmDeletion(`${counted(count, nounOf(state))} of ${name}`))) return undefined;
+      if (!(await confirmDeletion(`${counted(count, nounOf(state))} from ${name}`)))
+        return undefined;
     }
     const purged = await queue.purge(selectionOf(flags));
     if (purged === 0 && key !== undefined)
@@ -99,7 +100,7 @@ function namedQueue(database: Database, name: string): Promise<Queue> {
     const closest = closestName(name, names);
     const advice =
       closest === undefined
-        ? "kvsctl queue list shows those that you may see"
+        ? "kvsctl queue list shows the queues that you can access"
         : `did you mean ${closest}?`;
     return new CommandFailure(harmless(`there is no queue ${name} in ${database.name}; ${advice}`));
   });

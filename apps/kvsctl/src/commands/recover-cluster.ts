@@ -28,16 +28,17 @@ export async function recoverFromLoss(
     const { nodeName } = found;
     return output.line(
       isDone
-        ? `Done: ${nodeName} is a standby of one node. Start it, and see: kvsctl standby promote --help`
-        : `This makes ${nodeName} a standby of its own. Keep the other nodes stopped, or both parts can be promoted.\n` +
-            "Nothing was changed. To do it: the same command with --accept-loss",
+        ? `Done: ${nodeName} is now a single-node standby. Start it, and see: kvsctl standby promote --help`
+        : `This makes ${nodeName} a separate single-node standby. ` +
+            "Keep the other nodes stopped, or both standbys could be promoted.\n" +
+            "Nothing was changed. To proceed, run the same command with --accept-loss",
     );
   }
   for (const line of warningOf(found)) await output.line(line);
   await output.line(
     isDone
-      ? `\nDone: ${found.nodeName} is a cluster of one. Start it, and add nodes with: kvsctl cluster add`
-      : "\nNothing was changed. To do it: the same command with --accept-loss",
+      ? `\nDone: ${found.nodeName} is now a single-node cluster. Start it, and add nodes with: kvsctl cluster add`
+      : "\nNothing was changed. To proceed, run the same command with --accept-loss",
   );
 }
 
@@ -52,13 +53,13 @@ function warningOf({
   return [
     `WARNING: this makes ${nodeName} the only member of a new cluster.`,
     "",
-    "- Writes that were acknowledged and that this node does not have are LOST FOR GOOD.",
-    `  It has entries up to ${lastIndex}, of term ${lastTerm}; it knows that those up to ${commitIndex} were decided.`,
-    "  If several nodes are left, recover the one with the highest term, and among equals the last entry.",
+    "- Acknowledged writes that this node does not have will be PERMANENTLY LOST.",
+    `  Its log ends at entry ${lastIndex} (term ${lastTerm}), and is known to be committed up to entry ${commitIndex}.`,
+    "  If several nodes are left, recover the one with the highest term, and then the highest last entry.",
     "- Writes that were never acknowledged may appear.",
-    `- The others can never come back with their data: ${names === "" ? "there are none" : names}.`,
+    `- The other nodes can never rejoin with their data: ${names === "" ? "there are none" : names}.`,
     "  Stop them and keep them stopped, or two clusters will both accept writes.",
     "",
-    "Do this only if a majority of the nodes is lost for good. If enough of them can be started, start them.",
+    "Do this only if a majority of the nodes is permanently lost. If enough of them can be started, start them.",
   ];
 }

@@ -29,12 +29,12 @@ export async function recover(invocation: Invocation, flags: OfflineFlags): Prom
 
 function linesOf(report: RecoveryReport, shown: string): readonly string[] {
   const { wasClean, records, bytes, opsRedone, pages, undoneBatches, durationMs } = report;
-  if (wasClean) return [`${shown} had been closed: nothing to recover`];
+  if (wasClean) return [`${shown} was closed cleanly; nothing to recover`];
   return [
-    `${shown} is recovered, in ${inSeconds(durationMs)}`,
+    `recovered ${shown} in ${inSeconds(durationMs)}`,
     `log read: ${(bytes / MIB).toFixed(1)} MiB, ${records} records`,
     `pages brought up to date: ${pages}, with ${opsRedone} changes`,
-    `batches without a decision, taken back: ${undoneBatches}`,
+    `uncommitted batches rolled back: ${undoneBatches}`,
   ];
 }
 

@@ -128,7 +128,7 @@ export function restoreCollection(
       await output.say(
         viewOn === undefined
           ? `  documents: ${documents}; indexes: ${indexes.join(", ")}`
-          : `  it is a view, and shows what ${viewOn} holds now`,
+          : `  it is a view, so it shows the current contents of ${viewOn}`,
       );
     }),
   );
@@ -141,7 +141,7 @@ async function requireFreeName(live: Database, into: string, staging?: string): 
       ? "choose a new name with --into"
       : `the restored collection is ${staging}`;
   throw new CommandFailure(
-    `${live.name} already has a collection ${into}, and a restore overwrites nothing; ${advice}`,
+    `${live.name} already has a collection ${into}, and a restore never overwrites a collection; ${advice}`,
   );
 }
 
@@ -158,7 +158,7 @@ export async function withScratch<T>(job: Job, body: () => Promise<T>): Promise<
   await refuseOtherMoment(job);
   await mkdir(scratch, { recursive: true, mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
     throw new CommandFailure(
-      `${scratch} cannot be made (${error.code}); name another folder with --scratch-dir`,
+      `cannot create ${scratch} (${error.code}); choose another directory with --scratch-dir`,
     );
   });
   const lock = await createNodeEnvironment().disk.lock(join(scratch, "lock"));
@@ -184,15 +184,15 @@ async function refuseOtherMoment({ environment, source, flags, scratch }: Job): 
   const note = readNote(scratch);
   if (note?.typed !== typedOf(flags)) return;
   const refuse = (moment: string, cause: string, at: string | number): never => {
-    const advice = `give --at ${at} to resume it, or remove that folder to begin again`;
+    const advice = `pass --at ${at} to resume it, or remove that directory to start over`;
     throw new CommandFailure(
-      `${scratch} holds an interrupted restore ${moment}, and ${cause}; ${advice}`,
+      `${scratch} contains an interrupted restore ${moment}, but ${cause}; ${advice}`,
     );
   };
   const { at, restored } = note;
   if (flags.at?.isRelative === true && at !== undefined && "timeMs" in at) {
     const time = isoOf(at.timeMs);
-    refuse(`to ${time}`, `"${flags.at.typed}" is a later moment by now`, time);
+    refuse(`to ${time}`, `"${flags.at.typed}" now refers to a later time`, time);
   }
   // A store that is not complete yet goes on to the commit that is the newest now.
   if (flags.at !== undefined || restored === undefined) return;
@@ -297,10 +297,10 @@ async function describe(old: Database, name: string, restored: RestoredBackup): 
       ? []
       : [`did you mean --database ${prefix} --collection ${name.slice(prefix.length + 1)}?`]),
     ...(closest === undefined ? [] : [`did you mean ${closest}?`]),
-    "if it was dropped before that, kvsctl backups log shows the --at to use",
+    "if it was dropped before that, kvsctl backup log shows which --at to use",
     ...(others.length === 0
       ? []
-      : [`--database chooses another database: ${others.slice(0, 10).join(", ")}`]),
+      : [`or select another database with --database: ${others.slice(0, 10).join(", ")}`]),
   ];
   throw new CommandFailure(
     [`${old.name} has no collection ${name} ${asOf(restored)}`, ...hints].join("\n  "),
@@ -321,14 +321,16 @@ async function copyCollection(
     (await to.indexes()).length > 1 || staged!.options.expireAfterSeconds !== undefined;
   if (!isCopied) await copyDocuments(progress, copy, documents);
   if (described.options.expireAfterSeconds !== undefined)
-    progress.note("kvsctl: the time series removes the restored points that have expired by now");
+    progress.note(
+      "kvsctl: the time series will delete the restored points that have already expired",
+    );
   for (const index of described.indexes) {
     const { name, expireAfterSeconds } = index;
     progress.show(`building the index ${name}`);
     await copyIndex(live, staging, described, index);
     if (expireAfterSeconds === undefined) continue;
     progress.note(
-      `kvsctl: the index ${name} removes the restored documents that have expired by now`,
+      `kvsctl: the index ${name} will delete the restored documents that have already expired`,
     );
   }
   await copyRules(live, staging, await withoutOutdatedRules(progress, copy));
@@ -346,7 +348,8 @@ async function withoutOutdatedRules(
   // The original is not in this database, whose ruled callers and lookups are others, too.
   if (old.name !== live.name) {
     progress.note(
-      `kvsctl: the rules were made for the database ${old.name}, so the copy in ${live.name} gets none; those of the backup are ${text}`,
+      `kvsctl: the rules were written for the database ${old.name}, ` +
+        `so the copy in ${live.name} has no rules; the rules in the backup are ${text}`,
     );
     return closed;
   }
@@ -358,7 +361,7 @@ async function withoutOutdatedRules(
     return described;
   }
   progress.note(
-    `kvsctl: the rules of ${described.name} have changed, so the copy gets none; those of the backup are ${text}`,
+    `kvsctl: the rules of ${described.name} have changed, so the copy has no rules; the rules in the backup are ${text}`,
   );
   return closed;
 }
@@ -378,7 +381,9 @@ async function copyDocuments(
     return insertEncoded(live, staging, documents);
   });
   if ((await live.collection(staging).count()) === total) return;
-  throw new CommandFailure(`somebody else has changed ${staging}; drop it, and repeat the command`);
+  throw new CommandFailure(
+    `another client changed the staging collection ${staging}; drop it, and run the command again`,
+  );
 }
 
 export function shortHash(parts: readonly unknown[]): string {

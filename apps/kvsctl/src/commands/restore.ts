@@ -29,8 +29,8 @@ export function restoreFolder({ output }: Invocation, flags: RestoreFlags): Prom
     if (at?.isRelative === true && "timeMs" in at.at) {
       // By now, "10m ago" may lie after the accident.
       if (existsSync(join(path, "restore.partial"))) {
-        const what = `${dataDir} holds an interrupted restore, and "${at.typed}" is a later moment by now`;
-        throw new CommandFailure(`${what}; give --at the time that the first attempt printed`);
+        const what = `${dataDir} contains an interrupted restore, but "${at.typed}" now refers to a later time`;
+        throw new CommandFailure(`${what}; set --at to the time that the first attempt printed`);
       }
       if (!output.isJson) progress.note(`restoring to ${isoOf(at.at.timeMs)}`);
     }
@@ -49,8 +49,9 @@ export function restoreFolder({ output }: Invocation, flags: RestoreFlags): Prom
     );
     noteDoubts(progress, restored);
     if (output.isJson) return output.value(restored);
-    await output.say(`restored all data into the folder ${dataDir}, ${asOf(restored)}`);
-    if (restored.isEncrypted) await output.say("it is encrypted: it needs its master key");
+    await output.say(`restored all data into the directory ${dataDir}, ${asOf(restored)}`);
+    if (restored.isEncrypted)
+      await output.say("the data is encrypted; you need its master key to open it");
   });
 }
 
@@ -63,7 +64,7 @@ export function resumeAdvice(
   const time = at?.isRelative === true && "timeMs" in at.at ? isoOf(at.at.timeMs) : undefined;
   const fixed = at === undefined ? unpacked?.version : time;
   const moment = fixed === undefined ? "" : ` with --at ${fixed}`;
-  return `repeat the command${moment} to resume, or remove ${folder}`;
+  return `run the command again${moment} to resume, or remove ${folder}`;
 }
 
 /** The log changes pages all over the indexes, and a small cache would read and write each of them again and again. */
@@ -93,5 +94,5 @@ export function asOf({ timeMs, version }: RestoredBackup): string {
 export function noteDoubts(progress: Progress, { problems }: RestoredBackup): void {
   progress.clear();
   for (const { message } of problems)
-    progress.note(`kvsctl: ${message}; this restore did not need it`);
+    progress.note(`kvsctl: ${message}; this restore was not affected`);
 }

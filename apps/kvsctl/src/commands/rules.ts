@@ -41,10 +41,10 @@ export async function setRules(
     const isNew = (await missingCollection(database, collection)) !== undefined;
     const advice = await database.collection(collection).setRules(rules);
     if (output.isJson) return output.value(advice);
-    await output.line(`the rules of ${isNew ? "the new collection " : ""}${collection} are set`);
+    await output.line(`set the rules of ${isNew ? "the new collection " : ""}${collection}`);
     for (const { collection: name, key } of advice.suggestedIndexes)
       await output.line(
-        `they need an index: kvsctl index create ${shellWord(name)} ${shellWord(toJson(key))}`,
+        `the rules need an index: kvsctl index create ${shellWord(name)} ${shellWord(toJson(key))}`,
       );
     for (const warning of advice.warnings) await output.line(`warning: ${warning}`);
   };
@@ -58,7 +58,7 @@ export function dropRules(invocation: Invocation, collection: string): Promise<v
       throw await noRules(database, collection);
     await (output.isJson
       ? output.value({ dropped: true })
-      : output.say(`${collection} is closed to ruled callers`));
+      : output.say(`deleted the rules of ${collection}; ruled callers can no longer access it`));
   };
   return withSource(invocation, drop, { isWritable: true });
 }
@@ -94,7 +94,7 @@ export async function explainRules(
 async function readClaims(given: string): Promise<AnyDocument> {
   const wanted = `claims such as '{"sub":"ada"}'`;
   if (!/^\s*[{[]|^-$/.test(given) && !existsSync(callersPath(given)))
-    throw new CommandFailure(`--as takes ${wanted}, or a file that holds them`);
+    throw new CommandFailure(`--as must be ${wanted}, or a file that contains them`);
   return parseObject(await jsonOrFile(given), wanted);
 }
 
@@ -118,8 +118,8 @@ function refuseExpanded(text: string, lookups: readonly string[]): void {
     const cause =
       start === "$"
         ? "a variable begins with $$, which a Makefile or a Compose file writes as $$$$"
-        : "a shell has replaced $$ by its process number; use single quotes, or <<'EOF' for a here-document";
-    throw new CommandFailure(`the rules have ${word} in place of $$${name}: ${cause}`);
+        : "a shell has replaced $$ with its process id; use single quotes, or <<'EOF' for a here-document";
+    throw new CommandFailure(`the rules contain ${word} instead of $$${name}: ${cause}`);
   }
 }
 
@@ -130,6 +130,6 @@ function shellWord(text: string): string {
 async function noRules(database: Database, collection: string): Promise<CommandFailure> {
   return new CommandFailure(
     (await missingCollection(database, collection)) ??
-      `${collection} has no rules, so it is closed to ruled callers; kvsctl rules set opens it`,
+      `${collection} has no rules, so ruled callers cannot access it; add rules with kvsctl rules set`,
   );
 }

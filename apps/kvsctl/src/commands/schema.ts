@@ -21,7 +21,7 @@ export async function setSchema(
   const options = { validationLevel: flags.level, validationAction: flags.action };
   return withDatabase(invocation, async (database) => {
     const report = await database.collection(collection).setSchema(schema, options);
-    await invocation.output.say(`the schema of ${collection} is set`);
+    await invocation.output.say(`set the schema of ${collection}`);
     await printReport(invocation, report);
   });
 }
@@ -55,7 +55,7 @@ export function dropSchema(invocation: Invocation, collection: string): Promise<
     if (!(await database.collection(collection).dropSchema())) throw noSchema(collection);
     await (output.isJson
       ? output.value({ dropped: true })
-      : output.say(`the schema of ${collection} is dropped`));
+      : output.say(`deleted the schema of ${collection}`));
   });
 }
 
@@ -72,7 +72,9 @@ async function printReport({ output }: Invocation, report: SchemaReport): Promis
   for (const { id, message } of violations) await output.line(`${toJson(id)}: ${message}`);
   const more =
     invalidCount > violations.length ? `; the first ${violations.length} are listed` : "";
-  return output.line(`documents that break the schema: ${invalidCount} of ${checkedCount}${more}`);
+  return output.line(
+    `documents that violate the schema: ${invalidCount} of ${checkedCount}${more}`,
+  );
 }
 
 function noSchema(collection: string): CommandFailure {

@@ -42,7 +42,7 @@ export async function exportDiverged(
 ): Promise<void> {
   // A second export, as after the commits were discarded, must not replace the only record of them.
   if (file !== "-" && (await stat(callersPath(file)).catch(() => undefined))?.isFile() === true) {
-    throw new CommandFailure(`${file} exists; choose another name, or remove it first`);
+    throw new CommandFailure(`${file} already exists; choose another name, or remove it first`);
   }
   const stopped = await openStopped(createNodeEnvironment(), flags);
   const losses = new Losses();
@@ -76,7 +76,9 @@ async function openStopped(
     return await StoppedCommits.open(environment, { path, ...encryptionOf(flags) });
   } catch (error) {
     if (!isKvsError(error, "DISK_LOCKED")) throw error;
-    throw new CommandFailure(`a server has ${flags.dataDir} open; stop it first`, { cause: error });
+    throw new CommandFailure(`${flags.dataDir} is in use by a server; stop the server first`, {
+      cause: error,
+    });
   }
 }
 
@@ -88,8 +90,8 @@ async function forkVersionOf(
   if (url === undefined) {
     const forkVersion = after ?? stopped.notedForkTs;
     if (forkVersion !== undefined) return forkVersion;
-    const advice = "name the new primary with --primary URL, or the fork with --after VERSION";
-    throw new CommandFailure(`${dataDir} has not noted a fork; ${advice}`);
+    const advice = "specify the new primary with --primary URL, or the fork with --after VERSION";
+    throw new CommandFailure(`${dataDir} has no record of a fork; ${advice}`);
   }
   const { history: timelines } = await withDatabase(
     { output, options: { ...options, url } },
@@ -97,12 +99,12 @@ async function forkVersionOf(
   );
   const forkVersion = stopped.forkWith(timelines);
   if (forkVersion === undefined) {
-    const cause = `${dataDir} shares no history with the site of --primary, or is an embedded database`;
-    throw new CommandFailure(`${cause}; check the URL, or give the fork with --after VERSION`);
+    const cause = `${dataDir} shares no history with the --primary site, or is an embedded database`;
+    throw new CommandFailure(`${cause}; check the URL, or specify the fork with --after VERSION`);
   }
   if (forkVersion !== Infinity) return forkVersion;
   throw new CommandFailure(
-    `the site of --primary has not been promoted since ${dataDir} was written, so nothing has diverged`,
+    `the --primary site has not been promoted since ${dataDir} was written, so nothing has diverged`,
   );
 }
 
@@ -138,13 +140,14 @@ function reportOf(summary: Summary, place: string): string[] {
   }
   if (unconfirmed > 0) {
     lines.push(
-      `${unconfirmed} of them are marked "unconfirmed": this node does not know whether their clients got an answer.`,
+      `${unconfirmed} of them are marked "unconfirmed": ` +
+        "this node does not know whether their clients received a response.",
     );
   }
   if (inDoubt > 0) {
     lines.push(
       `WARNING: the new primary lacks ${counted(inDoubt, "prepared transaction")} with the outcome "in-doubt".`,
-      "  If the coordinator of one has committed it in other stores, repeat its writes.",
+      "  If a coordinator has committed such a transaction in other stores, apply its writes again.",
     );
   }
   if (voters > 1) {

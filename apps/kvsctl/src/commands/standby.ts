@@ -27,10 +27,10 @@ export async function status(invocation: Invocation): Promise<void> {
   if (output.isJson)
     return output.value({ ...asked, nodes: nodes.flatMap(({ found }) => found ?? []) });
   await output.table(
-    ["node", "role", "state", "newest commit", "its time", "lag"],
+    ["node", "role", "state", "newest commit", "commit time", "lag"],
     nodes.map(({ name, found }) =>
       found === undefined
-        ? [name, "", "does not answer", "", "", ""]
+        ? [name, "", "unreachable", "", "", ""]
         : [
             name,
             found.role,
@@ -67,7 +67,7 @@ export async function promote(invocation: Invocation, flags: PromoteFlags): Prom
       : await promoteWithProgress(patient, force);
   await until(
     invocation,
-    "the promotion is decided, and its nodes have no leader yet",
+    "the site was promoted, but has not elected a leader yet",
     async (cluster) => {
       const { isStandby, leaderName } = await cluster.getClusterStatus();
       return isStandby !== true && leaderName !== undefined;
@@ -77,15 +77,15 @@ export async function promote(invocation: Invocation, flags: PromoteFlags): Prom
   const fork = momentOf(result.forkVersion);
   if (before.role === "primary") {
     return output.line(
-      `this site is the primary already, since ${fork}; --url names the site to promote`,
+      `this site has already been the primary since ${fork}; use --url to select the site to promote`,
     );
   }
   await output.line(`this site is the primary; its timeline begins after ${fork}`);
   return output.say(
     result.isPlanned
       ? "No write was lost."
-      : "The other site may have later writes, and may still take some. Start it only with --standby-of " +
-          "naming this site, so that it fences itself; then see: kvsctl standby export --help",
+      : "The other site may have later writes, and may still accept writes. Start it only with --standby-of " +
+          "pointing to this site, so that it fences itself; then see: kvsctl standby export --help",
   );
 }
 
@@ -100,14 +100,18 @@ export async function discard(
   const isDone = acceptLoss && (await ask(invocation, (cluster) => cluster.discardDiverged()));
   if (output.isJson) return output.value({ nodes: diverged.map(({ name }) => name), isDone });
   if (isDone)
-    return output.line("the diverged commits are discarded; the site copies the primary's data");
-  if (diverged.length === 0) return output.line("no node that answers has diverged commits");
+    return output.line(
+      "discarded the diverged commits; the site is now copying the primary's data",
+    );
+  if (diverged.length === 0) return output.line("no reachable node has diverged commits");
   const { forkVersion } = diverged[0]!.found!;
   const names = diverged.map(({ name }) => name).join(", ");
   const what = forkVersion ? `the commits after ${momentOf(forkVersion)}` : "ALL DATA";
-  await output.line(`WARNING: this drops ${what} on ${names}, FOR GOOD. The primary lacks them.`);
-  await output.line("To keep them, see first: kvsctl standby export --help");
-  return output.line("\nNothing was changed. To do it: the same command with --accept-loss");
+  await output.line(
+    `WARNING: this PERMANENTLY deletes ${what} on ${names}. The primary does not have these commits.`,
+  );
+  await output.line("To save them first, see: kvsctl standby export --help");
+  return output.line("\nNothing was changed. To proceed, run the same command with --accept-loss");
 }
 
 /** Reports the nodes that catch up on standard error, and repeats a request whose time runs out meanwhile. */
@@ -163,10 +167,10 @@ async function fencePrimary(
   standby: StandbyStatus,
 ): Promise<number> {
   const { history: timelines, disks, state } = standby;
-  const advice = "if the primary is fenced already, leave the flag out";
+  const advice = "if the primary is already fenced, omit --primary";
   if (disks === undefined || state !== "following") {
     throw new CommandFailure(
-      `--primary is for a standby that follows, and this site is ${state}; ${advice}`,
+      `--primary requires a standby in the state "following", but this site's state is "${state}"; ${advice}`,
     );
   }
   // The primary would refuse writes until a majority has caught up. A node that does not answer may only be out of reach.
@@ -176,7 +180,7 @@ async function fencePrimary(
   );
   if (2 * lagging.length >= nodes.length) {
     throw new CommandFailure(
-      `--primary needs a majority of the standby that follows, and ${lagging.join(", ")}; ${advice}`,
+      `--primary requires a majority of the standby's nodes to be following, but ${lagging.join(", ")}; ${advice}`,
     );
   }
   return ask(at(invocation, url), (cluster) =>
@@ -203,7 +207,7 @@ async function promoteAtFence(
       if (hasFence || !isKvsError(error, "PROMOTION_REFUSED")) throw error;
     }
     if (performance.now() > endMs)
-      throw timedOut("the primary is fenced, and the fence has not reached the standby");
+      throw timedOut("the primary is fenced, but the fence has not reached the standby yet");
     await sleep(FENCE_POLL_MS);
   }
 }
@@ -238,7 +242,7 @@ async function until(
 }
 
 function timedOut(what: string): CommandFailure {
-  return new CommandFailure(`${what}; see kvsctl standby status, and repeat the command`);
+  return new CommandFailure(`${what}; check kvsctl standby status, and run the command again`);
 }
 
 function ask<T>(invocation: Invocation, body: (cluster: Cluster) => Promise<T>): Promise<T> {

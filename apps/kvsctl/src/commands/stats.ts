@@ -26,7 +26,7 @@ export function stats(invocation: Invocation): Promise<void> {
         ["log since checkpoint", megabytes(figures.logBytes)],
         ["open cursors", figures.openCursors],
         ["open transactions", transactions.open],
-        ["oldest of them", inSeconds(transactions.oldestMs)],
+        ["oldest transaction", inSeconds(transactions.oldestMs)],
         ["locked keys, waits", `${transactions.locks}, ${transactions.waits}`],
         ["in doubt", transactions.inDoubt],
         ["committed, rolled back", `${transactions.committed}, ${transactions.rolledBack}`],
@@ -40,7 +40,7 @@ function historyRows({ oldestVersion, isShortened, bytes, maxBytes }: HistorySta
   const cause = isShortened === true ? ", because history is at its limit" : "";
   const limit = maxBytes === undefined ? "" : ` of ${megabytes(maxBytes)}`;
   return [
-    ["oldest kept moment", momentOf(oldestVersion) + cause],
+    ["history starts at", momentOf(oldestVersion) + cause],
     ...(bytes === undefined ? [] : [["history on disk", megabytes(bytes) + limit]]),
   ];
 }

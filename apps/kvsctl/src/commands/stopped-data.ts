@@ -28,7 +28,7 @@ export async function stoppedData(
     await (await environment.disk.lock(lock)).release();
   } catch (error) {
     if (!isKvsError(error, "DISK_LOCKED")) throw error;
-    const message = `a server has ${dataDir} open; stop it first`;
+    const message = `${dataDir} is in use by a server; stop the server first`;
     throw new CommandFailure(message, { cause: error });
   }
   return { ...node, path };
@@ -41,7 +41,9 @@ export async function requireData(
   { dataDir }: OfflineFlags,
 ): Promise<void> {
   if ((await environment.disk.stat(storePaths(path).pages)) !== undefined) return;
-  throw new CommandFailure(`${dataDir} holds no data of KVS; name the folder with --data-dir`);
+  throw new CommandFailure(
+    `${dataDir} contains no KVS data; specify the data directory with --data-dir`,
+  );
 }
 
 /**
@@ -56,7 +58,8 @@ export async function withStoppedNode(
   const { memberCount } = await stoppedData(environment, flags);
   if (memberCount > 1) {
     throw new CommandFailure(
-      `${flags.dataDir} is that of one node of ${memberCount}, and the newest writes may be on others; ask the running cluster`,
+      `${flags.dataDir} belongs to one of ${memberCount} cluster nodes, ` +
+        "and may lack the newest writes; connect to the running cluster instead",
     );
   }
   const node = await openAlone(environment, flags);

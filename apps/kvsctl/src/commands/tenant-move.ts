@@ -30,7 +30,8 @@ const LOGIN = /(?<=^kvss?:\/\/)[^/?]*@/;
 const ADVICE: Readonly<Record<string, string>> = {
   CHANGES_OFF: "a move needs the change log of the old cluster; set its mode to auto or on",
   HISTORY_LOST:
-    "the change log of the old cluster did not last for the copy; raise its maxBytes and maxAgeMs, and repeat the command",
+    "the change log of the old cluster discarded changes before they were copied; " +
+    "raise --max-bytes and --max-age with kvsctl change-log set, and run the command again",
 };
 
 export async function move(invocation: Invocation, name: string, flags: MoveFlags): Promise<void> {
@@ -38,7 +39,7 @@ export async function move(invocation: Invocation, name: string, flags: MoveFlag
   const { to = "", maxPause: pauseMsMax } = flags;
   if (flags.takeBack === true) return takeBack(invocation, name);
   if (!/^kvss?:\/\/./.test(to))
-    throw new CommandFailure("name the new cluster, as in --to kvs://admin@host:5000");
+    throw new CommandFailure("specify the new cluster's URL, such as --to kvs://admin@host:5000");
   const newUrl = withUrlDatabase(withoutLogin(to), name);
   const address = flags.address ?? newUrl.replace(/\?.*/, "");
   checkTenantChange({ action: "change", name, state: "moved", movedTo: address });
@@ -62,7 +63,7 @@ export async function move(invocation: Invocation, name: string, flags: MoveFlag
   if (output.isJson) return output.value({ name, ...moved });
   const pause = moved.pausedMs === undefined ? "" : `; its writes paused for ${moved.pausedMs} ms`;
   await output.say(`the tenant ${name} has moved to ${moved.address}${pause}`);
-  await output.say(`the old cluster keeps a copy until you run kvsctl tenant drop ${name} there`);
+  await output.say(`the old cluster keeps a copy until you run kvsctl tenant delete ${name} there`);
 }
 
 export function withoutLogin(url: string): string {
@@ -82,7 +83,9 @@ async function takeBack(invocation: Invocation, name: string): Promise<void> {
   const { output } = invocation;
   await withDatabase(invocation, (source) => takeBackTenant(source, name));
   if (output.isJson) await output.value({ name, outcome: "back" });
-  await output.say(`the tenant ${name} is back, with the data that it had when it left`);
+  await output.say(
+    `the tenant ${name} is active here again, with the data that it had when it moved`,
+  );
 }
 
 /** The credentials of the old cluster are never sent to the new one. */
@@ -98,8 +101,8 @@ function credentialsFor(url: string, flags: MoveFlags): CredentialOptions {
 
 function explainLogin(error: unknown): never {
   if (!isKvsError(error, "UNAUTHENTICATED", "BAD_OPTION")) throw error;
-  const advice = "name a user in --to and set KVS_TO_PASSWORD, or set KVS_TO_API_KEY";
-  throw new CommandFailure(`the new cluster cannot be used: ${error.message}\n  ${advice}`, {
+  const advice = "include a user name in --to and set KVS_TO_PASSWORD, or set KVS_TO_API_KEY";
+  throw new CommandFailure(`cannot connect to the new cluster: ${error.message}\n  ${advice}`, {
     cause: error,
   });
 }

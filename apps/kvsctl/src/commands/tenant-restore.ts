@@ -76,7 +76,9 @@ export function restore(
       progress.clear();
       const { version, timeMs, timeline } = restored;
       if (output.isJson) return output.value({ name, collections, version, timeMs, timeline });
-      await output.say(`the tenant ${name} holds the data of ${original} ${asOf(restored)}`);
+      await output.say(
+        `restored the tenant ${name} with the data of ${original} ${asOf(restored)}`,
+      );
     }),
   );
 }
@@ -86,14 +88,16 @@ function requireHere(tenant: TenantDescription): TenantDescription {
   if (state === "moved")
     throw new CommandFailure(`the tenant ${name} has moved to ${movedTo}; restore it there`);
   if (state !== "dropping") return tenant;
-  throw new CommandFailure(`the tenant ${name} is being dropped; drop it again, and create it`);
+  throw new CommandFailure(
+    `the tenant ${name} is being deleted; finish with kvsctl tenant delete, and then create it again`,
+  );
 }
 
 async function confirm(name: string, { yes }: TenantRestoreFlags): Promise<void> {
   if (yes === true) return;
-  const question = `This replaces all data of the tenant ${name}. Type its name to go on: `;
+  const question = `This replaces all data of the tenant ${name}. Type its name to confirm: `;
   if ((await askPerson(question, "add --yes to replace the tenant's data", false)) !== name)
-    throw new CommandFailure("that is another name; nothing was restored");
+    throw new CommandFailure("the name does not match; nothing was restored");
 }
 
 /** An earlier tenant of the same name may have been another customer. @param id `undefined` if any tenant will do. */
@@ -105,14 +109,15 @@ function requireSame(
 ): void {
   const isPartial = record?.move?.phase === "arriving" || record?.move?.phase === "restoring";
   if (record === undefined || record.state === "dropping" || isPartial) {
-    const advice = "give --at another moment, or name another tenant with --source";
+    const advice = "choose another time with --at, or another tenant with --source";
     throw new CommandFailure(
       `the backup has no complete tenant ${name} ${asOf(restored)}; ${advice}`,
     );
   }
   if (id === undefined || record.id === id) return;
   throw new CommandFailure(
-    `the tenant ${name} of the backup is an earlier one of that name, or that of another cluster; if this tenant may have its data, add --source ${name}`,
+    `the tenant ${name} in the backup is a different tenant of the same name, ` +
+      `either an earlier one or from another cluster; to restore its data into this tenant anyway, add --source ${name}`,
   );
 }
 

@@ -43,7 +43,7 @@ export async function list(invocation: Invocation): Promise<void> {
   const { output } = invocation;
   const all = await ask(invocation, (tenants) => tenants.list());
   if (output.isJson) for (const tenant of all) await output.value(tenant);
-  else if (all.length === 0) await output.say("there are none");
+  else if (all.length === 0) await output.say("no tenants found");
   else {
     const rows = all.map((tenant) => {
       const { requests, bytesIn, bytesOut } = tenant.usage;
@@ -68,8 +68,8 @@ export async function show(invocation: Invocation, name: string): Promise<void> 
   const { state, movedTo, quotas, usage } = tenant;
   const { requestsPerSecond: requests, bytesPerSecond, connections, queryMemoryBytes } = quotas;
   const limits = [
-    requests && `${requests} requests a second`,
-    bytesPerSecond && `${showSize(bytesPerSecond)} a second`,
+    requests && `${requests} requests per second`,
+    bytesPerSecond && `${showSize(bytesPerSecond)} per second`,
     connections && `${connections} connections`,
     queryMemoryBytes && `${showSize(queryMemoryBytes)} for queries`,
   ];
@@ -89,7 +89,7 @@ export async function set(invocation: Invocation, name: string, flags: TenantFla
   const quotas = quotasOf(flags);
   if (Object.values(quotas).every((max) => max === undefined))
     throw new CommandFailure(
-      "name a quota: --storage, --requests, --bandwidth, --connections or --memory",
+      "nothing to change; pass --storage, --requests, --bandwidth, --connections or --memory",
     );
   await ask(invocation, (tenants) => tenants.setQuotas(name, quotas));
   await tell(invocation, name, "changed");
@@ -110,12 +110,12 @@ export async function drop(
   name: string,
   { yes }: TenantFlags,
 ): Promise<void> {
-  const question = `This deletes all data of the tenant ${name}. Type its name to go on: `;
+  const question = `This deletes all data of the tenant ${name}. Type its name to confirm: `;
   if (
     yes !== true &&
     (await askPerson(question, "add --yes to delete the tenant's data", false)) !== name
   )
-    throw new CommandFailure("that is another name; nothing was dropped");
+    throw new CommandFailure("the name does not match; nothing was deleted");
   const wasThere = await ask(invocation, (tenants) => tenants.drop(name));
   await tell(invocation, name, wasThere ? "dropped" : "absent");
 }
@@ -154,7 +154,7 @@ async function printCredentials(
   if (output.isJson) await output.value(credentials);
   else
     await printPairs(invocation, { database, user, password: credentials.password, url, mongodb });
-  if (output.isTerminal) process.stderr.write("keep this password: it cannot be shown again\n");
+  if (output.isTerminal) process.stderr.write("save this password now: it cannot be shown again\n");
 }
 
 /** A table would cut a long URL. */
@@ -167,9 +167,22 @@ async function printPairs(
   }
 }
 
-async function tell({ output }: Invocation, name: string, outcome: string): Promise<void> {
+/** The text for each `outcome` that `--json` prints. */
+const OUTCOME_TEXTS = {
+  changed: "was changed",
+  suspended: "is suspended",
+  active: "is active",
+  dropped: "was deleted",
+  absent: "does not exist",
+} as const;
+
+async function tell(
+  { output }: Invocation,
+  name: string,
+  outcome: keyof typeof OUTCOME_TEXTS,
+): Promise<void> {
   if (output.isJson) await output.value({ name, outcome });
-  await output.say(`the tenant ${name} is ${outcome}`);
+  await output.say(`the tenant ${name} ${OUTCOME_TEXTS[outcome]}`);
 }
 
 function storageOf({ storageBytes, quotas: { storageBytes: max } }: TenantDescription): string {

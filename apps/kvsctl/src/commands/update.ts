@@ -86,7 +86,9 @@ function withKillableConnection(
   const run = async (database: ConnectedDatabase): Promise<void> => {
     let killing: Promise<unknown> | undefined;
     const stop = (): void => {
-      process.stderr.write("kvsctl: stopping the update; another Ctrl-C does not wait for that\n");
+      process.stderr.write(
+        "kvsctl: stopping the update; press Ctrl-C again to exit without waiting\n",
+      );
       killing = killOwnOperations(database, name);
     };
     process.once("SIGINT", stop);
@@ -111,8 +113,8 @@ function parseChange(text: string): Change {
   if (Array.isArray(change)) return change;
   const names = entriesOf(change).map(([name]) => name);
   if (names.length > 0 && names.every((name) => name.startsWith("$"))) return change;
-  const advice = "kvsctl replace puts a whole document in the place of another";
-  throw new CommandFailure(`a change names what it does: {"$set":{"age":37}}; ${advice}`);
+  const advice = "to replace the whole document, use kvsctl replace";
+  throw new CommandFailure(`an update must use operators, such as {"$set":{"age":37}}; ${advice}`);
 }
 
 async function reportCounts({ output }: Invocation, result: UpdateResult<unknown>): Promise<void> {

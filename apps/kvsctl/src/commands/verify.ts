@@ -79,14 +79,14 @@ async function awaitServer(
   };
   // A signal would end the wait only after the next answer, which a cluster without a leader does not give.
   const onInterrupt = (): void => {
-    const state = hasBegun ? "goes on" : "may have begun";
+    const state = hasBegun ? "continues on the server" : "may have begun";
     progress.note(`kvsctl: the ${work} ${state}; ${SEE_LAST}`);
     process.exit(EXIT_INTERRUPTED);
   };
   process.once("SIGINT", onInterrupt);
   const report = await run({ onProgress })
     .catch((error: unknown) => {
-      if (hasBegun) progress.note(`kvsctl: the ${work} may go on; ${SEE_LAST}`);
+      if (hasBegun) progress.note(`kvsctl: the ${work} may still be running; ${SEE_LAST}`);
       throw error;
     })
     .finally(() => {
@@ -102,11 +102,13 @@ async function printLast(invocation: Invocation): Promise<void> {
   );
   if (running !== undefined) {
     const since = isoOf(running.startedMs);
-    process.stderr.write(`kvsctl: a run is under way since ${since}, ${progressText(running)}\n`);
+    process.stderr.write(
+      `kvsctl: a verification has been running since ${since}, ${progressText(running)}\n`,
+    );
   }
   if (last !== undefined) return conclude(invocation.output, last);
   const verb = running === undefined ? "start one" : "wait for this one";
-  throw new CommandFailure(`no verification has ended yet; ${verb} with: kvsctl cluster verify`);
+  throw new CommandFailure(`no verification has finished yet; ${verb} with: kvsctl cluster verify`);
 }
 
 function conclude(output: Output, report: VerifyReport): Promise<void> {
@@ -128,8 +130,8 @@ export async function printReport(
   if (backup !== undefined) {
     lines.push(
       backup.lastProofMs === undefined
-        ? "backup: no proof by a restore is known; try one with: kvsctl backups verify"
-        : `backup: last proved by a restore at ${when(backup.lastProofMs)}`,
+        ? "backup: no test restore is recorded; run one with: kvsctl backup verify"
+        : `backup: last verified by a test restore at ${when(backup.lastProofMs)}`,
     );
   }
   const run = report.isScheduled ? "the scheduled run" : "the run";
@@ -160,7 +162,7 @@ function verdictText({ verdict, copies }: VerifyReport): string {
     return "incomplete; nothing wrong was found, but not everything was checked";
   if (verdict !== "ok") return "failed";
   return copies.length === 1
-    ? "ok; this copy is sound, and was compared with no other"
+    ? "ok; this copy is intact, but was not compared with another copy"
     : `ok; all ${copies.length} copies agree`;
 }
 

@@ -73,7 +73,7 @@ export async function watch(
 function requireStart({ from, tokenFile, snapshot }: WatchFlags): void {
   if ((from ?? tokenFile ?? snapshot) !== undefined) return;
   const problem = "with --no-follow or --data-dir, watch prints only past commits";
-  throw new CommandFailure(`${problem}; say where they begin with --from TOKEN`);
+  throw new CommandFailure(`${problem}; specify where to start with --from TOKEN`);
 }
 
 function sayStart({ name }: Database, collection: string | undefined, from: string | undefined) {
@@ -135,7 +135,7 @@ class Watcher {
       process.off("SIGINT", interrupt).off("SIGTERM", interrupt);
     }
     if (isInterrupted && this.#position !== undefined && this.#flags.tokenFile === undefined)
-      process.stderr.write(`kvsctl: stopped; go on with --from ${this.#position}\n`);
+      process.stderr.write(`kvsctl: stopped; resume with --from ${this.#position}\n`);
   }
 
   async #print(): Promise<void> {
@@ -217,9 +217,12 @@ function textOf(change: DatabaseChange): string {
 function historyLost(error: Error & { readonly details: Record<string, unknown> }): CommandFailure {
   const oldest = error.details["oldestToken"];
   const way =
-    typeof oldest === "string" ? `--from ${oldest} begins at its oldest commit, and ` : "";
+    typeof oldest === "string" ? `--from ${oldest} starts at the oldest available commit; ` : "";
   const problem = "the change log does not reach back to this token (HISTORY_LOST)";
-  return new CommandFailure(`${problem}\n  ${way}kvsctl change-log set makes it keep more`, {
-    cause: error,
-  });
+  return new CommandFailure(
+    `${problem}\n  ${way}to keep changes longer, use kvsctl change-log set`,
+    {
+      cause: error,
+    },
+  );
 }

@@ -50,7 +50,7 @@ export async function secureDemo(folder: string, names: readonly string[]): Prom
     },
     variables: { KVS_TLS_AUTHORITY: authority, KVS_TLS_CERTIFICATE: certificate, KVS_TLS_KEY: key },
     advice: `  kvsctl user list
-  kvsctl certificates show --dir ${certificates.path}
+  kvsctl certificate show --dir ${certificates.path}
 
 The certificate logs in as ${ADMINISTRATOR}; that user's password is in ${passwordFile}
 `,

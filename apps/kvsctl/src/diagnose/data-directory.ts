@@ -18,7 +18,7 @@ export async function gatherDataDirectory(dataDir: string, report: Report): Prom
   const entries = await readdir(folder, { recursive: true, withFileTypes: true }).catch(
     (cause: unknown) => {
       const { code } = cause as NodeJS.ErrnoException;
-      throw new CommandFailure(`the folder ${dataDir} cannot be read (${code})`, { cause });
+      throw new CommandFailure(`the directory ${dataDir} cannot be read (${code})`, { cause });
     },
   );
   const paths = entries
@@ -26,7 +26,9 @@ export async function gatherDataDirectory(dataDir: string, report: Report): Prom
     .map((entry) => relative(folder, join(entry.parentPath, entry.name)).replaceAll(sep, "/"));
   const own = paths.filter((path) => OWN_FILE.test(path)).toSorted();
   if (own.length === 0) {
-    throw new CommandFailure(`${dataDir} holds no data of KVS; name the folder with --data-dir`);
+    throw new CommandFailure(
+      `${dataDir} contains no KVS data; specify the data directory with --data-dir`,
+    );
   }
   await report.attempt("data-dir/files.json", async () => {
     const { bsize, blocks, bavail } = await statfs(folder);

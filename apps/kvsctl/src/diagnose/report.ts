@@ -2,12 +2,12 @@ import { isKvsError } from "@kvs/env";
 
 /** What an error means for a report. Its own message stays out, because it may name an account or quote a URL. */
 const ADVICE: Readonly<Record<string, string>> = {
-  CONNECTION_FAILED: "the node does not answer; on its machine, run kvsctl diagnose --data-dir",
-  DEADLINE_EXCEEDED: "the node did not answer in time; --timeout allows more",
-  FORBIDDEN: "the account lacks the right; the role monitor has all that are needed",
-  NOT_LEADER: "the node has no data; a witness answers no client",
+  CONNECTION_FAILED: "the node is unreachable; on its machine, run kvsctl diagnose --data-dir",
+  DEADLINE_EXCEEDED: "the node did not respond in time; raise --timeout",
+  FORBIDDEN: "the account lacks a required permission; grant it the role monitor",
+  NOT_LEADER: "the node has no data; a witness does not serve clients",
   PROTOCOL_UNKNOWN_CODE: "the node runs an older release",
-  UNAUTHENTICATED: "the node has refused the login",
+  UNAUTHENTICATED: "the node rejected the login",
 };
 
 /** The files of a bug report, and what could not be had. */

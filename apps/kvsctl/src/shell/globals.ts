@@ -48,7 +48,7 @@ const MONGOSH_VALUES: Readonly<Record<string, (...values: never[]) => unknown>> 
     ),
 };
 
-export const HELP: string = `Type JavaScript. The shell waits for calls of the database, with or without await.
+export const HELP: string = `Type JavaScript. The shell waits for database calls, with or without await.
 
   db.people.find({ age: { $gt: 30 } }, { name: 1 })   as in mongosh
   db.people.find({ filter: { age: 36 }, limit: 5 })   as in the library
@@ -123,7 +123,7 @@ function alsoWithNew(name: string, make: (...values: never[]) => unknown): objec
   return function (...values: never[]): unknown {
     const value = make(...values);
     if (new.target === undefined || typeof value === "object") return value;
-    throw new CommandFailure(`write ${name}(…) without new`);
+    throw new CommandFailure(`${name}(…) must be called without "new"`);
   };
 }
 

@@ -34,7 +34,7 @@ export const CALLBACK_METHODS: ReadonlySet<string> = new Set([
 ]);
 
 const ADVICE =
-  "a call of the database gives a promise here; write await before it to use its value";
+  "this database call returns a promise here; add await before the call to use its value";
 const PENDING: object = new Proxy(Object.create(Promise.prototype) as object, {
   get(target, key): unknown {
     if (key === inspect.custom) return () => `[${ADVICE}]`;
@@ -216,7 +216,7 @@ function delayed(boxed: Boxed): Promise<unknown> {
 function refusePending(result: unknown, place: string): unknown {
   if (!isPending(result)) return result;
   throw new CommandFailure(
-    `the shell cannot wait for the database in ${place}; make the call before, and keep its result in a variable`,
+    `the shell cannot wait for the database in ${place}; make the call earlier, and store its result in a variable`,
   );
 }
 

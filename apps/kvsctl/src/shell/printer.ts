@@ -42,7 +42,7 @@ export class Printer {
   /** Shows the next page of the last cursor. */
   async more(signal: AbortSignal): Promise<void> {
     const rest = this.#rest;
-    if (rest === undefined) throw new CommandFailure("no cursor has more results");
+    if (rest === undefined) throw new CommandFailure("there are no more results to show");
     this.#rest = undefined;
     await this.#print(rest.next);
     await this.#page(rest.iterator, PAGE_RESULTS - 1, signal);

@@ -39,7 +39,7 @@ export async function prompt(shell: Shell): Promise<void> {
     server.setPrompt(promptText());
     finish();
   };
-  process.stdout.write('Type JavaScript with db, or "help". Ctrl-D leaves.\n');
+  process.stdout.write('Type JavaScript that uses db, or "help". Press Ctrl-D to exit.\n');
   const server: REPLServer = start({
     prompt: promptText(),
     input: keys,

@@ -45,7 +45,7 @@ export class SavedInputs {
       body(this.#path);
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
-      process.stderr.write(`kvsctl: the history is not kept in ${this.#path} (${code})\n`);
+      process.stderr.write(`kvsctl: cannot save the command history to ${this.#path} (${code})\n`);
       this.#path = "";
     }
   }

@@ -115,7 +115,7 @@ function indexCalls(collection: Collection<object>): Methods {
     );
     if (found.length > 1)
       throw new CommandFailure(
-        `several indexes have these fields; name one of ${found.map(({ name }) => name).join(", ")}`,
+        `several indexes have these fields; specify one by name: ${found.map(({ name }) => name).join(", ")}`,
       );
     return found[0] !== undefined && collection.dropIndex(found[0].name);
   };
@@ -152,7 +152,7 @@ function queryOf(given: readonly unknown[]): Parameters<Collection<object>["find
   ) {
     const [name] = Object.keys(first);
     process.stderr.write(
-      `${name} is an option of find; for a field of that name write find({ filter: { ${name}: … } })\n`,
+      `${name} is an option of find; to filter by a field of that name, write find({ filter: { ${name}: … } })\n`,
     );
   }
   const query = (isFilter ? { filter: first } : first) as FindQuery | undefined;

@@ -116,7 +116,11 @@ export class Shell {
       process.off("SIGINT", interrupt);
     }
     this.#wasInterrupted = true;
-    stop.abort(new KvsError("OPERATION_KILLED", "Ctrl-C has stopped it", { outcome: "none" }));
+    stop.abort(
+      new KvsError("OPERATION_KILLED", "the operation was canceled with Ctrl-C", {
+        outcome: "none",
+      }),
+    );
     await this.#kill();
     return "interrupted";
   }
@@ -125,7 +129,7 @@ export class Shell {
   readonly #reportLate = (error: unknown): void => {
     if (error instanceof ExitRequest) return;
     if (this.#wasInterrupted && isKvsError(error, "OPERATION_KILLED")) return;
-    process.stderr.write(`kvsctl: not awaited: ${describeError(error)}\n`);
+    process.stderr.write(`kvsctl: unhandled error: ${describeError(error)}\n`);
     if (!this.#isInteractive) process.exitCode = 1;
   };
 
@@ -149,10 +153,12 @@ export class Shell {
     const { promise: givenUp, resolve } = Promise.withResolvers<boolean>();
     const giveUp = (): void => resolve(false);
     process.on("SIGINT", giveUp);
-    const note = this.connection.isWriting ? "; a write that was being committed goes on" : "";
+    const note = this.connection.isWriting
+      ? "; a write that was already committing will still complete"
+      : "";
     const isKilled = await Promise.race([this.connection.kill(), givenUp]);
     process.off("SIGINT", giveUp);
-    const doubt = isKilled ? note : ", but the server may go on with it";
+    const doubt = isKilled ? note : ", but the operation may still be running on the server";
     process.stderr.write(`${this.#isInteractive ? "\n" : "kvsctl: "}stopped${doubt}\n`);
   }
 
@@ -195,18 +201,19 @@ export class Shell {
     if (name === "it") return this.#printer.more(signal);
     if (name === "show") return this.#show(SYNONYMS.get(argument) ?? argument, signal);
     if (name !== "use") return this.#exit(undefined);
-    if (argument === undefined) throw new CommandFailure("say which database: use NAME");
+    if (argument === undefined) throw new CommandFailure("missing database name; type: use NAME");
     return this.#use(argument.replace(/^(["'])(.*)\1$/, "$2"));
   }
 
   async #show(topic: string | undefined, signal: AbortSignal): Promise<void> {
     if (topic === undefined || !TOPICS.includes(topic))
-      throw new CommandFailure(`show takes one of ${TOPICS.join(", ")}`);
+      throw new CommandFailure(`"show" must be followed by one of ${TOPICS.join(", ")}`);
     const db = this.connection.database as ConnectedDatabase;
     if (topic === "databases") return this.#list(await db.databases());
     if (topic === "collections")
       return this.#list((await db.collections()).map(({ name }) => name));
-    if (!("operations" in db)) throw new CommandFailure(`only a server has ${topic}`);
+    if (!("operations" in db))
+      throw new CommandFailure(`"show ${topic}" requires a connection to a server`);
     if (topic === "operations")
       return this.#printer.show((await db.operations().list()).operations, signal);
     return this.#printer.show(await db.users()[topic === "users" ? "list" : "roles"](), signal);

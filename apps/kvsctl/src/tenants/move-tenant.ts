@@ -85,8 +85,10 @@ export async function takeBackTenant(source: Database, name: string): Promise<vo
 
 async function activate({ name, target }: Move, { parcel, movedTo }: MoveProgress): Promise<void> {
   await takeStep(target, { action: "activate", name, parcel }).catch((error: unknown) => {
-    const what = `the tenant ${name} has left for ${movedTo}, and could not be activated: ${(error as Error).message}`;
-    throw new CommandFailure(`${what}\n  repeat the command, with that cluster as --to`, {
+    const what =
+      `the tenant ${name} has moved to ${movedTo}, ` +
+      `but could not be activated there: ${(error as Error).message}`;
+    throw new CommandFailure(`${what}\n  run the command again, with that cluster as --to`, {
       cause: error,
     });
   });
@@ -147,7 +149,7 @@ class Attempt {
     }
     const { name, pauseMsMax } = this.#move;
     throw new CommandFailure(
-      `the tenant ${name} stays where it is, because a pause of ${pauseMsMax} ms is too short: ${this.#obstacle}`,
+      `the tenant ${name} was not moved, because a pause of ${pauseMsMax} ms is too short: ${this.#obstacle}`,
     );
   }
 
@@ -185,7 +187,7 @@ class Attempt {
   async #lastRound(late: AbortSignal): Promise<boolean> {
     const paused = await this.step("pause");
     if (!paused.isEnforced || late.aborted) {
-      this.#obstacle = "a write that has begun takes longer; repeat the command later";
+      this.#obstacle = "a write in progress did not finish in time; try again later";
       return false;
     }
     if (!(await this.#untilDecided(late))) return false;
@@ -200,7 +202,7 @@ class Attempt {
     const inDoubt = async (): Promise<string[]> =>
       (await this.#move.source.inDoubt()).map(({ globalId }) => globalId);
     for (let earlier = await inDoubt(); earlier.length > 0;) {
-      this.#obstacle = `the prepared transaction ${earlier[0]} is in doubt; kvsctl txn in-doubt lists all`;
+      this.#obstacle = `the prepared transaction ${earlier[0]} is in doubt; see: kvsctl txn list`;
       if (late.aborted) return false;
       await sleep(this.#clock, LOOK_MS.prepared);
       const now = new Set(await inDoubt());
@@ -211,4 +213,4 @@ class Attempt {
 }
 
 const TOO_FAST =
-  "it changes faster than the copy follows; lower its quota of requests, or raise --max-pause";
+  "its data changes faster than it can be copied; lower its request quota, or raise --max-pause";

@@ -76,18 +76,18 @@ test("text of Windows is known by its first bytes, or by what the caller says", 
   expect(await documents("people.tsv", CSV.replaceAll(",", "\t"))).toEqual(ADA_AND_EVE);
   const old = Buffer.from(CSV, "latin1");
   expect(await documents("people.csv", old, { encoding: "windows-1252" })).toEqual(ADA_AND_EVE);
-  expect((await documents("people.csv", old))[1]).toContain("say --encoding windows-1252");
+  expect((await documents("people.csv", old))[1]).toContain("pass --encoding windows-1252");
 });
 
 test.each([
   ["people.csv", Buffer.from("504b030414000600", "hex"), /it is a workbook or a ZIP file; save/],
   ["people.jsonl", Buffer.from("1f8b0800", "hex"), /it is compressed; unpack it: gunzip -c/],
-  ["people.csv", LINES.join("\n"), /people.csv is no CSV but JSON; say --format json/],
-  ["people.csv", "<!DOCTYPE html><p>", /is no CSV but a web page or XML/],
+  ["people.csv", LINES.join("\n"), /people.csv contains JSON, not CSV; pass --format json/],
+  ["people.csv", "<!DOCTYPE html><p>", /contains HTML or XML, not CSV/],
   [
     "people.jsonl",
     CSV,
-    /people.jsonl is no JSON, for it begins with "name,born"; is it --format csv/,
+    /people.jsonl is not JSON: it begins with "name,born"; if it is CSV, pass --format csv/,
   ],
 ])("what is no such file is refused by name: %s %#", async (name, content, message) => {
   await expect(documents(name, content)).rejects.toThrow(message);
@@ -109,15 +109,15 @@ test("texts of JSON stay texts, unless the caller wants numbers or dates", async
   ] as const);
   expect(await documents("texts.jsonl", text, { types })).toEqual([
     { age: 41, born: new Date("1984-03-03"), zip: "11000", n: 1 },
-    '"x" is no number, as column age has them; --type age=text keeps it',
+    '"x" in column age is not a number; --type age=text keeps it as a string',
   ]);
   await expect(documents("texts.jsonl", text, { types: new Map([["n", "text"]]) })).rejects.toThrow(
-    "--type n=text is for CSV; JSON tells texts and numbers apart",
+    "--type n=text applies only to CSV; JSON strings and numbers keep their types",
   );
   expect(
     await documents("comma.jsonl", '{"a":"1,234"}', { types: new Map([["a", "number"]]) }),
   ).toEqual([
-    '"1,234" in a may be read in two ways; say --decimal . or --decimal , for the mark before decimals',
+    '"1,234" in a is ambiguous; specify the decimal separator with --decimal . or --decimal ,',
   ]);
 });
 
@@ -132,23 +132,23 @@ test("members and columns may be renamed; two of one name are a problem", async 
   ]);
   expect(await documents("names.json", '[{"Name":1},{"Name":1,"name":2}]', { renames })).toEqual([
     { name: 1 },
-    "two of its members would be called name",
+    "two fields would be named name",
   ]);
 });
 
 test("what programs write beside JSON is named", async () => {
   expect(await documents("python.jsonl", '{"a":NaN}')).toEqual([
-    expect.stringMatching(/^not JSON: .*; NaN is no JSON: write null$/),
+    expect.stringMatching(/^invalid JSON: .*; NaN is not allowed in JSON, so use null$/),
   ]);
   await expect(documents("comment.json", "// exported today\n[{}]")).rejects.toThrow(
-    'the file begins with a comment, "// exported today", which JSON has not',
+    'the file begins with a comment, "// exported today", which JSON does not allow',
   );
 });
 
 test("a comma after the last member is named", async () => {
   expect(await documents("comma.jsonl", '{"a":1,}\n{"a":[1, ]}\n{"a":",}" 1}')).toEqual([
-    expect.stringMatching(/^not JSON: .*; remove the comma before }$/),
-    expect.stringMatching(/^not JSON: .*; remove the comma before ]$/),
+    expect.stringMatching(/^invalid JSON: .*; remove the comma before }$/),
+    expect.stringMatching(/^invalid JSON: .*; remove the comma before ]$/),
     expect.not.stringContaining("remove the comma"),
   ]);
 });
