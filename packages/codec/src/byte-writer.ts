@@ -262,8 +262,8 @@ export class ByteWriter {
   #tooLarge(neededBytes: number): Error {
     return codecError(
       "CODEC_TOO_LARGE",
-      `the output would take ${neededBytes} bytes, more than the ${this.#maxBytes} allowed; ` +
-        "write less at once",
+      `the output would need ${neededBytes} bytes, but at most ${this.#maxBytes} are allowed; ` +
+        "write less data at once",
       { neededBytes, maxBytes: this.#maxBytes },
     );
   }

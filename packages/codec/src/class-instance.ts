@@ -75,19 +75,20 @@ export function fromOtherContext(instance: object): DocumentValue | undefined {
  */
 export function adviceAgainst(instance: object): string | undefined {
   if ("then" in instance && typeof instance.then === "function") return "await it first";
-  if ("_bsontype" in instance) return "BSON's code and symbols are not stored, so write its text";
-  if (instance instanceof Error) return "write its name and message as an object";
+  if ("_bsontype" in instance)
+    return "BSON code and symbol values are not supported, so convert it to a string";
+  if (instance instanceof Error) return "store its name and message in a plain object";
   if (ArrayBuffer.isView(instance) || instance instanceof ArrayBuffer) {
-    return "write its bytes as a Uint8Array, or its numbers as an array";
+    return "convert it to a Uint8Array or an array of numbers";
   }
   // Built-in classes keep their state in internal slots, and all have a tag of their own.
   const isBuiltIn = Object.prototype.toString.call(instance) !== "[object Object]";
   if (Symbol.iterator in instance || Symbol.asyncIterator in instance) {
-    return "write its elements as an array, or its value as a text";
+    return "convert it to an array or a string";
   }
-  if (isBuiltIn) return "convert it to a text, a number or a plain object first";
+  if (isBuiltIn) return "convert it to a string, a number or a plain object first";
   if (Object.keys(instance).length > 0 && !inheritsData(instance)) return undefined;
-  return "its state is not in properties of its own, so copy that into a plain object";
+  return "its data is not in its own properties, so copy the data into a plain object";
 }
 
 function inheritsData(instance: object): boolean {

@@ -5,9 +5,9 @@ import { type ErrorDetails, KvsError } from "@kvs/env";
  * call, so the outcome is always `none`, and a repetition fails the same way.
  *
  * - `CODEC_TRUNCATED`: the input ends before the value does, or a length points past its end.
- * - `CODEC_MALFORMED`: the bytes break the format: an unknown tag, an overlong number, bytes left
+ * - `CODEC_MALFORMED`: the bytes are not in the expected format: an unknown tag, an overlong number, bytes left
  *   over after the value.
- * - `CODEC_INVALID_UTF8`: a text is not well-formed UTF-8.
+ * - `CODEC_INVALID_UTF8`: a string is not well-formed UTF-8.
  * - `CODEC_DUPLICATE_NAME`: an object has two fields with the same name.
  * - `CODEC_OUT_OF_RANGE`: a number is well-formed, but too large for its type.
  * - `CODEC_UNSUPPORTED`: a value cannot be stored, such as a function, a symbol, a `Set`, a promise, a string with a lone
@@ -44,8 +44,8 @@ export function truncated(
 ): KvsError<CodecErrorCode> {
   return codecError(
     "CODEC_TRUNCATED",
-    `${neededBytes} bytes are needed at offset ${offset}, but the input ends at ${end}; ` +
-      "read the whole input, or treat it as damaged",
+    `unexpected end of input: ${neededBytes} bytes are needed at offset ${offset}, but the input ends at ` +
+      `${end}; it is incomplete or damaged`,
     { offset, neededBytes, end },
   );
 }

@@ -23,24 +23,24 @@ export interface Feature {
 export const FIRST_FORMAT = 1;
 
 /** The types of values that commit 30e44e9 lacks (see `usesNewTypes`), and `_id`s that are no texts. */
-export const NEW_VALUES: Feature = { name: "BSON's types of values and ids", format: 2 };
+export const NEW_VALUES: Feature = { name: "BSON value types and non-string ids", format: 2 };
 export const INDEXES: Feature = { name: "indexes", format: 2 };
 export const SCHEMAS: Feature = { name: "schemas", format: 2 };
 /** Their options, renames, drops that free the rows later, and names with any character. */
 export const COLLECTIONS: Feature = {
-  name: "renames, options and wider names of collections",
+  name: "collection renames, collection options and extended collection names",
   format: 2,
 };
 /** An older program would serve every client without a login. */
 export const USERS: Feature = { name: "users", format: 2 };
 /** An older program would never remove the rows of sessions. */
-export const RETRYABLE_WRITES: Feature = { name: "sessions of the MongoDB gateway", format: 2 };
+export const RETRYABLE_WRITES: Feature = { name: "MongoDB gateway sessions", format: 2 };
 /** An older program would write without it, and its readers would miss that. */
 export const CHANGES: Feature = { name: "change feeds", format: 2 };
 /** An older program would list such a database, and refuse to open it. */
-export const DATABASE_NAMES: Feature = { name: "wider names of databases", format: 3 };
+export const DATABASE_NAMES: Feature = { name: "extended database names", format: 3 };
 /** An older program would list the UUID among the collection's options, and lose it when they change. */
-export const COLLECTION_UUIDS: Feature = { name: "UUIDs of collections", format: 4 };
+export const COLLECTION_UUIDS: Feature = { name: "collection UUIDs", format: 4 };
 /** An older program would take such an index for an ordered one, and write and read the wrong entries. */
 export const WILDCARD_INDEXES: Feature = { name: "wildcard indexes", format: 5 };
 /** An older program cannot recover a log that has the records of an embedded store's commit stream. */
@@ -80,7 +80,7 @@ export const NATIVE_ANALYZERS: Feature = {
   format: 17,
 };
 /** An older program would pack points without listing their series, and would not sort the names in their meta values. */
-export const SERIES_DIRECTORIES: Feature = { name: "directories of time series", format: 18 };
+export const SERIES_DIRECTORIES: Feature = { name: "time series directories", format: 18 };
 /** An older program would take GeoJSON that begins with a number for a pair, and write and delete the wrong entries. */
 export const GEOJSON_FIRST: Feature = {
   name: "geospatial indexes that prefer GeoJSON",
@@ -88,20 +88,20 @@ export const GEOJSON_FIRST: Feature = {
 };
 /** An older program would lose them when the collection's options change. Nor does it take resume tokens that begin with their time. */
 export const LISTED_OPTIONS: Feature = {
-  name: "options of collections that are only listed",
+  name: "informational collection options",
   format: 20,
 };
 /** An older program would let any client replace the schema of such a collection. */
 export const DECLARATIONS: Feature = { name: "declared collections", format: 21 };
 /** An older program would not enforce them, and would lose them when it replaces their collection. */
-export const DOCUMENT_RULES: Feature = { name: "rules for documents", format: 22 };
+export const DOCUMENT_RULES: Feature = { name: "document rules", format: 22 };
 /** An older program could not compile rules with `insert`, `update`, `delete`, `false`, `$$NOW` or `$toObjectId`. */
 export const EXTENDED_RULES: Feature = {
   name: "rules with insert, update, delete, false, $$NOW or $toObjectId",
   format: 23,
 };
 /** An older program would take the descriptors of such values for damaged. Every write may use it once a store has this format. */
-export const SHARED_PAGES: Feature = { name: "pages that long values share", format: 24 };
+export const SHARED_PAGES: Feature = { name: "shared pages for large values", format: 24 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [

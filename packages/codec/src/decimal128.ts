@@ -40,7 +40,7 @@ export class Decimal128 extends TypedValue {
     super();
     if (typeof value === "string") this.bytes = parse(value);
     else if (value instanceof Uint8Array && value.length === DECIMAL_BYTES) this.bytes = value;
-    else throw refused(value, 'give a text such as "19.99"');
+    else throw refused(value, 'pass a string such as "19.99"');
   }
 
   /**
@@ -120,14 +120,17 @@ function parse(text: string): Uint8Array {
   if (/^[-+]?nan$/iu.test(text)) return pack(special("nan", false));
   if (/^[-+]?inf(?:inity)?$/iu.test(text)) return pack(special("infinite", isNegative));
   const match = /^[-+]?(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([-+]?\d+))?$/iu.exec(text);
-  if (match === null) throw refused(text, 'give a number such as "19.99" or "1.5E+10"');
+  if (match === null) throw refused(text, 'pass a numeric string such as "19.99" or "1.5E+10"');
   const [, whole = "", fraction = "", power = "0"] = match;
   const exponent = Math.max(-1e9, Math.min(Number(power), 1e9)) - fraction.length;
   const coefficient = BigInt(whole + fraction);
   const given: DecimalParts = { kind: "finite", isNegative, coefficient, exponent };
   const fitted = fit(given);
   if (fitted.kind === "finite" && compareMagnitudes(given, fitted) === 0) return pack(fitted);
-  throw refused(text, "round it to 34 digits, from 1E-6176 to below 1E+6145");
+  throw refused(
+    text,
+    "it must have at most 34 digits, and a magnitude from 1E-6176 to below 1E+6145",
+  );
 }
 
 /** Brings the coefficient and the exponent of a finite number into their ranges. */

@@ -169,8 +169,7 @@ class DocumentEncoder {
     else if (typeof value === "boolean") this.#writer.u8(value ? Token.TRUE : Token.FALSE);
     else if (typeof value === "object") this.#compound(value, depth);
     else if (typeof value === "bigint") this.#bigint(value, depth);
-    else if (value === undefined)
-      throw this.#unsupported("undefined", depth, "write null in its place");
+    else if (value === undefined) throw this.#unsupported("undefined", depth, "use null instead");
     else throw this.#unsupported(describeValue(value), depth);
     if (this.#writer.position > this.#end) throw this.#tooLarge();
   }
@@ -223,9 +222,9 @@ class DocumentEncoder {
     const { pattern, options } = expression;
     if (!areStoredOptions(options)) {
       const what = `a regular expression with the options ${describeValue(options)}`;
-      throw this.#unsupported(what, depth, "use i, l, m, s, u and x only");
+      throw this.#unsupported(what, depth, "only the options i, l, m, s, u and x are supported");
     }
-    if (!pattern.isWellFormed()) throw this.#unsupported("a text with a lone surrogate", depth);
+    if (!pattern.isWellFormed()) throw this.#unsupported("a string with a lone surrogate", depth);
     if (utf8Length(pattern) > this.#end - this.#writer.position) throw this.#tooLarge();
     writeExtension(this.#writer, expression);
   }
@@ -241,7 +240,11 @@ class DocumentEncoder {
     for (const [name, value] of members) {
       if (typeof name !== "string") {
         const what = `a Map with the key ${describeValue(name)}`;
-        throw this.#unsupported(what, depth, "use texts as keys, or write its entries as an array");
+        throw this.#unsupported(
+          what,
+          depth,
+          "use strings as keys, or store its entries as an array",
+        );
       }
       this.#path[depth] = name;
       this.#text(name, depth + 1);
@@ -317,7 +320,7 @@ class DocumentEncoder {
   #text(text: string, depth: number): void {
     const writer = this.#writer;
     if (tryWriteShortAscii(writer, text)) return;
-    if (!text.isWellFormed()) throw this.#unsupported("a text with a lone surrogate", depth);
+    if (!text.isWellFormed()) throw this.#unsupported("a string with a lone surrogate", depth);
     const before = writer.position;
     if (text.length < 32) {
       writer.claim(1);
@@ -458,7 +461,7 @@ class DocumentEncoder {
   #tooDeep(depth: number): Error {
     return codecError(
       "CODEC_TOO_DEEP",
-      `the document nests deeper than the ${this.#depthMax} levels allowed, or in a cycle`,
+      `the document is nested more than ${this.#depthMax} levels deep, or contains a circular reference`,
       { depthMax: this.#depthMax, depth },
     );
   }
@@ -466,8 +469,7 @@ class DocumentEncoder {
   #tooLarge(): Error {
     return codecError(
       "CODEC_TOO_LARGE",
-      `the encoded document would exceed the ${this.#maxBytes} bytes allowed; ` +
-        "split it into several",
+      `the encoded document would exceed the limit of ${this.#maxBytes} bytes; split it into smaller documents`,
       { maxBytes: this.#maxBytes },
     );
   }

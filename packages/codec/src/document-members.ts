@@ -272,7 +272,9 @@ export class MemberWalk {
     // A length that is cut off is no number, and so not within the bytes.
     if (!(at <= bytes.length)) throw truncated(this.from, 1, bytes.length);
     if (left !== 0 && allowed > 0)
-      throw at < bytes.length ? malformed("no value begins so", at) : truncated(at, 1, at);
+      throw at < bytes.length
+        ? malformed("invalid type byte in a document", at)
+        : truncated(at, 1, at);
     this.to = at;
     return allowed;
   }

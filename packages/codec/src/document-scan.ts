@@ -79,7 +79,7 @@ class DocumentCheck {
     const { depthMax = DOCUMENT_DEPTH_MAX, maxBytes = DOCUMENT_MAX_BYTES } = limits;
     assert(depthMax >= 0 && depthMax <= NESTING_MAX, "the depth limit lies in [0, 1000]");
     if (bytes.length > maxBytes) {
-      const message = `a document of ${bytes.length} bytes exceeds the ${maxBytes} allowed`;
+      const message = `the document has ${bytes.length} bytes, which exceeds the limit of ${maxBytes} bytes`;
       throw codecError("CODEC_TOO_LARGE", message, { sizeBytes: bytes.length, maxBytes });
     }
     this.#scan = new DocumentScan(bytes, depthMax);
@@ -158,7 +158,7 @@ class DocumentScan {
     } else if (shape === Shape.EXTENSION) {
       this.#extension(token);
     } else {
-      throw malformed(`a document has no type 0x${token.toString(16)}`, at);
+      throw malformed(`unknown type 0x${token.toString(16)} in a document`, at);
     }
   }
 
@@ -205,7 +205,7 @@ class DocumentScan {
     const at = this.#position;
     if (at >= this.#bytes.length) throw truncated(at, 1, this.#bytes.length);
     if (SHAPE_OF[this.#bytes[at]!] !== Shape.STRING) {
-      throw malformed("the name of a member is not a text", at);
+      throw malformed("a field name is not a string", at);
     }
     const from = this.#skipContent();
     const to = this.#position;
@@ -236,7 +236,8 @@ class DocumentScan {
     const at = this.#position;
     const width = WIDTH_OF[token]!;
     this.#skip(2 + width);
-    if (this.#bytes[at + 1] !== TIMESTAMP_TYPE) throw malformed("an extension is not a date", at);
+    if (this.#bytes[at + 1] !== TIMESTAMP_TYPE)
+      throw malformed("unexpected extension type where a date was expected", at);
     readTimestampMs(this.#bytes, at + 2, width);
   }
 
@@ -268,14 +269,14 @@ class DocumentScan {
   #tooDeep(): Error {
     return codecError(
       "CODEC_TOO_DEEP",
-      `the document nests deeper than the ${this.#depthMax} levels allowed`,
+      `the document is nested more than ${this.#depthMax} levels deep`,
       { depthMax: this.#depthMax, offset: this.#position },
     );
   }
 }
 
 function duplicateName(offset: number): Error {
-  const message = `an object has the name at offset ${offset} twice`;
+  const message = `duplicate field name in an object at offset ${offset}`;
   return codecError("CODEC_DUPLICATE_NAME", message, { offset });
 }
 

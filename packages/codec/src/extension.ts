@@ -107,7 +107,8 @@ function writeHeader(writer: ByteWriter, type: number, length: number): void {
 export function checkExtension(bytes: Uint8Array, from: number, to: number): void {
   const type = bytes[from - 1]!;
   if (type === Type.BINARY) {
-    if (from === to || bytes[from] === 0) throw malformed("binary data lack their subtype", from);
+    if (from === to || bytes[from] === 0)
+      throw malformed("a binary value is missing its subtype", from);
   } else if (type === Type.REGULAR_EXPRESSION) {
     const head = bytes.subarray(from, Math.min(to, from + OPTIONS_BYTES_MAX));
     const count = head.indexOf(0);
@@ -116,7 +117,10 @@ export function checkExtension(bytes: Uint8Array, from: number, to: number): voi
     }
     if (!isUtf8(bytes, from, to)) throw invalidUtf8(from);
   } else if (FIXED_BYTES.get(type) !== to - from) {
-    throw malformed(`a document has no extension of type ${type} with ${to - from} bytes`, from);
+    throw malformed(
+      `invalid extension of type ${type} with ${to - from} bytes in a document`,
+      from,
+    );
   }
 }
 
@@ -147,7 +151,7 @@ export function readExtension(
     case Type.MAX_KEY:
       return new MaxKey();
     default:
-      throw malformed("a document has no such extension", from);
+      throw malformed("unknown extension type in a document", from);
   }
 }
 

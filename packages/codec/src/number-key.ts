@@ -116,7 +116,7 @@ export function numberKeyEnd(bytes: Uint8Array, offset: number, mask: number): n
 export function readDoubleKey(bytes: Uint8Array, from: number, to: number, mask: number): number {
   const tag = bytes[from]! ^ mask;
   if (to === from + 1) return tag === NumberTag.ZERO ? 0 : NaN;
-  if (to > from + 1 + GROUPS) throw malformed("the number of a key is no double", from);
+  if (to > from + 1 + GROUPS) throw malformed("a number in a key is not a valid double", from);
   const magnitudeMask = tag === NumberTag.NEGATIVE ? mask ^ 0xff : mask;
   let high = 0;
   let low = 0;

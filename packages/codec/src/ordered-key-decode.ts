@@ -79,7 +79,7 @@ class KeyDecoder {
       case KeyTag.BYTES:
         return this.#content();
       default:
-        throw malformed(`a key has no tag ${tag}`, this.#position - 1);
+        throw malformed(`unknown tag ${tag}`, this.#position - 1);
     }
   }
 
@@ -92,7 +92,7 @@ class KeyDecoder {
     if (mask === 0) turned[0]! &= 0x7f;
     const value = readFloat64(turned, 0);
     if (Number.isNaN(value) || Object.is(value, -0)) {
-      throw malformed("NaN and -0 are no numbers of keys", at);
+      throw malformed("invalid number (NaN or -0)", at);
     }
     this.#position = at + 8;
     return value;
@@ -143,7 +143,8 @@ class KeyDecoder {
 
   #checkEscaped(at: number): void {
     const escaped = this.#bytes[at];
-    if (escaped !== 1 && escaped !== 2) throw malformed("no escape but 01 01 and 01 02", at - 1);
+    if (escaped !== 1 && escaped !== 2)
+      throw malformed("invalid escape sequence (expected 01 01 or 01 02)", at - 1);
   }
 }
 

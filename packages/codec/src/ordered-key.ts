@@ -213,7 +213,7 @@ function boundOf(key: Key): number {
 function tooLarge(): Error {
   return codecError(
     "CODEC_KEY_TOO_LARGE",
-    "the encoded key is longer than its limit; use a shorter key and keep the rest in the value",
+    "the encoded key is too long; use a shorter key and store the rest in the value",
   );
 }
 
@@ -222,6 +222,6 @@ function unsupported(part: unknown): Error {
   const advice = given === "a promise" ? "; await it first" : "";
   return codecError(
     "CODEC_UNSUPPORTED",
-    `a key is null, a boolean, a number, a text, bytes, or an array of these, but not ${given}${advice}`,
+    `a key must be null, a boolean, a number, a string, bytes, or an array of these, but got ${given}${advice}`,
   );
 }

@@ -27,7 +27,7 @@ export function readTimestampMs(bytes: Uint8Array, offset: number, width: number
   const seconds = high * 0x1_0000_0000 + readUnsigned(bytes, offset + 8, 4);
   const ms = seconds * 1000 + toMilliseconds(first, offset);
   if (Math.abs(ms) > DATE_MAX_MS) {
-    const message = `the date at offset ${offset} lies beyond what a Date can hold`;
+    const message = `the date at offset ${offset} is out of range for a Date`;
     throw codecError("CODEC_OUT_OF_RANGE", message, { offset });
   }
   return ms;

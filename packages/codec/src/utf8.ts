@@ -205,14 +205,14 @@ function greatestSecond(lead: number): number {
 function loneSurrogate(): Error {
   return codecError(
     "CODEC_UNSUPPORTED",
-    "the text holds half of a surrogate pair, which UTF-8 cannot hold; " +
+    "the string contains a lone surrogate, which cannot be encoded as UTF-8; " +
       "repair it with toWellFormed(), or store it as bytes",
   );
 }
 
 /** `CODEC_INVALID_UTF8` for the text that begins at `offset`. */
 export function invalidUtf8(offset: number): Error {
-  return codecError("CODEC_INVALID_UTF8", `the text at offset ${offset} is not valid UTF-8`, {
+  return codecError("CODEC_INVALID_UTF8", `the string at offset ${offset} is not valid UTF-8`, {
     offset,
   });
 }

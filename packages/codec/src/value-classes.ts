@@ -197,7 +197,7 @@ export class Timestamp extends TypedValue {
 
 function timestampPart(part: unknown): number {
   if (typeof part === "number" && part >>> 0 === part) return part >>> 0;
-  throw refused("a Timestamp", "t and i, integers from 0 to 2^32 - 1", part);
+  throw refused("a Timestamp", "integers t and i from 0 to 2^32 - 1", part);
 }
 
 /** A value that sorts before every other value. */
@@ -268,7 +268,7 @@ export function toRegExp(expression: RegularExpression): RegExp | RegularExpress
 }
 
 function refused(type: string, wanted: string, given: unknown): Error {
-  const message = `${type} is made from ${wanted}, not from ${describeValue(given)}`;
+  const message = `${type} requires ${wanted}, but got ${describeValue(given)}`;
   return codecError("CODEC_UNSUPPORTED", message);
 }
 

@@ -55,7 +55,7 @@ export function readValueKey(
   for (let position = 0; position < key.length; position++)
     key[position] = bytes[at + position]! ^ mask;
   const value = valueOf(key);
-  if (value === undefined) throw malformed(`a key with the tag ${tag} cannot be read`, at);
+  if (value === undefined) throw malformed(`cannot decode a key with the tag ${tag}`, at);
   return { value, end };
 }
 
@@ -169,7 +169,7 @@ function scalarEnd(bytes: Uint8Array, at: number, mask: number): number {
   if (FIXED_BYTES[tag] !== 0) return at + FIXED_BYTES[tag]!;
   if (tag === ValueTag.REGULAR_EXPRESSION)
     return textEnd(bytes, textEnd(bytes, at + 1, mask), mask);
-  if (tag !== ValueTag.BINARY) throw malformed(`the key of a value has no tag ${tag}`, at);
+  if (tag !== ValueTag.BINARY) throw malformed(`unknown tag ${tag} in a key`, at);
   let length = byteAt(bytes, at + 1, mask);
   if (length < LONG_BINARY) return at + 3 + length;
   length = 0;

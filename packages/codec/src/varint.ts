@@ -76,7 +76,7 @@ export function readVarint(
 }
 
 function overlong(offset: number): Error {
-  const message = `the varint at offset ${offset} is longer than its value needs`;
+  const message = `the varint at offset ${offset} has an overlong encoding`;
   return codecError("CODEC_MALFORMED", message, { offset });
 }
 

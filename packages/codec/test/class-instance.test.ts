@@ -94,20 +94,20 @@ test("a member is added to a Map in place of its own", () => {
 });
 
 test.each<[string, unknown, string]>([
-  ["a Set", new Set([1]), "as an array"],
+  ["a Set", new Set([1]), "to an array"],
   ["a promise", Promise.resolve(), "await it"],
-  ["a typed array", new Float32Array(1), "as a Uint8Array"],
-  ["an ArrayBuffer", new ArrayBuffer(1), "as a Uint8Array"],
+  ["a typed array", new Float32Array(1), "to a Uint8Array"],
+  ["an ArrayBuffer", new ArrayBuffer(1), "to a Uint8Array"],
   ["an error", Object.assign(new Error("a"), { code: 1 }), "name and message"],
-  ["a URL", new URL("kvs://localhost"), "convert it to a text"],
-  ["a boxed text", Object("a"), "as a text"],
+  ["a URL", new URL("kvs://localhost"), "convert it to a string"],
+  ["a boxed text", Object("a"), "an array or a string"],
   ["a boxed number", Object(1), "convert it"],
   ["a WeakMap", new WeakMap(), "convert it"],
-  ["private state", new Secret(), "copy that into a plain object"],
-  ["inherited data", Object.assign(Object.create({ a: 1 }) as object, { b: 2 }), "copy that"],
-  ["code", new bson.Code("1"), "write its text"],
-  ["a Map with other keys", new Map([[1, 1]]), "use texts as keys"],
-  ["the flag v", new RegExp("a", "v"), "use i, l, m, s, u and x"],
+  ["private state", new Secret(), "copy the data into a plain object"],
+  ["inherited data", Object.assign(Object.create({ a: 1 }) as object, { b: 2 }), "copy the data"],
+  ["code", new bson.Code("1"), "so convert it to a string"],
+  ["a Map with other keys", new Map([[1, 1]]), "use strings as keys"],
+  ["the flag v", new RegExp("a", "v"), "only the options i, l, m, s, u and x"],
   ["half a surrogate pair in a pattern", new RegularExpression("\ud800"), "convert it"],
 ])("%s is refused with advice", (_what, value, advice) => {
   expect(() => toExact({ a: value })).toThrow(

@@ -31,7 +31,7 @@ export function exactNumber(source: string, notes: ReadNotes): number | bigint {
   if (digits !== undefined) return exactInteger(digits);
   const value = Number(source);
   if (!Number.isFinite(value) || (value === 0 && /[1-9]/.test(source.replace(/[eE].*/, "")))) {
-    const reason = "is beyond what a number can hold; write it as a text, in quotes";
+    const reason = "is out of range for a number; put it in quotes to store it as a string";
     throw new UnfitValue(`${shorten(source)} ${reason}`);
   }
   if (!hasDigitsOf(value, source)) notes.losses.push(`${shorten(source)} is kept as ${value}`);
@@ -45,7 +45,9 @@ function exactInteger(digits: string): number | bigint {
   if (integer >= INTEGER_MIN && integer <= INTEGER_MAX) return integer;
   const isPrinted = String(value) === digits; // 1e20, as JavaScript writes it
   if (isPrinted || (Number.isFinite(value) && BigInt(value) === integer)) return value;
-  throw new UnfitValue(`${shorten(digits)} has more than 64 bits; write it as a text, in quotes`);
+  throw new UnfitValue(
+    `the integer ${shorten(digits)} does not fit in 64 bits; put it in quotes to store it as a string`,
+  );
 }
 
 /** Whether a number is the decimal that a text writes, or is written as that text is. */
@@ -81,7 +83,7 @@ export function parseIsoDate(text: string, notes: ReadNotes): Date {
   const date = dateOfText(`${day}T${seconds}.${milliseconds}${hours}:${minutes}`);
   if (!isDay(day) || Number.isNaN(date.getTime())) {
     const advice = "write it as 2026-01-31 or 2026-01-31T12:00:00Z";
-    throw new UnfitValue(`${JSON.stringify(shorten(text))} is no date; ${advice}`);
+    throw new UnfitValue(`${JSON.stringify(shorten(text))} is not a valid date; ${advice}`);
   }
   if (/[1-9]/.test(fraction.slice(3))) notes.losses.push(`${text} is kept as ${date.toJSON()}`);
   return date;

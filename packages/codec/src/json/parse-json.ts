@@ -97,7 +97,7 @@ export class JsonParser {
     if (!isObject && !this.#takes("[")) return this.#number() ?? this.#word();
     const { depthMax } = this.#rules;
     if (this.#open.length >= depthMax)
-      throw new SyntaxError(`it is nested deeper than ${depthMax} levels`);
+      throw new SyntaxError(`the JSON is nested more than ${depthMax} levels deep`);
     if (isObject) {
       const builder = new DocumentBuilder();
       if (this.#takes("}")) return builder.document;

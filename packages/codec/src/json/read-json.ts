@@ -64,7 +64,7 @@ function parserOf(text: string, notes: ReadNotes, isStrict: boolean): JsonParser
     depthMax: DEPTH_MAX,
     number: (source, isDouble) => numberOf(source, isDouble, notes, isStrict),
     onRepeatedName: (name) =>
-      notes.losses.push(`${JSON.stringify(name)} is there twice; the last one is kept`),
+      notes.losses.push(`the field ${JSON.stringify(name)} appears twice; the last value is used`),
   });
 }
 
@@ -114,7 +114,7 @@ function meaningOf(
   const meant = unwrapValue(name, content, new StandardReaders(notes));
   if (meant !== undefined) return meant;
   const shown = typeof content === "string" ? ` ${JSON.stringify(shorten(content))}` : "";
-  notes.losses.push(`${name}${shown} is no valid Extended JSON; it is kept as an object`);
+  notes.losses.push(`${name}${shown} is not valid Extended JSON; it is treated as a plain object`);
   return undefined;
 }
 
@@ -181,7 +181,7 @@ class StandardReaders implements ScalarReaders {
     if (!isScalar || !INTEGER.test(String(ms))) return undefined;
     if (Math.abs(Number(ms)) <= DATE_MAX_MS) return toDate(Number(ms));
     throw new UnfitValue(
-      `a date ${shorten(String(ms))} ms from 1970 is beyond the 8.64e15 ms that can be stored`,
+      `the date ${shorten(String(ms))} ms is out of range; a date must be within 8.64e15 ms of 1970`,
     );
   }
 

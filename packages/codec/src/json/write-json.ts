@@ -61,7 +61,8 @@ class JsonWriter {
       return text;
     if (this.#form === undefined) return `{"$literal":${text}}`;
     this.#notes.losses.push(
-      `an object with only the member ${entries[0]![0]} will be read as a value of that type`,
+      `an object whose only field is ${entries[0]![0]} will be read back as an Extended JSON ` +
+        "value, not as an object",
     );
     return text;
   }
@@ -78,7 +79,7 @@ class JsonWriter {
   #long(value: bigint): string {
     if (this.#form === undefined) return ownLong(value);
     if (value <= LONG_MAX) return this.#wrapped(value) ?? String(value);
-    this.#notes.losses.push(`${value} is more than a long holds; it is written as a decimal`);
+    this.#notes.losses.push(`${value} is too large for a long; it is written as a decimal`);
     return `{"$numberDecimal":"${value}"}`;
   }
 

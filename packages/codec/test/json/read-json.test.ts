@@ -50,12 +50,12 @@ test("a number beyond 2^53 does not come back as a bigint", () => {
 });
 
 test.each([
-  ["18446744073709551617", "18446744073709551617 has more than 64 bits"],
-  ["1e400", "1e400 is beyond what a number can hold"],
-  ["-1e-400", "-1e-400 is beyond"],
-  ['{"$date":"7"}', '"7" is no date'],
-  ['{"$date":"2023-02-30"}', '"2023-02-30" is no date'],
-  ['{"$date":"January 5, 2020"}', "is no date"],
+  ["18446744073709551617", "18446744073709551617 does not fit in 64 bits"],
+  ["1e400", "1e400 is out of range for a number"],
+  ["-1e-400", "-1e-400 is out of range"],
+  ['{"$date":"7"}', '"7" is not a valid date'],
+  ['{"$date":"2023-02-30"}', '"2023-02-30" is not a valid date'],
+  ['{"$date":"January 5, 2020"}', "is not a valid date"],
 ])("%s is refused: it would become another value", (text, message) => {
   expect(() => fromJson(`[${text}]`)).toThrow(UnfitValue);
   expect(() => fromJsonOrText(text)).toThrow(message);
@@ -82,7 +82,7 @@ test("a name that an object has twice is noted: only one of its values is kept",
     b: [{ a: 1 }],
     c: '"a":',
   });
-  expect(notes.losses).toEqual(['"a" is there twice; the last one is kept']);
+  expect(notes.losses).toEqual(['the field "a" appears twice; the last value is used']);
 });
 
 test("a date without a zone is UTC on every machine", () => {

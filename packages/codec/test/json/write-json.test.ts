@@ -113,7 +113,7 @@ test.each([
   const notes = { losses: [] };
 
   expect(fromJson(text, notes)).toEqual(JSON.parse(text));
-  expect(notes.losses).toEqual([expect.stringContaining("it is kept as an object")]);
+  expect(notes.losses).toEqual([expect.stringContaining("it is treated as a plain object")]);
 });
 
 test("a date that no Date holds is refused", () => {
