@@ -16,7 +16,7 @@ import { createNodeEnvironment } from "@kvs/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type OpenOptions, fileKeyProvider, open } from "../wiring/index.ts";
 
-const REFUSED = /^ARCHIVE_INCOMPLETE: .*the backups of another database/;
+const REFUSED = /^ARCHIVE_INCOMPLETE: .*contains backups of another database/;
 
 const environment = createNodeEnvironment();
 let folder: string;
@@ -178,16 +178,18 @@ test("the backups of an encrypted database are encrypted, and a scheduled verifi
 
 test("wrong settings are refused before a folder is made, and opens of one folder share its backup", async () => {
   for (const [options, message] of [
-    [{ backupTo: "" }, "backupTo is a text"],
+    [{ backupTo: "" }, '"backupTo" must be a non-empty string'],
     [{ backupTo: "ftp://backups/shop" }, "TARGET_INVALID"],
-    [{ ...backedUp, backup: { schedule: "often" } }, "schedule is an interval"],
-    [{ ...backedUp, backup: { uploadInterval: "2h" } }, "uploadInterval is a time from"],
-    [{ ...backedUp, backup: { keepFor: 30 } }, "keepFor is a text"],
+    [{ ...backedUp, backup: { schedule: "often" } }, '"schedule" must be an interval'],
+    [{ ...backedUp, backup: { uploadInterval: "2h" } }, '"uploadInterval" must be a duration from'],
+    [{ ...backedUp, backup: { keepFor: 30 } }, '"keepFor" must be a non-empty string'],
     [{ ...backedUp, backup: { keepfor: "1d" } }, "keepFor"],
   ] as const) {
     await expect(open(at("data"), options as OpenOptions)).rejects.toThrow(message);
   }
-  await expect(open(":memory:", backedUp)).rejects.toThrow("backupTo needs");
+  await expect(open(":memory:", backedUp)).rejects.toThrow(
+    '"backupTo" requires a database opened in a folder',
+  );
   expect(await readdir(folder)).toEqual([]);
 
   await using first = await open(at("data"), backedUp);
@@ -195,6 +197,6 @@ test("wrong settings are refused before a folder is made, and opens of one folde
   await first.close();
   await second.continuousBackup!.flush();
   await expect(open(at("data"), { backupTo: at("other") })).rejects.toThrow(
-    "another setting of backupTo",
+    "a different value for backupTo",
   );
 });

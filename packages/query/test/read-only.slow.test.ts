@@ -131,7 +131,8 @@ test("every write fails with an error that names the option, and has no effect",
   const others: string[] = [];
   for (const [name, write] of Object.entries(writes)) {
     const outcome = await write().then(() => "done", String);
-    if (!/TXN_READ_ONLY.*opened with readOnly/u.test(outcome)) others.push(`${name}: ${outcome}`);
+    if (!/TXN_READ_ONLY.*(?:opened with|may have the option) readOnly/u.test(outcome))
+      others.push(`${name}: ${outcome}`);
   }
 
   expect(others).toEqual([]);
@@ -251,7 +252,7 @@ test("nobody waits for an index that was left unfinished", async () => {
 
   await using db = await open(image, READ_ONLY);
 
-  const why = /TXN_READ_ONLY.*"n_1" is unfinished/u;
+  const why = /TXN_READ_ONLY.*"n_1" is not fully built/u;
   await expect(db.collection("c").createIndex({ n: 1 })).rejects.toThrow(why);
   expect(await db.collection("c").count({ n: 7 })).toBe(1);
   await expect(db.collection("c", { indexes: [{ key: "n" }] }).count()).rejects.toThrow(why);
@@ -303,7 +304,7 @@ test("a reader and a writer refuse each other", async () => {
   const path = await build((db) => db.kv.put("k", 1));
 
   const reader = await open(path, READ_ONLY);
-  await expect(open(path)).rejects.toThrow("another setting of readOnly");
+  await expect(open(path)).rejects.toThrow("a different value for readOnly");
   await reader.close();
   const writer = await openEngine(createNodeEnvironment(), { ...SMALL, path });
   onTestFinished(() => writer.close());
@@ -346,7 +347,7 @@ test("a reader keeps its data when another folder takes the place, and the next 
 
 test.each([
   [{}, "TXN_NO_STORE"],
-  [{ shared: true }, "shared is for processes that write"],
+  [{ shared: true }, '"shared" cannot be combined with "readOnly"'],
   [{ backupTo: "backups" }, "backupTo cannot be combined with readOnly"],
 ])("readOnly with %o makes no database", async (options, why) => {
   const parent = newFolder();

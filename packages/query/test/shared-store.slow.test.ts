@@ -145,7 +145,7 @@ test.each<OpenOptions>([
 
   const refused = open(path, options);
 
-  await expect(refused).rejects.toThrow(`with another setting of ${Object.keys(options)[0]};`);
+  await expect(refused).rejects.toThrow(`with a different value for ${Object.keys(options)[0]};`);
   await (await open(path, { ...SMALL, mayBlock: true, compression: { log: false } })).close();
   await first.close();
   expect(await isLocked(path)).toBe(false);

@@ -38,7 +38,10 @@ function pathOfUrl(url: string): string {
     // It has a host, or a wrong escape.
   }
   const expected = "file:./data or file:///var/data, without a host or parameters";
-  throw badArgument("path", `a file URL names a folder: ${expected}; or open ":memory:"`);
+  throw badArgument(
+    "path",
+    `a file URL must name a folder, such as ${expected}; for an in-memory database, open ":memory:"`,
+  );
 }
 
 /** Tells a file or folder from all others that exist, also from its copies. @throws as `fs.statSync`. */

@@ -68,14 +68,17 @@ export async function openWith(
     );
   }
   if (given.readOnly === true)
-    throw badArgument("readOnly", 'readOnly needs a folder, and not ":memory:"');
+    throw badArgument(
+      "readOnly",
+      '"readOnly" requires a folder, and cannot be used with ":memory:"',
+    );
   const inMemory: Environment = { ...environment, disk: new MemoryDisk() };
   const database = await openDatabase(inMemory, "memory", { ...SMALL_LOG, ...given });
   return openHandle(inMemory, database.name, hostedExecutor(database), () => database.close());
 }
 
 function refuseSharing(): never {
-  throw badArgument("shared", 'shared needs the open of the package "kvsdb"');
+  throw badArgument("shared", '"shared" is only supported by open() from the package "kvsdb"');
 }
 
 /** In memory the log only costs space. */

@@ -72,7 +72,7 @@ export function openInThread(
     }
     if (folder.store.owner === PACKAGE) return folder.store.join(options);
     const message =
-      `${quote(path)} is open in this process with ${folder.store.owner}, and this is ${PACKAGE}; ` +
+      `${quote(path)} is already open in this process with ${folder.store.owner}, but this call uses ${PACKAGE}; ` +
       "restart the process after an upgrade, and install one version only (npm ls kvsdb)";
     throw new KvsError("DISK_LOCKED", message, { outcome: "none", details: { path } });
   });
@@ -210,7 +210,7 @@ class SharedStore implements JoinableStore {
     if (encryption?.provider === first?.provider) return;
     if (first === undefined) throw this.#otherSetting("encryption");
     if (encryption === undefined) {
-      const message = `the store in ${quote(path)} is encrypted; give each open of it the provider of its master key`;
+      const message = `the store in ${quote(path)} is encrypted; pass its master key provider to every open() call`;
       throw new KvsError("TXN_KEYS_REQUIRED", message, { outcome: "none", details: { path } });
     }
     await dataKeysOf(this.#environment, path, encryption.provider);
@@ -218,8 +218,8 @@ class SharedStore implements JoinableStore {
 
   #otherSetting(name: string): KvsError {
     const message =
-      `${quote(this.#place.path)} is open in this process with another setting of ${name}; ` +
-      "give each open the same options, or restart the process to change them";
+      `${quote(this.#place.path)} is already open in this process with a different value for ${name}; ` +
+      "pass the same options to every open() call, or restart the process to change them";
     return badArgument(name, message);
   }
 
@@ -312,9 +312,9 @@ function lockedError(path: string, { details }: KvsError, isReader: boolean): Kv
   }
   const advice =
     process.env["NEXT_PHASE"] === "phase-production-build"
-      ? "Next.js builds in several processes: open the folder with {shared: true}, or give next.config.js experimental: {cpus: 1}"
-      : 'To share the data, open the folder with {shared: true} in every process, or start kvs-server on them and use connect. Tests that run in parallel can each open ":memory:"';
-  const how = owner === undefined ? ", also if it only reads" : ""; // the system names no owner of a reader's lock
+      ? "Next.js builds in several processes: open the folder with {shared: true}, or set experimental: {cpus: 1} in next.config.js"
+      : 'To share the data, open the folder with {shared: true} in every process, or start kvs-server on the folder and use connect. Tests that run in parallel can each open ":memory:"';
+  const how = owner === undefined ? ", even if it is only reading" : ""; // the system names no owner of a reader's lock
   const message = `${quote(path)} is locked by ${who}; close it there${how}. ${advice}`;
   return new KvsError("DISK_LOCKED", message, { outcome: "none", details });
 }

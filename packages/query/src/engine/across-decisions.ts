@@ -145,7 +145,10 @@ export class AcrossDecisions {
     const globalId = acrossGlobalId(id, participant);
     const check = (coordinator: string): void => {
       if (acrossPartOf({ globalId, coordinator })?.secret === secret) return;
-      throw protocolError("FORBIDDEN", `only the client that prepared ${globalId} may decide it`);
+      throw protocolError(
+        "FORBIDDEN",
+        `only the client that prepared transaction ${globalId} can commit it or roll it back`,
+      );
     };
     try {
       if (isCommit) return await this.#commit(globalId, check);
@@ -216,8 +219,10 @@ export class AcrossDecisions {
     this.#waiting = new Map(parts.map((part) => [idOf(part), before.get(idOf(part)) === true]));
     const due = parts.filter((part) => before.has(idOf(part)));
     const { committed, rolledBack, inDoubt } = await resolveParts(self, due, [self, ...peers]);
-    for (const id of committed) this.#log("info", "is committed, as its home has decided", { id });
-    for (const id of rolledBack) this.#log("info", "is rolled back, as its home says", { id });
+    for (const id of committed)
+      this.#log("info", "was committed, as decided by its home store", { id });
+    for (const id of rolledBack)
+      this.#log("info", "was rolled back, as decided by its home store", { id });
     for (const { globalId: id, reason } of this.#isStopped ? [] : inDoubt) {
       if (this.#waiting.get(id) === false) this.#log("warn", "stays in doubt", { id, reason });
       this.#waiting.set(id, true);
@@ -283,7 +288,9 @@ function decisionKey({ id, secret }: AcrossKey): Uint8Array {
 }
 
 function malformed(): Error {
-  const message = `ids, secrets and timelines have 32 hexadecimal digits, and a transaction at most ${PARTICIPANTS_MAX} participants`;
+  const message =
+    "invalid transactionAcross request: ids, secrets and timelines must have 32 hexadecimal digits, and " +
+    `there can be at most ${PARTICIPANTS_MAX} participants`;
   return protocolError("PROTOCOL_BAD_REQUEST", message);
 }
 

@@ -100,7 +100,8 @@ export class AggregateInto {
   async #merge(isAtomic: boolean): Promise<boolean> {
     if (!isAtomic) return this.#mergeInParts();
     const message =
-      "the pipeline writes more than one commit holds, and nothing was changed; $merge it in parts, each with a $match";
+      "the pipeline's output is too large for one commit; nothing was changed. " +
+      "Run $merge in several parts, each limited by a $match";
     throw new KvsError("TXN_TOO_LARGE", message, { outcome: "none" });
   }
 
@@ -219,7 +220,8 @@ export class AggregateInto {
     try {
       const { pipeline, writer, aggregation } = await begin(this.#request, run);
       if (writer?.collection !== this.#request.into) {
-        const message = "the pipeline does not write the collection of its request";
+        const message =
+          "the pipeline's output collection differs from the one named in the request";
         throw protocolError("PROTOCOL_BAD_REQUEST", message);
       }
       const makesObjectIds = aggregation.makesObjectIds === true;

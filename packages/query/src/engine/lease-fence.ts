@@ -92,7 +92,9 @@ export class LeaseFence {
       const found = row && (decodeDocument(storedDocument(key, row.value).data) as DocumentObject);
       if (found?.["holder"] === holder) return;
     }
-    const message = `the lease ${quote(name)} was released or taken over, so the write was refused; stop its work, or acquire it again`;
+    const message =
+      `the write was rejected because the lease ${quote(name)} was released or taken over; ` +
+      "stop the work that needs the lease, or acquire it again";
     throw protocolError("LEASE_LOST", message, { details: { lease: name } });
   }
 }

@@ -243,7 +243,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     { retryable, answerOwner }: RequestContext,
   ): Promise<number> {
     if (retryable === undefined)
-      throw protocolError("PROTOCOL_BAD_REQUEST", "a commit needs a transaction");
+      throw protocolError("PROTOCOL_BAD_REQUEST", "cannot commit without a transaction");
     return this.#deps.answers.sessions.rowOf(retryable, answerOwner).settleCommit();
   }
 
@@ -388,7 +388,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     if (verifier !== undefined) return verifier.verify(request);
     throw protocolError(
       "BAD_OPTION",
-      "this engine cannot verify its store; open the folder with open or openEngine",
+      "this engine cannot verify its store; open the folder with open() or openEngine()",
     );
   }
 

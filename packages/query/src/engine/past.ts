@@ -231,31 +231,37 @@ class Moment {
 /** @throws {KvsError} `BAD_OPTION`. */
 export function requireRead({ type }: DataRequest): void {
   if (READS.has(type)) return;
-  throw badArgument("at", `the request "${type}" cannot be made of the past; make it without at`);
+  throw badArgument(
+    "at",
+    `the request "${type}" cannot be run on a past version; remove the option "at"`,
+  );
 }
 
 function historyOff(): Error {
   const message =
-    'the past is not kept; open the database with an option such as {history: "1h"}, or start the server with --history 1h';
+    'history is not enabled; open the database with an option such as {history: "1h"}, or start the ' +
+    "server with --history 1h";
   return protocolError("HISTORY_OFF", message);
 }
 
 function tooOld(at: Timestamp, { windowMs, oldestVersion, oldestMs }: HistoryStatus): Error {
-  const oldest = `the oldest moment that is kept is ${isoTime(oldestMs)} (version ${oldestVersion})`;
+  const oldest = `the oldest available time is ${isoTime(oldestMs)} (version ${oldestVersion})`;
   const cause =
     at > 0 && at < MILLISECONDS_MAX
-      ? `version ${at} is not kept (a number is a version; give a time as a Date)`
-      : `${at === 0 ? "that moment" : isoTime(timestampToMs(at))} is not kept`;
+      ? `version ${at} is older than the retained history (a number means a version; pass a Date for a time)`
+      : `${at === 0 ? "the requested time" : isoTime(timestampToMs(at))} is older than the retained history`;
   const details = { windowMs, oldestVersion, oldestMs };
   return protocolError("MOMENT_TOO_OLD", `${cause}; ${oldest}`, { details });
 }
 
 function ofLostCommit(at: Timestamp): Error {
-  const message = `version ${at} is that of a commit which these data never had, as after a forced promotion or a restore; give another version, or a date`;
+  const message =
+    `version ${at} is not in the history of this database, which can happen after a forced promotion or a ` +
+    "restore; use another version, or a date";
   return protocolError("HISTORY_LOST", message, { details: { mongoCode: 239 } });
 }
 
 function inFuture(at: Timestamp, nowMs: number): Error {
-  const message = `${isoTime(timestampToMs(at))} lies in the future; the clock of the database says ${isoTime(nowMs)}`;
+  const message = `${isoTime(timestampToMs(at))} is in the future; the database's current time is ${isoTime(nowMs)}`;
   return protocolError("MOMENT_IN_FUTURE", message, { details: { nowMs: Math.floor(nowMs) } });
 }

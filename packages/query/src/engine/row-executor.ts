@@ -199,7 +199,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
 
   /** A transaction refuses this request. `LocalExecutor` overrides the method for a database. */
   async drop(_request: RequestOf<"drop">, _context: RequestContext): Promise<boolean> {
-    const message = "a collection is not dropped within a transaction; drop it outside";
+    const message = "cannot drop a collection in a transaction; drop it outside the transaction";
     throw protocolError("BAD_OPTION", message);
   }
 
@@ -207,7 +207,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   async watch(_request: WatchRequest, _context: RequestContext): Promise<Answers["watch"]> {
     throw protocolError(
       "BAD_OPTION",
-      "changes are not watched within a transaction; do it outside",
+      "cannot watch changes in a transaction; call watch outside the transaction",
     );
   }
 
@@ -261,7 +261,8 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     _request: RequestOf<"aggregateInto">,
     _context: RequestContext,
   ): Promise<boolean> {
-    const message = "$out and $merge do not run within a transaction; run the pipeline outside";
+    const message =
+      "$out and $merge cannot be used in a transaction; run the pipeline outside the transaction";
     throw protocolError("BAD_OPTION", message, { details: { mongoCode: 263 } });
   }
 
@@ -363,6 +364,6 @@ function encodeOperation(operation: BatchOperation, isCheckedLater = false): Raw
 }
 
 function misplaced(type: string): Error {
-  const message = `a request of type ${JSON.stringify(type)} has no place here`;
+  const message = `a request of type ${JSON.stringify(type)} is not allowed in this context`;
   return protocolError("PROTOCOL_BAD_REQUEST", message);
 }

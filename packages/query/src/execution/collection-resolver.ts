@@ -117,6 +117,8 @@ export class CollectionResolver {
 
 /** The error for a request that names a document by its `_id`, in a collection that has no index of `_id`. */
 export function notById(collection: string): Error {
-  const message = `${quote(collection)} is a time series, whose points are not stored by _id; use a filter, as in findOne, updateOne and deleteOne`;
+  const message =
+    `${quote(collection)} is a time series, so its points cannot be accessed by _id; ` +
+    "use findOne, updateOne or deleteOne with a filter";
   return seriesError(message, 72);
 }

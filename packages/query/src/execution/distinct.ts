@@ -152,8 +152,8 @@ async function requireFewValues(
   const field = appendMembers(encodeDocument({}), 1, [data.subarray(walk.memberFrom, walk.to)]);
   if (new MemberWalk(field).find(FIELD_VALUES_MAX + 1) === "found") return;
   const message =
-    `${JSON.stringify(walk.name())} of document ${describeIdOf(document)} holds more than the ${FIELD_VALUES_MAX} ` +
-    "values that distinct compares; exclude the document with a filter";
+    `the field ${JSON.stringify(walk.name())} of document ${describeIdOf(document)} has more than ` +
+    `${FIELD_VALUES_MAX} values, which is the limit for distinct; exclude the document with a filter`;
   throw queryError("QUERY_TOO_LARGE", message, { valuesMax: FIELD_VALUES_MAX });
 }
 

@@ -393,7 +393,7 @@ function replacing(
   if (given !== undefined && compareValues(given, id) !== 0) {
     throw protocolError(
       "QUERY_BAD_ID",
-      `the document has the _id ${showValue(given)}, not ${showValue(id)}`,
+      `the document's _id must be ${showValue(id)}, but got ${showValue(given)}`,
     );
   }
   return (key, before, ifVersion) => {

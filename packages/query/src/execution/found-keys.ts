@@ -41,7 +41,7 @@ export class FoundKeys {
 /** The error of a write by a filter whose changes exceed one commit. */
 export function tooLarge(cause?: KvsError): Error {
   const message =
-    "the changes exceed what one commit holds, and nothing was changed; narrow the filter, " +
-    "or allow several commits with {atomic: false} outside a transaction";
+    "the changes are too large for one commit; nothing was changed. " +
+    "Narrow the filter, or allow several commits with {atomic: false} outside a transaction";
   return new KvsError("TXN_TOO_LARGE", message, { outcome: "none", cause });
 }

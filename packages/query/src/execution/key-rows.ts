@@ -364,6 +364,6 @@ function isExpiring(operation: RawOperation): boolean {
 }
 
 function mismatch(expected: number, found: number): Error {
-  const message = `the key has version ${found}, not ${expected}; read it again, and decide`;
+  const message = `the key has version ${found}, but version ${expected} was expected; read it again before retrying`;
   return protocolError("VERSION_MISMATCH", message, { details: { expected, found } });
 }

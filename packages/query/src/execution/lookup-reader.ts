@@ -115,6 +115,8 @@ export function anyOf(values: readonly DocumentValue[]): InTest {
 
 /** @param name The lookup, with its `$$`. */
 export function lookupTooLongError(name: string, advice: string): Error {
-  const message = `the lookup ${name} has more than ${LOOKUP_VALUES_MAX} values or ${LOOKUP_BYTES_MAX} bytes for this caller; ${advice}`;
+  const message =
+    `the lookup ${name} returns more than ${LOOKUP_VALUES_MAX} values or ${LOOKUP_BYTES_MAX} bytes for ` +
+    `this caller; ${advice}`;
   return queryError("QUERY_TOO_LARGE", message);
 }

@@ -177,8 +177,8 @@ export class ModifyCall {
     this.context.memoryQuota?.add(bytes);
     if (this.#heldBytes <= memoryBytes) return this.context.memoryQuota?.require(0);
     const message =
-      `the changes take more than the ${memoryBytes} bytes of memory that a query may, and nothing was changed; ` +
-      "narrow the filter, or allow several commits with {atomic: false} outside a transaction";
+      `the changes exceed the query memory limit of ${memoryBytes} bytes; nothing was changed. ` +
+      "Narrow the filter, or allow several commits with {atomic: false} outside a transaction";
     throw new KvsError("TXN_TOO_LARGE", message, { outcome: "none", details: { memoryBytes } });
   }
 

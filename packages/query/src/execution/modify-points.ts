@@ -153,7 +153,10 @@ class PointWrite {
   async #find(): Promise<Uint8Array[][]> {
     const { call, operation, source } = this.#deps;
     if (operation.given.ifVersion !== undefined)
-      throw seriesError("the points of a time series have no versions; leave ifVersion out", 72);
+      throw seriesError(
+        '"ifVersion" cannot be used on a time series, because its points have no versions',
+        72,
+      );
     const chunks: Uint8Array[][] = [];
     let bytes = Infinity;
     for await (const some of new QueryExecution(operation.plan, source).found()) {

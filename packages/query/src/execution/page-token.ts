@@ -90,12 +90,15 @@ function hashOf(bytes: Uint8Array): Uint8Array {
 }
 
 export function damagedToken(): Error {
-  return badToken("after is not a token, or was cut or changed; pass the next of a page as it is");
+  return badToken(
+    '"after" is not a valid page token; pass the "next" value of the previous page unchanged',
+  );
 }
 
 export function foreignToken(): Error {
   return badToken(
-    "the token in after belongs to another collection, sort or collation; repeat those of its page, or begin at the first page",
+    'the token in "after" belongs to a different collection, sort or collation; ' +
+      "use the same ones as for the previous page, or start from the first page",
   );
 }
 

@@ -57,7 +57,7 @@ export class Paging {
   constructor(plan: QueryPlan, after: unknown, source: DocumentSource, turns: Turns) {
     const { sort, collation, hint, skip, indexSearch } = plan;
     if (skip > 0)
-      throw notPaged("a query with skip", "leave skip out, since after takes its place");
+      throw notPaged('a query with "skip"', 'remove "skip", because "after" replaces it');
     if (indexSearch !== undefined && indexSearch.operator !== "$text")
       throw notPaged(indexSearch.operator, "use $geoWithin with a sort, or raise $minDistance");
     const natural = sort.length === 0 && hint?.type === "natural" ? hint.direction : 1;
@@ -71,7 +71,10 @@ export class Paging {
   async planOn(view: CollectionView, plan: QueryPlan): Promise<QueryPlan> {
     const { series, order } = await view.catalog();
     if (series !== undefined)
-      throw notPaged("a time series", "its points have no unique _id, so filter by ranges of time");
+      throw notPaged(
+        "a time series",
+        "its points have no unique _id, so filter by time ranges instead",
+      );
     this.#view = view;
     this.#ties = this.#position?.ties ?? (await this.#chooseTies(plan, order));
     const after = this.#position?.key;
@@ -115,8 +118,8 @@ export class Paging {
     } catch (error) {
       if (!isKvsError(error) || error.code !== "CODEC_TOO_LARGE") throw error;
       const message =
-        `the page ends with the document ${describeIdOf(document)}, whose sort values take more than the ` +
-        `${POSITION_BYTES_MAX} bytes of a token; sort by shorter fields`;
+        `the sort values of the page's last document ${describeIdOf(document)} exceed the page token limit of ` +
+        `${POSITION_BYTES_MAX} bytes; sort by shorter fields`;
       throw queryError("QUERY_TOO_LARGE", message);
     }
   }

@@ -376,7 +376,7 @@ export class QueryExecution extends ManyFields implements Turns {
 
   #beginPaging(need: Need): void {
     if (this.#after === undefined && !this.#isPage) return;
-    if (typeof need !== "string") throw notPaged("distinct", "leave after out");
+    if (typeof need !== "string") throw notPaged("distinct", 'remove the option "after"');
     const { plan } = this;
     this.#paging = new Paging(
       plan,

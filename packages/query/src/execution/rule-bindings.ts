@@ -129,7 +129,8 @@ export class RuleBindings {
     if (uses.some(({ type }) => type === "whole"))
       throw lookupTooLongError(
         name,
-        `a rule must only ask whether it includes a value, as in { "$$user.org": { $in: "${name}" } }`,
+        'a rule can use such a large lookup only to test whether it contains a value, as in { "$$user.org": { ' +
+          `$in: "${name}" } }`,
       );
     this.#long.push({ name, reader, uses, readUses: this.#rules.usesOf(name, "read") });
   }
@@ -249,7 +250,7 @@ async function membersAmong(
 ): Promise<DocumentValue[]> {
   const members = await reader.readAmong(candidates);
   if (members !== undefined) return members;
-  throw lookupTooLongError(name, "a request must name fewer of them");
+  throw lookupTooLongError(name, "refer to fewer of its values in one request");
 }
 
 /** Leaves out repeated strings and numbers, and the values that no lookup can supply. */
@@ -278,15 +279,17 @@ function mergedByPath(scopes: readonly FieldIn[]): FieldIn[] {
 function unnamedError({ lookup, path, query }: Naming, collection: string): Error {
   const names =
     query.hasUnstableIds === true
-      ? `${quote(path)} or a single "_id", because it follows another write`
+      ? `${quote(path)} or a single "_id", because the request follows another write`
       : `${quote(path)} or "_id", by equality or with $in`;
   return lookupTooLongError(
     lookup.name,
-    `the filter on ${quote(collection)} must name its ${names}`,
+    `the filter on ${quote(collection)} must specify ${names}`,
   );
 }
 
 function arrayError({ lookup, path }: Naming, collection: string): Error {
-  const advice = `the query on ${quote(collection)} would miss documents that have an array in ${quote(path)}; read them by id`;
+  const advice =
+    `the query on ${quote(collection)} would miss documents that have an array in ${quote(path)}; ` +
+    "read them by _id";
   return lookupTooLongError(lookup.name, advice);
 }

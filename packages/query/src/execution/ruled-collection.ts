@@ -91,7 +91,7 @@ export class RuledCollection implements RuledPlace {
         before === undefined
           ? "the insert"
           : `the ${after ? "update" : "deletion"} of ${describeIdOf(before)}`;
-      const message = `the rules of ${quote(this.name)} refuse ${action}: ${reason}`;
+      const message = `the rules of ${quote(this.name)} do not allow ${action}: ${reason}`;
       throw protocolError("FORBIDDEN", message, { details: { collection: this.name } });
     }
   }
@@ -101,7 +101,7 @@ export class RuledCollection implements RuledPlace {
     after: StoredDocument | undefined,
   ): Promise<string | undefined> {
     if ((await this.#isTooLong(before)) || (await this.#isTooLong(after)))
-      return `the fields that they name take more than ${TESTED_BYTES_MAX} bytes`;
+      return `the fields that the rules check exceed ${TESTED_BYTES_MAX} bytes`;
     if (before === undefined && this.#hasUndeclaredId(after!))
       return '"_id" must not be an object unless the schema declares it';
     const rule = this.rules.ruleFor(before ? (after ? "update" : "delete") : "insert");
@@ -115,11 +115,11 @@ export class RuledCollection implements RuledPlace {
         this.rules.fixed.find(
           (path) => compareValues(reached(old, path), reached(members, path)) !== 0,
         );
-      if (changed !== undefined) return `${quote(changed.text)} is fixed`;
+      if (changed !== undefined) return `the field ${quote(changed.text)} is fixed`;
       const reason =
         (await failureOf(rule, tests, members)) ??
         (await this.#foreignValue(rule, tests.binding, old, members));
-      return reason && old ? `afterwards, ${reason}` : reason;
+      return reason && old ? `after the update, ${reason}` : reason;
     });
   }
 
@@ -169,7 +169,7 @@ export class RuledCollection implements RuledPlace {
           members,
         ))
       )
-        return `${text} of the rule "${name}" does not hold for each new element`;
+        return `the condition ${text} of the "${name}" rule is not met by every new array element`;
     }
     return undefined;
   }
@@ -195,12 +195,12 @@ async function failureOf(
   { binding, sliced, bound }: Tests,
   members: AnyDocument,
 ): Promise<string | undefined> {
-  if (isFalse) return `the rule "${name}" is false`;
-  if (clauses === undefined) return `there is no rule "${name}"`;
+  if (isFalse) return `the "${name}" rule is false`;
+  if (clauses === undefined) return `there is no "${name}" rule`;
   for (const clause of clauses) {
     if (!bound.has(clause)) bound.set(clause, clause.filter.bind(binding));
     if (!(await sliced.matches(bound.get(clause)!, members)))
-      return `${clause.text} of the rule "${name}" does not hold`;
+      return `the condition ${clause.text} of the "${name}" rule is not met`;
   }
   return undefined;
 }

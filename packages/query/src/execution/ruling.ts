@@ -76,7 +76,7 @@ export class RuleReader {
   async resolve(name: string, claims: Claims, use: RuledUse): Promise<RuledCollection> {
     const place = await this.place(name);
     if (use === "past" && !place.rules.hasPast) {
-      const message = `the rules of ${quote(name)} do not allow at and watch; use a live query, or add past: true to the rules`;
+      const message = `the rules of ${quote(name)} do not allow "at" or "watch"; use a live query, or add past: true to the rules`;
       throw protocolError("FORBIDDEN", message, { details: { collection: name } });
     }
     const caller = { claims, nowMs: this.#nowMs };
@@ -160,6 +160,8 @@ export function unruledKind({ options = {} }: CatalogEntry): string | undefined 
 }
 
 export function withoutRules(name: string): Error {
-  const message = `no collection ${quote(name)} has rules, so it is closed to this caller; check its name, or call setRules`;
+  const message =
+    `collection ${quote(name)} does not exist or has no rules, so this caller cannot use it; ` +
+    "check its name, or call setRules";
   return protocolError("FORBIDDEN", message, { details: { collection: name } });
 }

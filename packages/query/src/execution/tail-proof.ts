@@ -76,7 +76,8 @@ function parseProof(proof: string): { version: Timestamp; timeline: string | und
   const [, digits, timeline] = PROOF.exec(proof) ?? [];
   const version = Number(digits);
   if (Number.isSafeInteger(version)) return { version, timeline };
-  const message = "this is no position of a tailable cursor; give one as it was delivered";
+  const message =
+    "invalid position for a tailable cursor; pass the position exactly as it was returned";
   throw protocolError("BAD_OPTION", message);
 }
 

@@ -95,7 +95,7 @@ export class TailStep implements Batches<FoundDocument> {
   async #plan(): Promise<QueryPlan> {
     const [{ query }, source] = [this.#request, this.#source];
     if (isInTransaction(source))
-      throw badTail("does not run within a transaction; open it outside", 72);
+      throw badTail("cannot be used in a transaction; open it outside the transaction", 72);
     const plan = planOf(
       query instanceof Encoded ? await decodeQuerySoon(query.bytes, source.turns) : query,
     );
@@ -128,7 +128,7 @@ export class TailStep implements Batches<FoundDocument> {
         throw notFound(collection, isFirst);
       const { order } = await view.catalog();
       if (order?.cap === undefined)
-        throw badTail(`needs a capped collection, and ${quote(collection)} is not capped`);
+        throw badTail(`requires a capped collection, but ${quote(collection)} is not capped`);
       await takeGeoRule(execution.plan, () => view.catalog());
       const found = await this.#readAfter(view, order, from, execution);
       return { ...found, id: view.space, timestamp: view.rows.timestamp! };
@@ -200,8 +200,9 @@ async function matchesAfter(
 
 function checkPlan({ sort, hint, skip, limit, indexSearch }: QueryPlan): void {
   if (sort.length > 0 || (hint?.type === "natural" && hint.direction < 0))
-    throw badTail("gives documents in the order of their insertion; leave the sort out");
-  if (skip > 0 || limit < Infinity) throw badTail("takes no skip or limit; leave the loop instead");
+    throw badTail("always returns documents in insertion order; remove the sort");
+  if (skip > 0 || limit < Infinity)
+    throw badTail('does not support "skip" or "limit"; break out of the loop instead');
   if (indexSearch !== undefined) throw badTail(`cannot use ${indexSearch.operator}`);
 }
 
@@ -211,22 +212,23 @@ function badTail(problem: string, mongoCode = 2): Error {
 
 function notFound(collection: string, isFirst: boolean): Error {
   const message = isFirst
-    ? `there is no collection ${quote(collection)} to tail; create it with capped: true`
-    : `the collection ${quote(collection)} was dropped, renamed or replaced while it was tailed; begin again`;
+    ? `cannot tail collection ${quote(collection)} because it does not exist; create it with capped: true`
+    : `the collection ${quote(collection)} was dropped, renamed or replaced while it was being tailed; ` +
+      "open a new cursor";
   const details = { mongoCode: isFirst ? 26 : 175 };
   return protocolError("COLLECTION_NOT_FOUND", message, { details });
 }
 
 function ofOtherHistory(collection: string): Error {
   const message =
-    `the cursor has read documents of ${quote(collection)} that these data never had, ` +
-    "as after a forced promotion or a restore; begin again";
+    `the cursor has read documents of ${quote(collection)} that are not in the history of this database, ` +
+    "which can happen after a forced promotion or a restore; open a new cursor";
   return protocolError("HISTORY_LOST", message, { details: { mongoCode: 136 } });
 }
 
 function overtaken(collection: string): Error {
   const message =
-    `the capped collection ${quote(collection)} has evicted documents that the cursor had not reached; ` +
-    "begin again, and read faster or raise the collection's size and max";
+    `the capped collection ${quote(collection)} has evicted documents that the cursor had not read yet; ` +
+    `open a new cursor, and read faster or raise the collection's "size" and "max"`;
   return protocolError("HISTORY_LOST", message, { details: { mongoCode: 136 } });
 }

@@ -194,7 +194,7 @@ export class WriteOperation {
     const compile = (content: DocumentValue | undefined): CompiledUpdate => {
       if (content === undefined) throw tooManyValues();
       if (!isDocument(content))
-        throw protocolError("PROTOCOL_BAD_REQUEST", "an update is not an object");
+        throw protocolError("PROTOCOL_BAD_REQUEST", "an update must be an object");
       const arrayFilters = memberOf(content, "arrayFilters");
       const update = compileUpdate(memberOf(content, "change"), {
         ...this.#selection,
@@ -253,6 +253,6 @@ function idFilter(value: DocumentValue): FilterNode {
 }
 
 function tooManyValues(): Error {
-  const message = `an update has more than the ${QUERY_VALUES_MAX} values allowed; split it, or replace the document`;
+  const message = `the update exceeds the limit of ${QUERY_VALUES_MAX} values; split it, or replace the document`;
   return queryError("QUERY_TOO_LARGE", message, { valuesMax: QUERY_VALUES_MAX });
 }

@@ -9,7 +9,7 @@ export function compileAnalyzerPattern(source: string): Pattern {
   const compiled = RE2JS.compile(source);
   if (compiled.programSize() > INSTRUCTIONS_MAX)
     throw new Error(
-      `it needs more than ${INSTRUCTIONS_MAX} instructions; use fewer or smaller repetitions`,
+      `the pattern compiles to more than ${INSTRUCTIONS_MAX} instructions; use fewer or smaller repetitions`,
     );
   const groupCount = compiled.groupCount();
   return {

@@ -495,8 +495,8 @@ export function catalogKey(space: number): Uint8Array {
 
 function stillPrepared(key: string): KvsError {
   const message =
-    `a prepared transaction holds ${key}, and the name, indexes and schema of a collection cannot change meanwhile; ` +
-    "decide it, and try again";
+    `cannot change the collection's name, indexes or schema while a prepared transaction has locked ${key}; ` +
+    "commit or roll back that transaction, and try again";
   return new KvsError("TXN_LOCK_TIMEOUT", message, { outcome: "none", retryable: true });
 }
 

@@ -106,7 +106,7 @@ export class CollectionSchema {
       rule: first.rule,
       at: first.schemaPath,
     };
-    trace.event("warn", "query.schema", "a write breaks the schema of its collection", fields);
+    trace.event("warn", "query.schema", "a write violates the schema of its collection", fields);
   }
 
   /** The earlier document, if the change is allowed when that one breaks the schema too. */
@@ -131,7 +131,7 @@ export class CollectionSchema {
         ? testStored(document, deps, (...given) => validator.describe(...given))
         : undefined;
     const info = validator && { errInfo: errInfoOf(idOf(document), await describing) };
-    const text = `document ${describeIdOf(document)} breaks the schema of its collection: ${message}`;
+    const text = `document ${describeIdOf(document)} violates the schema of its collection: ${message}`;
     return new KvsError("SCHEMA_VIOLATION", text, {
       outcome: "none",
       details: { rule, schemaPath, mongoCode: 121, ...info },
@@ -183,7 +183,7 @@ export function checkValidator(options: ValidatorOptions): void {
   for (const name of ["validationLevel", "validationAction"] as const) {
     const [given, choices]: [unknown, readonly unknown[]] = [options[name], CHOICES[name]];
     if (given === undefined || choices.includes(given)) continue;
-    const message = `${name} is one of ${choices.join(", ")}, not ${showValue(given as never)}`;
+    const message = `"${name}" must be one of ${choices.join(", ")}, but got ${showValue(given as never)}`;
     throw protocolError("BAD_OPTION", message, { details: { mongoCode: 2 } });
   }
   if (options.validator !== undefined) parseFilter(options.validator);
@@ -197,6 +197,6 @@ export function validatesPlaces({ validator }: ValidatorOptions): boolean {
 /** Thrown as it is, such an error would stop a report, and refuse a write that should only be warned of. */
 function beyondBounds(error: unknown): SchemaViolation {
   if (!isKvsError(error, "QUERY_SCHEMA_LIMIT")) throw error;
-  const message = `the document cannot be checked (limit): ${error.message}`;
+  const message = `the document is too complex to validate (limit): ${error.message}`;
   return { path: "", rule: "limit", value: undefined, message, schemaPath: "schema" };
 }

@@ -383,7 +383,7 @@ export class IndexChanges implements SecondaryWrites {
       return [path.text, order, value === EMPTY_ARRAY ? [] : value] as const;
     });
     const shown = `{${fields.map(([path, , value]) => `${path}: ${showValue(value)}`).join(", ")}}`;
-    const message = `${other} has the key ${shown} of the unique index ${showValue(index.name)} already`;
+    const message = `${other} already has the key ${shown} in the unique index ${showValue(index.name)}`;
     return indexError("DUPLICATE_KEY", message, {
       index: index.name,
       key: shown,
@@ -437,6 +437,6 @@ function nameOf(key: Uint8Array): string {
 }
 
 function tooManyEntries(): Error {
-  const message = `one write changes more than ${ENTRIES_MAX} entries of indexes; write fewer documents at once`;
+  const message = `the write would change more than ${ENTRIES_MAX} index entries; write fewer documents at once`;
   return new KvsError("TXN_TOO_LARGE", message, { outcome: "none" });
 }

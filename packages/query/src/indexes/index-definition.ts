@@ -113,19 +113,19 @@ function checkName(name: DocumentValue): string {
   if (typeof name === "string" && name !== "" && name !== "*" && utf8Length(name) <= NAME_BYTES_MAX)
     return name;
   throw badDefinition(
-    `the name of an index is a text of 1 to ${NAME_BYTES_MAX} bytes, not ${showValue(name)}`,
+    `an index name must be a string of 1 to ${NAME_BYTES_MAX} bytes other than "*", but got ${showValue(name)}`,
   );
 }
 
 function checkKey(key: DocumentValue | undefined): [string, IndexOrder][] {
   if (!Array.isArray(key) || key.length === 0 || key.length > INDEX_FIELDS_MAX) {
-    throw badDefinition(`an index has 1 to ${INDEX_FIELDS_MAX} fields, such as {email: 1}`);
+    throw badDefinition(`an index must have 1 to ${INDEX_FIELDS_MAX} fields, such as {email: 1}`);
   }
   const kind = kindOf((key as DocumentValue[]).filter(isField));
   const fields = (key as DocumentValue[]).map((field) => checkField(field, kind));
   const twice = fields.find(([path], at) => fields.findIndex(([other]) => other === path) < at);
   if (twice !== undefined)
-    throw badDefinition(`the index has the field ${showValue(twice[0])} twice`);
+    throw badDefinition(`the field ${showValue(twice[0])} appears twice in the index`);
   if (fields.filter(([, order]) => order === "hashed").length > 1) {
     throw badDefinition("only one field of an index can be hashed", 31_303);
   }
@@ -137,15 +137,13 @@ function isField(field: DocumentValue): field is [string, DocumentValue] {
 }
 
 function checkField(field: DocumentValue, kind: IndexKind): [string, IndexOrder] {
-  if (!isField(field)) throw badDefinition(`${showValue(field)} is no field of an index`);
+  if (!isField(field)) throw badDefinition(`invalid index field ${showValue(field)}`);
   const [path, order] = field;
   if (
     !kind.isPattern(path, order) &&
     parsePath(path, "the index").names.some((name) => name.startsWith("$"))
   )
-    throw badDefinition(
-      `a name in the path ${showValue(path)} begins with $; name a member of the documents`,
-    );
+    throw badDefinition(`invalid index path ${showValue(path)}: field names must not begin with $`);
   const orders: DocumentValue[] = [
     1,
     -1,
@@ -154,37 +152,40 @@ function checkField(field: DocumentValue, kind: IndexKind): [string, IndexOrder]
   if (orders.includes(order)) return [path, order as IndexOrder];
   const shown = orders.map((each) => showValue(each));
   throw badDefinition(
-    `the order of ${showValue(path)} is ${shown.slice(0, -1).join(", ")} or ${shown.at(-1)}, not ${showValue(order)}`,
+    `the index direction or type of ${showValue(path)} must be ${shown.slice(0, -1).join(", ")} or ` +
+      `${shown.at(-1)}, but got ${showValue(order)}`,
   );
 }
 
 function isSet(given: DocumentObject, name: string): boolean {
   const value = given[name];
   if (value === undefined || typeof value === "boolean") return value === true;
-  throw badDefinition(`${name} is true or false, not ${showValue(value)}`);
+  throw badDefinition(`"${name}" must be true or false, but got ${showValue(value)}`);
 }
 
 function checkUnique(key: IndexDefinition["key"]): void {
   if (key.some(([, order]) => order === "hashed"))
-    throw badDefinition("a hashed index cannot be unique; use 1 for the field", 16_764);
+    throw badDefinition('a hashed index cannot be unique; use 1 instead of "hashed"', 16_764);
 }
 
 function checkPartial(filter: DocumentValue, isSparse: boolean): void {
   if (isSparse)
-    throw badDefinition("an index cannot be both sparse and partial; put $exists into the filter");
+    throw badDefinition(
+      "an index cannot be both sparse and partial; use $exists in the partial filter instead",
+    );
   pathsOf(parseFilter(filter));
 }
 
 function checkExpiry(seconds: DocumentValue, key: IndexDefinition["key"]): void {
   if (typeof seconds !== "number" || !(seconds >= 0 && seconds <= EXPIRY_SECONDS_MAX)) {
     throw badDefinition(
-      `expireAfterSeconds is 0 to ${EXPIRY_SECONDS_MAX}, not ${showValue(seconds)}`,
+      `"expireAfterSeconds" must be a number from 0 to ${EXPIRY_SECONDS_MAX}, but got ${showValue(seconds)}`,
     );
   }
   const [path, order] = key[0]!;
   if (key.length > 1 || path === "_id" || order === "hashed") {
     throw badDefinition(
-      "expireAfterSeconds needs an index of one field that is not _id and not hashed",
+      '"expireAfterSeconds" requires a single-field index that is not on _id and is not hashed',
     );
   }
 }
@@ -198,7 +199,7 @@ function pathsOf(node: FilterNode): DocumentPath[] {
     if (isList || ["compare", "exists", "type"].includes(test.type)) return [parsePath(node.path)];
   }
   throw badDefinition(
-    "the filter of a partial index takes equality, $gt, $gte, $lt, $lte, $in with values, $type, " +
+    "the filter of a partial index can use only equality, $gt, $gte, $lt, $lte, $in with values, $type, " +
       "$exists: true, $and and $or",
   );
 }

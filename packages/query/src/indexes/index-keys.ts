@@ -168,7 +168,7 @@ export function isArray(value: FieldValue): value is readonly DocumentValue[] {
 
 /** The error for a document with more than `DOCUMENT_ENTRIES_MAX` entries. */
 export function tooMany(index: IndexLayout, members: AnyDocument): Error {
-  return refused(index, members, `it has more than ${DOCUMENT_ENTRIES_MAX} keys`, 384);
+  return refused(index, members, `it would have more than ${DOCUMENT_ENTRIES_MAX} index keys`, 384);
 }
 
 /** The error for a document that an index cannot hold. */
@@ -178,6 +178,6 @@ export function refused(
   why: string,
   mongoCode: number,
 ): Error {
-  const message = `the index ${showValue(name)} cannot hold the document ${showValue(memberOf(members, "_id"))}: ${why}`;
+  const message = `cannot add the document ${showValue(memberOf(members, "_id"))} to the index ${showValue(name)}: ${why}`;
   return indexError("INDEX_BAD_DOCUMENT", message, { index: name, mongoCode });
 }

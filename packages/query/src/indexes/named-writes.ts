@@ -202,6 +202,6 @@ function mayBeginAgain(error: unknown, tries: number): boolean {
 }
 
 export function collectionMoved(name: string): KvsError {
-  const message = `collection ${quote(name)} was renamed or dropped meanwhile; try again`;
+  const message = `collection ${quote(name)} was renamed or dropped during the operation; try again`;
   return protocolError("COLLECTION_MOVED", message);
 }

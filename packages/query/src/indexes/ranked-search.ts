@@ -161,8 +161,8 @@ export function chooseIndex(indexes: readonly Index[], wanted: WantedIndex): Ind
   if (index === undefined) throw missingIndex(indexes, wanted);
   if (other !== undefined) {
     const message =
-      `collection ${quote(collection)} has several ${kind.name} indexes, ${namesOf(candidates)}; ` +
-      "name one in the option index";
+      `collection ${quote(collection)} has several ${kind.name} indexes (${namesOf(candidates)}); ` +
+      'choose one with the option "index"';
     throw indexError("INDEX_AMBIGUOUS", message, { mongoCode: 2 });
   }
   if (index.state === "ready") return index;
@@ -187,8 +187,8 @@ function missingIndex(indexes: readonly Index[], { kind, collection, name }: Wan
   const ofKind = indexes.filter((each) => each.kind === kind);
   const hidden = ofKind.find((each) => each.name === (name ?? each.name));
   let advice = `create one, such as createIndex(${kind.example})`;
-  if (hidden !== undefined) advice = `${quote(hidden.name)} is hidden, so unhide it`;
-  else if (ofKind.length > 0) advice = `it has ${namesOf(ofKind)}`;
+  if (hidden !== undefined) advice = `${quote(hidden.name)} is hidden; unhide it to use it`;
+  else if (ofKind.length > 0) advice = `available indexes: ${namesOf(ofKind)}`;
   const what = name === undefined ? `${kind.name} index` : `${kind.name} index ${quote(name)}`;
   const message = `collection ${quote(collection)} has no ${what}; ${advice}`;
   return indexError("INDEX_NOT_FOUND", message, { mongoCode: 27 });

@@ -543,7 +543,7 @@ export class SpaceList {
 }
 
 export function isView(name: string): KvsError {
-  const message = `${quote(name)} is a view, not a collection; only MongoDB's drivers read it, and nobody writes it`;
+  const message = `${quote(name)} is a view, not a collection; views are read-only, and can be read only with a MongoDB driver`;
   return protocolError("COLLECTION_IS_VIEW", message, { details: { mongoCode: 166 } });
 }
 
@@ -581,7 +581,7 @@ function spaceIn(row: VersionedValue | undefined, name: string): number | undefi
 export function readSpace(value: Uint8Array): number {
   const { space } = decodeDocument(value) as DocumentObject;
   if (typeof space === "number" && Number.isInteger(space) && space >= FIRST_SPACE) return space;
-  const message = "the list of databases and collections is damaged; restore it from a copy";
+  const message = "the list of databases and collections is damaged; restore from a backup";
   throw new KvsError("QUERY_DAMAGED_ROW", message, { outcome: "none" });
 }
 

@@ -18,7 +18,7 @@ export function parseHint(hint: unknown): Hint | undefined {
   const pairs: unknown = isDocument(hint) ? entriesOf(hint) : hint;
   if (!Array.isArray(pairs) || pairs.length > INDEX_FIELDS_MAX || !pairs.every(isPair)) {
     throw badHint(
-      "a hint is the name of an index, its fields such as {email: 1}, or {$natural: 1}",
+      "a hint must be an index name, the fields of an index such as {email: 1}, or {$natural: 1}",
     );
   }
   const key = pairs.map(
@@ -29,7 +29,7 @@ export function parseHint(hint: unknown): Hint | undefined {
   if (path !== "$natural") return { type: "key", key };
   if (key.length === 1 && (direction === 1 || direction === -1))
     return { type: "natural", direction };
-  throw badHint("$natural stands alone in a hint, with 1 or -1");
+  throw badHint("$natural must be the only field in a hint, and must be 1 or -1");
 }
 
 /** The scan that the sort `{$natural: 1}` or `{$natural: -1}` asks for; `undefined` for any other sort. */
@@ -63,13 +63,15 @@ export function hintedIndex<Named extends Pick<IndexPlanner, "name" | "key">>(
     .map(({ name }) => showValue(name))
     .join(", ");
   const problem =
-    fitting.length === 0 ? "no index that is ready fits the hint" : "several indexes fit the hint";
-  throw badHint(`${problem}; name one of ${names}`);
+    fitting.length === 0
+      ? "the hint does not match any index that is ready"
+      : "the hint matches several indexes";
+  throw badHint(`${problem}; use one of ${names}`);
 }
 
 /** The error for a hint of an index that has no plan for the query. */
 export function unservedHint({ name }: IndexPlanner): Error {
-  const message = `the index ${showValue(name)} cannot answer this query; leave the hint out`;
+  const message = `the index ${showValue(name)} cannot be used for this query; remove the hint`;
   return badHint(message, 291);
 }
 

@@ -316,8 +316,8 @@ export class PlanReader extends ManyFields {
     if (isMerged(this.#plans)) this.#run = new Uint8Array(0);
     else if (this.#plan.isSorted && query.sort.length > 0) {
       const message =
-        `the index ${JSON.stringify(this.#plan.index.name)} has several entries for a document, and a sorted query cannot ` +
-        `tell more than ${this.#seen!.count} documents apart; set a limit, or the hint {$natural: 1}`;
+        `the index ${JSON.stringify(this.#plan.index.name)} has several entries per document, and a sorted query ` +
+        `cannot deduplicate more than ${this.#seen!.count} documents; set a limit, or use the hint {$natural: 1}`;
       throw queryError("QUERY_TOO_LARGE", message);
     }
     await this.#reader.close();

@@ -34,7 +34,7 @@ export class QueryMeter implements Examined {
   /** @param maxTimeMS 0 for no limit. @throws {KvsError} `QUERY_TIME_LIMIT`. */
   check(maxTimeMS: number): void {
     if (maxTimeMS === 0 || this.timeMs <= maxTimeMS) return;
-    const message = `the query took more than its maxTimeMS of ${maxTimeMS}; add an index, or raise the limit`;
+    const message = `the query exceeded its maxTimeMS of ${maxTimeMS}; add an index, or raise the limit`;
     throw queryError("QUERY_TIME_LIMIT", message, { maxTimeMS, mongoCode: 50 });
   }
 }

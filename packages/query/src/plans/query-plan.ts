@@ -127,7 +127,7 @@ function refuseAfter({ after }: FindQuery): void {
   if (after === undefined) return;
   throw protocolError(
     "BAD_OPTION",
-    "live queries, tailable cursors and writes cannot be paged; leave after out",
+    'live queries, tailable cursors and writes cannot be paged; remove the option "after"',
   );
 }
 
@@ -151,8 +151,8 @@ export function parseConditions(
         "QUERY_BAD_OPERAND",
         at,
         earlier.operator === "$text" && operator === "$text"
-          ? "a query has one $text; join the searches"
-          : `${operator} cannot stand in a query that has ${earlier.operator}; leave one out`,
+          ? "a query can have only one $text; combine the searches"
+          : `${operator} cannot be combined with ${earlier.operator} in one query; remove one of them`,
         2,
       );
   };
@@ -226,7 +226,7 @@ function checkIndexSearch(
     return;
   }
   if (hint !== undefined && indexSearch.takesHint !== true) {
-    const message = `${indexSearch.operator} reads the ${indexSearch.kind.name} index; leave the hint out`;
+    const message = `${indexSearch.operator} always uses the ${indexSearch.kind.name} index; remove the hint`;
     throw queryError("QUERY_BAD_HINT", message, { mongoCode: 2 });
   }
   indexSearch.prepareMeta(given);

@@ -267,7 +267,10 @@ export function positionOf(token: string): Position {
     ?.slice(1)
     .map((digits) => Number.parseInt(digits, 16));
   if (numbers === undefined)
-    throw protocolError("BAD_OPTION", "this is no token of a change; give one as it was delivered");
+    throw protocolError(
+      "BAD_OPTION",
+      "invalid change token; pass the token exactly as it was returned",
+    );
   return { offset: numbers[0]!, version: numbers[1]!, ordinal: numbers[2]!, phase: numbers[3]! };
 }
 

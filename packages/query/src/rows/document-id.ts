@@ -46,7 +46,9 @@ export function checkedIdKey(id: DocumentValue): Uint8Array {
 }
 
 function idTooLong(id: DocumentValue, bytes: number): Error {
-  const message = `the _id ${showValue(id)} takes ${bytes} bytes, and ${KEY_MAX_BYTES} are allowed; store it in a field with a unique index`;
+  const message =
+    `the _id ${showValue(id)} has ${bytes} bytes, but at most ${KEY_MAX_BYTES} are allowed; ` +
+    "store the value in another field with a unique index";
   return protocolError("QUERY_BAD_ID", message);
 }
 
@@ -90,13 +92,13 @@ export class NewKeys {
 function checkKind(id: DocumentValue): void {
   const type = bsonTypeOf(id);
   if (type === "array" || type === "regex") {
-    const kind = type === "array" ? "a list" : "a regular expression";
+    const kind = type === "array" ? "an array" : "a regular expression";
     throw protocolError("QUERY_BAD_ID", `an _id cannot be ${kind}`, { details: { mongoCode: 53 } });
   }
   if (!isDocument(id)) return;
   const operator = entriesOf(id).find(([name]) => name.startsWith("$"));
   if (operator === undefined) return;
-  const message = `a name within an _id cannot begin with $, as ${showValue(operator[0])} does`;
+  const message = `a field name in an _id must not begin with $, but got ${showValue(operator[0])}`;
   throw protocolError("QUERY_BAD_ID", message, { details: { mongoCode: 52 } });
 }
 
@@ -131,7 +133,7 @@ export function requireDistinct(
 }
 
 export function duplicateId(collection: string, id: DocumentValue): Error {
-  const message = `collection "${collection}" has a document with the _id ${showValue(id)}`;
+  const message = `collection "${collection}" already has a document with the _id ${showValue(id)}`;
   const details = { collection, ...keyDetails([["_id", 1, id]]) };
   return protocolError("DUPLICATE_ID", message, { details });
 }
@@ -163,7 +165,7 @@ export function versionMismatch(
 ): Error {
   const message =
     id === undefined
-      ? `no document matches, so none has _version ${expected}; read again, and decide`
-      : `document ${showValue(id)} has _version ${found}, not ${expected}; read it again, and decide`;
+      ? `expected a document with _version ${expected}, but no document matches; read it again before retrying`
+      : `document ${showValue(id)} has _version ${found}, but ${expected} was expected; read it again before retrying`;
   return protocolError("VERSION_MISMATCH", message, { details: { expected, found } });
 }

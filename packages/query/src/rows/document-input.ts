@@ -266,14 +266,14 @@ export function idAt(walk: MemberWalk): DocumentValue {
   if (walk.to - walk.from <= ID_BYTES_MAX) return walk.exactValue();
   throw protocolError(
     "QUERY_BAD_ID",
-    `an _id of ${walk.to - walk.from} bytes is too long; store it in a field`,
+    `an _id of ${walk.to - walk.from} bytes is too long; store the value in another field`,
   );
 }
 
 /** @throws {KvsError} `BAD_OPTION` unless the encoded value is an object. */
 export function requireObject(bytes: Uint8Array): void {
   if (isEncodedObject(bytes)) return;
-  throw protocolError("BAD_OPTION", "a document is an object, with names and values");
+  throw protocolError("BAD_OPTION", "a document must be an object");
 }
 
 /** As `splitReplacement`, for a document of any length. Returns a promise only for a long one. */

@@ -137,7 +137,7 @@ export class ImplicitTransactions {
     // A write that a full disk has left in doubt conflicts with every try. This ends when it is durable, or says why not.
     await this.#rows.write([], () => [], undefined, UNORDERED);
     if (this.#rows.clock.monotonicMs() <= (deadlineMs ?? Infinity)) return;
-    const message = "the time of the request ran out beside other writers, and nothing was changed";
+    const message = "the request timed out because of conflicting writes; nothing was changed";
     throw protocolError("DEADLINE_EXCEEDED", message, { outcome: "none" });
   }
 
@@ -252,7 +252,7 @@ function rangesOf({ space, sources = [] }: WriteScope): ReturnType<typeof rowRan
 
 function stillHeld(cause: unknown): KvsError {
   const message =
-    `transactions have held what this request reads for more than ${LOCK_WAIT_MS} ms, and nothing was changed; ` +
-    `decide those that are prepared, and try again. The last try: ${withoutCode(cause as KvsError)}`;
+    `the request was blocked by other transactions for more than ${LOCK_WAIT_MS} ms; nothing was changed. ` +
+    `Commit or roll back any prepared transactions, and try again. Last error: ${withoutCode(cause as KvsError)}`;
   return new KvsError("TXN_LOCK_TIMEOUT", message, { outcome: "none", retryable: true, cause });
 }

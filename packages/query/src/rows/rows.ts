@@ -287,6 +287,6 @@ function guarded<T>(read: () => T): T {
 }
 
 function damagedRow(cause?: unknown): KvsError<QueryErrorCode> {
-  const message = "a stored row is not what this version writes; restore it from a copy";
+  const message = "a stored row is damaged or has an unknown format; restore from a backup";
   return new KvsError("QUERY_DAMAGED_ROW", message, { outcome: "none", cause });
 }

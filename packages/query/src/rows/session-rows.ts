@@ -311,8 +311,11 @@ type SessionErrorCode = "WRITE_SUPERSEDED";
 
 /** MongoDB's `TransactionTooOld` and `IncompleteTransactionHistory`. */
 function superseded(number: number, latest: number): KvsError<SessionErrorCode> {
-  const use = latest > number ? `has gone on to ${latest}` : "has used it otherwise";
-  const message = `txnNumber ${number} is refused: its session ${use}; use a session for one command at a time`;
+  const use =
+    latest > number
+      ? `has already advanced to txnNumber ${latest}`
+      : "has already used it for a different operation";
+  const message = `txnNumber ${number} was rejected because its session ${use}; use a session for only one command at a time`;
   const details = { mongoCode: latest > number ? 225 : 217 };
   return new KvsError("WRITE_SUPERSEDED", message, { outcome: "none", details });
 }

@@ -113,7 +113,7 @@ export class StoredAnswers {
       parts.push(...rows.map((row) => readRow(row).part));
     if (!this.#isOld(version)) return parts.length === 0 ? undefined : concatBytes(parts);
     const message =
-      "the write took effect more than an hour ago, and its answer is not kept any more";
+      "the write was applied more than an hour ago, and its result is no longer stored";
     throw protocolError("SESSION_EXPIRED", message, { outcome: "applied" });
   }
 

@@ -77,7 +77,7 @@ const CONTENTION: ReadonlySet<string> = new Set([
 ]);
 
 function partRefused(fitting: number, cause?: KvsError): KvsError {
-  const message = "these writes cannot be committed together; send shorter lists";
+  const message = "these writes cannot be committed together; send smaller batches";
   return new KvsError("TXN_TOO_LARGE", message, { outcome: "none", details: { fitting }, cause });
 }
 
@@ -116,6 +116,6 @@ export function requireOpen(rows: RowAccess): void {
   const call = rows.begin(false);
   rows.end(call);
   if (call.isCounted) return;
-  const message = "the database was closed during a write of several commits";
+  const message = "the database was closed during a write that spans several commits";
   throw new KvsError("TXN_CLOSED", message, { outcome: "none", retryable: true });
 }

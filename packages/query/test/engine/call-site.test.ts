@@ -29,7 +29,7 @@ test("a deadlock tells who waited for which key, for whom, and where in the user
   const { code, message, details } = await deadlock(db);
 
   expect(code).toBe("TXN_DEADLOCK");
-  const sites = [...message.matchAll(/asked for at ([^)]*)\)/gu)].map(([, site]) => site);
+  const sites = [...message.matchAll(/requested at ([^)]*)\)/gu)].map(([, site]) => site);
   expect(sites).toHaveLength(2);
   for (const site of sites) expect(site).toMatch(/call-site\.test\.ts:\d+:\d+$/u);
   expect(message).toContain('key "a" of database default');

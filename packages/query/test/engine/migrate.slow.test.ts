@@ -75,7 +75,7 @@ check(
       });
 
     await expect(migrate(database, appOf(NEEDS_N, seed))).rejects.toThrow(
-      "2 of 2 documents break the schema",
+      "2 of 2 documents violate the schema",
     );
 
     expect(await migrationStatus(database)).toMatchObject({
@@ -101,7 +101,7 @@ check(
     await things.drop();
     await things.insert({ _id: "a" });
 
-    await expect(migrate(database, app)).rejects.toThrow('such as "a"');
+    await expect(migrate(database, app)).rejects.toThrow('for example "a"');
     await things.delete("a");
     await migrate(database, app);
     expect((await database.collections("things"))[0]!.declared).toEqual({ revision: 1 });
@@ -121,7 +121,7 @@ check(
       ),
     ).rejects.toThrow("broken");
     await expect(migrate(database, appOf({}, count))).rejects.toThrow(
-      "a newer program has begun revision 2",
+      "a newer version of the application has started migrating to revision 2",
     );
 
     expect(await undeclare(database)).toEqual(["things"]);
@@ -159,7 +159,7 @@ test.each<[string, Run]>([
     "must not call commit",
     (step) => step.transaction((tx) => tx.put("k", 1).then(() => tx.commit())),
   ],
-  ["needs a function", (step) => step.walk("things", COUNT as never)],
+  ["requires a function", (step) => step.walk("things", COUNT as never)],
   ["batchSize", (step) => step.walk("things", idle, { batchSize: 0 })],
   ['at the document "a"', (step) => step.walk("things", () => null as never)],
   ["with its _id", (step) => step.walk("things", (_, tx) => tx.collection("other").deleteOne({}))],
@@ -202,7 +202,9 @@ check(
       await expect(migrate(database, { collections: {}, migrations } as never)).rejects.toThrow(
         "BAD_OPTION",
       );
-    await expect(migrate(idle() as never, appOf({}))).rejects.toThrow("takes a database first");
+    await expect(migrate(idle() as never, appOf({}))).rejects.toThrow(
+      "the first argument of migrate must be a database",
+    );
     await expect(migrate(database, appOf({}))).rejects.toThrow("COLLECTION_EXISTS");
 
     expect(await database.collections()).toHaveLength(1);
@@ -312,9 +314,9 @@ check(
     expect((await database.collections("log"))[0]!.options.size).toBe(8192);
     await expect(
       migrate(database, { collections: { names: { collation: { locale: "de" } } }, migrations }),
-    ).rejects.toThrow("other options");
+    ).rejects.toThrow("different options");
     await expect(migrate(database, { collections: { log: {} }, migrations })).rejects.toThrow(
-      "other options",
+      "different options",
     );
   },
 );
@@ -431,7 +433,7 @@ check("a collection is checked if a failed attempt has had another schema", asyn
   await expect(migrate(database, appOf({}, fail))).rejects.toThrow("broken");
   await database.collection("things").insert({});
 
-  await expect(migrate(database, appOf(NEEDS_N, idle))).rejects.toThrow("break the schema");
+  await expect(migrate(database, appOf(NEEDS_N, idle))).rejects.toThrow("violate the schema");
 });
 
 check("no migration runs again after the record is lost", async (database) => {

@@ -172,7 +172,7 @@ test("a body that waits for its own lock outside of its transaction is told so, 
     });
 
     await expect(run).rejects.toMatchObject({ code: "TXN_LOCK_TIMEOUT", retryable: false });
-    await expect(run).rejects.toThrow(/key "z".*use tx in place of the database/u);
+    await expect(run).rejects.toThrow(/key "z".*use tx instead of the database/u);
     expect([attempts, await db.kv.get("z")]).toEqual([1, undefined]);
   }));
 

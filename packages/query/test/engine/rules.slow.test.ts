@@ -113,7 +113,9 @@ check(
     await expect(
       tasks.updateOne({ _id: "secret" }, { $set: mine }, { upsert: true }),
     ).rejects.toThrow("DUPLICATE_ID");
-    await expect(tasks.insert({ ...mine, n: 0 })).rejects.toThrow("another document has this key");
+    await expect(tasks.insert({ ...mine, n: 0 })).rejects.toThrow(
+      "another document already has this key",
+    );
     await expect(
       tasks.bulkWrite([{ insertOne: { document: { ...mine, n: 0 } } }], { ordered: false }),
     ).rejects.not.toThrow("secret");
@@ -124,13 +126,13 @@ check(
 
 test.each<[string, (site: Site) => Promise<unknown>]>([
   [
-    'the insert: {"owner":"$$user.sub"}',
+    'the insert: the condition {"owner":"$$user.sub"}',
     ({ tasks }) => tasks.insert({ team: "red", owner: "bob" }),
   ],
-  ["each new element", ({ tasks }) => tasks.insert({ team: ["red", "blue"], owner: "ada" })],
+  ["every new array element", ({ tasks }) => tasks.insert({ team: ["red", "blue"], owner: "ada" })],
   ['the deletion of "seen"', ({ tasks }) => tasks.deleteMany({})],
   ['the update of "seen"', ({ tasks }) => tasks.update("seen", { $set: { owner: "ada" } })],
-  ["afterwards", ({ tasks }) => tasks.update("own", { team: "red", owner: "bob" })],
+  ["after the update", ({ tasks }) => tasks.update("own", { team: "red", owner: "bob" })],
   ['"team" is fixed', ({ tasks }) => tasks.update("own", { $set: { team: ["red"] } })],
   [
     "the insert",
@@ -140,10 +142,16 @@ test.each<[string, (site: Site) => Promise<unknown>]>([
     "bypassValidation",
     ({ tasks }) => tasks.insertOne({ team: "red", owner: "ada" }, { bypassValidation: true }),
   ],
-  ['no collection "members"', ({ ada }) => ada.collection("members").count()],
-  ['no collection "new"', ({ ada }) => ada.collection("new").insert({})],
   [
-    'no collection "members"',
+    'collection "members" does not exist or has no rules',
+    ({ ada }) => ada.collection("members").count(),
+  ],
+  [
+    'collection "new" does not exist or has no rules',
+    ({ ada }) => ada.collection("new").insert({}),
+  ],
+  [
+    'collection "members" does not exist or has no rules',
     ({ tasks }) => tasks.aggregate([{ $unionWith: "members" }]).toArray(),
   ],
   ["aggregateInto", ({ tasks }) => tasks.aggregate([{ $out: "tasks" }]).toArray()],
@@ -156,9 +164,12 @@ test.each<[string, (site: Site) => Promise<unknown>]>([
   ],
   ["setRules", ({ tasks }) => tasks.setRules({ read: {} })],
   ["drop", ({ tasks }) => tasks.drop()],
-  ["the request get", ({ ada }) => ada.transaction((tx) => tx.get("key"))],
+  ['the request "get"', ({ ada }) => ada.transaction((tx) => tx.get("key"))],
   ["prepare", ({ ada }) => ada.transaction((tx) => tx.prepare("id"))],
-  ["as is refused", ({ ada }) => (ada as Database).as({ sub: "bob" }).collection("tasks").count()],
+  [
+    "as is not allowed",
+    ({ ada }) => (ada as Database).as({ sub: "bob" }).collection("tasks").count(),
+  ],
   [
     "past: true",
     ({ ada, db }) => db.stats().then(({ version }) => ada.at(version).collection("tasks").count()),
@@ -216,7 +227,7 @@ check(
   "malformed rules are refused with their place, and the stored ones stay",
   async ({ db, all }) => {
     const cases: [unknown, string][] = [
-      [undefined, "rules are an object"],
+      [undefined, "rules must be an object"],
       [{ raed: {} }, "did you mean read"],
       [{ read: true }, "{} for all documents"],
       [{ read: { owner: undefined } }, "read.owner"],
@@ -225,9 +236,12 @@ check(
       [{ write: { n: { $gtt: 1 } } }, "at write.n"],
       [{ read: { $expr: true } }, "cannot use $expr"],
       [{ read: { owner: { $regex: "$$user.sub" } } }, "$regex with a variable"],
-      [{ read: { owner: { id: "$$user.sub" } } }, "by its path"],
-      [{ let: { teams: { from: "members", field: "team" } } }, "needs from, match and field"],
-      [{ fixed: "team" }, "a list of paths"],
+      [{ read: { owner: { id: "$$user.sub" } } }, "by its dotted path"],
+      [
+        { let: { teams: { from: "members", field: "team" } } },
+        'must have "from", "match" and "field"',
+      ],
+      [{ fixed: "team" }, "an array of paths"],
     ];
     await db.createCollection("log", { capped: true, size: 4096 });
 
@@ -247,7 +261,7 @@ check(
         { collection: "tasks", key: { team: 1 } },
         { collection: "members", key: { user: 1 } },
       ],
-      warnings: [expect.stringContaining('"owner"'), expect.stringContaining('fixed "team"')],
+      warnings: [expect.stringContaining('"owner"'), expect.stringContaining('fixed field "team"')],
     });
     await all.createIndex({ team: 1, n: 1 });
     await db.collection("members").createIndex("user");
@@ -258,7 +272,7 @@ check(
       read: { isAllowed: true },
       write: {
         isAllowed: false,
-        reason: '{"owner":"$$user.sub"} of the rule "write" does not hold',
+        reason: 'the condition {"owner":"$$user.sub"} of the "write" rule is not met',
       },
       variables: [
         { name: "$$user.sub", value: "ada" },
@@ -321,7 +335,7 @@ test.each<[string, (site: Site) => Promise<unknown>]>([
 
     await change(site);
 
-    await expect(tx.commit()).rejects.toThrow("TXN_CONFLICT: another has changed");
+    await expect(tx.commit()).rejects.toThrow("TXN_CONFLICT: a concurrent write changed");
   }),
 );
 
@@ -374,7 +388,7 @@ check(
   async ({ db, all, tasks, environment }) => {
     await all.setRules({ ...RULES, read: { team: { $in: ["$$teams", "open"] } }, past: true });
     await expect(tasks.watch()[Symbol.asyncIterator]().next()).rejects.toThrow(
-      "turning the change log on",
+      "turning on the change log",
     );
     await db.setChangeRetention({ mode: "on" });
     const feed = tasks.watch()[Symbol.asyncIterator]();
@@ -421,7 +435,9 @@ check(
     await tasks.insert(allowed);
     await tasks.update("high", { $push: { level: 2 } });
     for (const more of [{ role: ["viewer", "admin"] }, { level: [1, 9] }])
-      await expect(tasks.insert({ ...allowed, ...more })).rejects.toThrow("each new element");
+      await expect(tasks.insert({ ...allowed, ...more })).rejects.toThrow(
+        "every new array element",
+      );
     await expect(
       tasks.insert({ ...allowed, level: Array.from({ length: 200_000 }, () => 1) }),
     ).rejects.toThrow("131072 bytes");

@@ -263,7 +263,9 @@ test("a token that is cut, altered or made up is refused", () =>
     ];
 
     for (const after of wrong)
-      await expect(things.find({ after }).page()).rejects.toThrow(/after is not a token/u);
+      await expect(things.find({ after }).page()).rejects.toThrow(
+        /"after" is not a valid page token/u,
+      );
   }));
 
 test("a token of insertion order is refused once the collection has lost that order", () =>
@@ -274,7 +276,7 @@ test("a token of insertion order is refused once the collection has lost that or
     await things.drop();
     await things.insertMany(ROWS.slice(0, 3));
 
-    await expect(things.find({ after: next }).page()).rejects.toThrow(/another collection/u);
+    await expect(things.find({ after: next }).page()).rejects.toThrow(/a different collection/u);
   }));
 
 test("a sort value that no token can hold is refused with its document", () =>

@@ -10,7 +10,7 @@ const ADA = { sub: "ada", org: "red" };
 const LET = { teams: { from: "members", match: { user: "$$user.sub" }, field: "team" } };
 const IN_TEAMS = { team: { $in: "$$teams" } };
 const BY_ID = { _id: 1 } as const;
-const TOO_LARGE = /QUERY_TOO_LARGE.*must name its "team" or "_id"/u;
+const TOO_LARGE = /QUERY_TOO_LARGE.*must specify "team" or "_id"/u;
 
 interface Site extends Run {
   readonly db: HostedDatabase;
@@ -115,7 +115,7 @@ test("a query that names no team fails, and does not return a part of its result
 
 test("a rule that needs the whole of a long lookup fails", () =>
   withSite({ read: { $$teams: { $size: 1 } } }, async ({ tasks }) => {
-    await expect(tasks.get("red")).rejects.toThrow("only ask whether it includes a value");
+    await expect(tasks.get("red")).rejects.toThrow("only to test whether it contains a value");
   }));
 
 test("a query for another team finds the documents that are also shared with her own", () =>

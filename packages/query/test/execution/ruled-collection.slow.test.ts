@@ -78,12 +78,12 @@ test("the rule update holds before and after, and insert and update bound each n
 
     await notes.insert({ _id: "a", n: 1 });
 
-    await expect(notes.insert({ n: 2 })).rejects.toThrow('{"n":1} of the rule "insert"');
-    await expect(notes.insert({ n: [1, 2] })).rejects.toThrow('"insert" does not hold for each');
-    await expect(notes.update("high", { n: 1 })).rejects.toThrow('of the rule "update"');
-    await expect(notes.update("a", { n: 3 })).rejects.toThrow("afterwards");
-    await expect(notes.update("a", { n: [1, 3] })).rejects.toThrow('"update" does not hold for');
-    await expect(notes.delete("a")).rejects.toThrow('{"n":2} of the rule "delete"');
+    await expect(notes.insert({ n: 2 })).rejects.toThrow('{"n":1} of the "insert" rule');
+    await expect(notes.insert({ n: [1, 2] })).rejects.toThrow('"insert" rule is not met by every');
+    await expect(notes.update("high", { n: 1 })).rejects.toThrow('of the "update" rule');
+    await expect(notes.update("a", { n: 3 })).rejects.toThrow("after the update");
+    await expect(notes.update("a", { n: [1, 3] })).rejects.toThrow('"update" rule is not met by');
+    await expect(notes.delete("a")).rejects.toThrow('{"n":2} of the "delete" rule');
     await notes.update("a", { n: 2 });
     expect(await notes.delete("a")).toBe(true);
   }));
@@ -112,13 +112,13 @@ test("explainRules gives a verdict on each operation if the rules tell them apar
     await notes.insert({ _id: "a", n: 1 });
     await notes.setRules({ read: { "$$user.sub": "ada" }, write: {}, delete: false });
     const allowed = { isAllowed: true };
-    const hidden = { isAllowed: false, reason: expect.stringContaining('rule "read"') };
+    const hidden = { isAllowed: false, reason: expect.stringContaining('"read" rule') };
 
     expect(await notes.explainRules("a", { sub: "ada" })).toMatchObject({
       write: allowed,
       insert: allowed,
       update: allowed,
-      delete: { isAllowed: false, reason: 'the rule "delete" is false' },
+      delete: { isAllowed: false, reason: 'the "delete" rule is false' },
     });
     expect(await notes.explainRules("a", { sub: "bob" })).toMatchObject({
       write: hidden,

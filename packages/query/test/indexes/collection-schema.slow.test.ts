@@ -67,7 +67,7 @@ test("the action warn writes, and tells the trace the rule but nothing of the do
 
   const fields = { space: 16, documents: 2, rule: "type", at: "schema.additionalProperties.type" };
   expect(events).toEqual([
-    ["warn", "query.schema", "a write breaks the schema of its collection", fields],
+    ["warn", "query.schema", "a write violates the schema of its collection", fields],
   ]);
 });
 

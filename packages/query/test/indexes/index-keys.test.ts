@@ -65,10 +65,10 @@ test("a sparse index leaves out entries in which all fields are missing, and kee
 
 test("different arrays in one entry, and too many keys, are refused with the document's id", () => {
   expect(() => entriesOf("a b", { _id: 7, a: [1], b: [] })).toThrow(
-    /document 7: "b" and an earlier field/,
+    /document 7 to the index "[^"]*": "b" and an earlier index field/,
   );
   expect(() => entriesOf("a", { a: Array.from({ length: 100_001 }, () => 0) })).toThrow(
-    "more than 100000 keys",
+    "more than 100000 index keys",
   );
 });
 

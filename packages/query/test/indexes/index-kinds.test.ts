@@ -15,6 +15,6 @@ test("each row of the syntax has its kind, which parses the row's operators", ()
 
 test("an order that no kind takes is refused with those that the kinds take", () => {
   expect(() => checkDefinition({ key: [["a", "txt"]] })).toThrow(
-    /the order of "a" is 1, -1, "hashed".* "text".*, not "txt"/u,
+    /the index direction or type of "a" must be 1, -1, "hashed".* "text".*, but got "txt"/u,
   );
 });

@@ -156,7 +156,9 @@ describe.each([
           ["_id", 4],
           ["n", "x"],
         ]);
-        await expect(projected({ "a.$": 1 })).rejects.toThrow("no condition of the filter picks");
+        await expect(projected({ "a.$": 1 })).rejects.toThrow(
+          "requires the filter to match an element of this array",
+        );
       },
     ));
 });
@@ -183,7 +185,7 @@ test("a server that ignores the collation finds an unknown operator in the filte
   const bytes = encodeDocument(queryDocument({ sort: "a", collation: { locale: "en" } }));
   const { filter } = decodeDocument(bytes) as { readonly filter: object };
 
-  expect(() => parseFilter(filter)).toThrow('"$collation" is no operator');
+  expect(() => parseFilter(filter)).toThrow('"$collation" is not a valid operator');
 });
 
 test("sort and limit are sent as the first release reads them", () => {

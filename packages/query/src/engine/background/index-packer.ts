@@ -291,7 +291,11 @@ export class IndexPacker {
 
 /** Ends the step of a packer that is stopped. */
 export function stopped(): KvsError {
-  return new KvsError("TXN_CLOSED", "the database was closed during a step of packing", {
-    outcome: "none",
-  });
+  return new KvsError(
+    "TXN_CLOSED",
+    "the database was closed while pending documents were being packed",
+    {
+      outcome: "none",
+    },
+  );
 }

@@ -281,7 +281,7 @@ export class CollectionService {
     checkCollectionName(to);
     await this.#require(collection);
     if (to === collection) {
-      const message = `${quote(to)} is the name that the collection has; give another`;
+      const message = `cannot rename collection ${quote(to)} to its current name`;
       throw protocolError("BAD_OPTION", message, { details: { mongoCode: 20 } });
     }
     if (!dropTarget && (await this.#describe(to)) !== undefined) throw taken(to);
@@ -519,7 +519,7 @@ export class CollectionService {
   }
 
   #notFound(collection: string): Error {
-    const message = `database ${quote(this.#database)} has no collection ${quote(collection)}`;
+    const message = `collection ${quote(collection)} does not exist in database ${quote(this.#database)}`;
     return protocolError("COLLECTION_NOT_FOUND", message, { details: { mongoCode: 26 } });
   }
 }
@@ -545,13 +545,13 @@ async function removing(
     );
     if (!removal.hasRemoved || !isStopped || error.outcome !== "none") throw error;
     const { code, details } = error;
-    const text = `${withoutCode(error)}. The drop has removed a part; repeat it for the rest`;
+    const text = `${withoutCode(error)}. The drop was only partly completed; retry it to remove the rest`;
     throw new KvsError(code, text, { outcome: "applied", details, cause: error });
   }
 }
 
 function taken(name: string): Error {
-  const message = `there is a collection ${quote(name)}; choose another name, or replace it with dropTarget`;
+  const message = `collection ${quote(name)} already exists; choose another name, or set "dropTarget" to replace it`;
   return protocolError("COLLECTION_EXISTS", message, { details: { mongoCode: 48 } });
 }
 
@@ -633,7 +633,7 @@ function storedOptions(options: Options): Options {
   const { collation, validator, validationLevel, validationAction, viewOn, pipeline } = options;
   const series = storedSeriesOptions(options);
   if (viewOn !== undefined) return storedView(viewOn, options);
-  if (pipeline !== undefined) throw badView("only a view has a pipeline");
+  if (pipeline !== undefined) throw badView('the option "pipeline" is only valid for a view');
   const demands = isDocument(validator) && entriesOf(validator).length > 0;
   return {
     ...(demands && { validator }),
@@ -650,13 +650,13 @@ function storedOptions(options: Options): Options {
 
 function checkedUuid(uuid: unknown): string {
   if (typeof uuid === "string" && /^[\da-f]{32}$/u.test(uuid)) return uuid;
-  throw protocolError("BAD_OPTION", "uuid is a text of 32 hexadecimal digits in lower case");
+  throw protocolError("BAD_OPTION", '"uuid" must be a string of 32 lowercase hexadecimal digits');
 }
 
 function storedView(viewOn: string, { pipeline = [], collation, validator }: Options): Options {
   checkCollectionName(viewOn);
-  if (!Array.isArray(pipeline)) throw badView("a pipeline is a list of stages");
-  if (validator !== undefined) throw badView("a view has no validator");
+  if (!Array.isArray(pipeline)) throw badView('"pipeline" must be an array of stages');
+  if (validator !== undefined) throw badView("a view cannot have a validator");
   return { viewOn, pipeline, ...(collation !== undefined && { collation }) };
 }
 
@@ -674,7 +674,7 @@ function changed(
   { index, ...changes }: CollectionChanges & ViewOptions,
 ): CatalogEntry {
   if (changes.viewOn !== undefined && entry.options?.viewOn === undefined)
-    throw badView("a collection does not become a view");
+    throw badView("a collection cannot be converted to a view");
   checkCapChange(entry.options, changes);
   const series = changedSeriesOptions(entry.options, changes);
   const options = storedOptions({ ...entry.options, ...changes, ...series } as Options);

@@ -194,7 +194,8 @@ export class IndexService {
     checkCollectionName(collection);
     const space = await this.#spaces.find(database, "collection", collection);
     if (this.#isStopped) {
-      const message = "the database is closed; the index is built when it is opened again";
+      const message =
+        "the database is closed; the index will be built when the database is opened again";
       throw new KvsError("TXN_CLOSED", message, { outcome: "none" });
     }
     if (space === undefined) throw dropped();
@@ -227,7 +228,7 @@ export class IndexService {
   #dropUnbuilt(space: number, id: number, asker: RequestContext["principal"]): Promise<boolean> {
     if (this.#creators.get(id) !== accountOf(asker)) {
       const message =
-        "the wait for the index was killed; its build goes on, and dropIndex stops it";
+        "the operation waiting for the index was killed, but the index build continues; call dropIndex to stop it";
       throw protocolError("OPERATION_KILLED", message, { outcome: "applied" });
     }
     return this.#catalogs.change(space, (entry) => withState(entry, id, "building", "dropping"));
@@ -240,11 +241,9 @@ export class IndexService {
   ): Promise<boolean> {
     checkCollectionName(collection);
     if (name === ID_INDEX.name) {
-      throw protocolError(
-        "BAD_OPTION",
-        "the index of _id is the collection itself, and cannot be dropped",
-        { details: { mongoCode: 72 } },
-      );
+      throw protocolError("BAD_OPTION", "the _id index cannot be dropped", {
+        details: { mongoCode: 72 },
+      });
     }
     return whileMoved(async () => {
       const space = await this.#spaces.find(database, "collection", collection);
@@ -373,10 +372,10 @@ export function askedIndex(
   checkCollectionName(collection);
   const given = decodeExact(bytes, { maxBytes: DEFINITION_BYTES_MAX });
   if (!isEncodedObject(bytes))
-    throw protocolError("PROTOCOL_BAD_REQUEST", "an index is not an object");
+    throw protocolError("PROTOCOL_BAD_REQUEST", "an index definition must be an object");
   const asked = checkDefinition(given as DocumentObject);
   if (isOfId(asked) && asked.hidden === true)
-    throw indexError("INDEX_BAD_DEFINITION", "the index of _id cannot be hidden", {
+    throw indexError("INDEX_BAD_DEFINITION", "the _id index cannot be hidden", {
       mongoCode: 197,
     });
   if (isOfId(asked)) return undefined;
@@ -443,7 +442,8 @@ export function withChangedIndex(
     (name === undefined ? isDocument(keyPattern) : keyPattern === undefined) &&
     (expireAfterSeconds ?? hidden) !== undefined;
   if (!isWhole || Object.keys(others).length > 0) {
-    const message = "index has name or keyPattern, and expireAfterSeconds or hidden";
+    const message =
+      '"index" must have either "name" or "keyPattern", plus "expireAfterSeconds" or "hidden", and no other fields';
     throw protocolError("BAD_OPTION", message, { details: { mongoCode: 72 } });
   }
   const key = isDocument(keyPattern) ? entriesOf(keyPattern) : undefined;
@@ -453,8 +453,10 @@ export function withChangedIndex(
       : compareValues(definition.key as never, key) === 0,
   );
   if (index === undefined || other !== undefined) {
-    const [problem, mongoCode] = other ? ["several indexes fit", 181] : ["no index fits", 27];
-    const message = `${problem}; give a name that indexes() lists`;
+    const [problem, mongoCode] = other
+      ? ["several indexes match", 181]
+      : ["no matching index was found", 27];
+    const message = `${problem}; specify an index name that indexes() lists`;
     throw protocolError("BAD_OPTION", message, { details: { mongoCode } });
   }
   const changes = entriesOf(toPlain({ expireAfterSeconds, hidden }) as DocumentObject);
@@ -476,7 +478,7 @@ function isOfId(definition: NamedDefinition): boolean {
 
 /** The index that is there already. @throws {KvsError} `INDEX_CONFLICT`. */
 export function sameAs(entry: CatalogEntry, wanted: NamedDefinition): StoredIndex | undefined {
-  if (wanted.name === ID_INDEX.name) throw conflict(ID_INDEX, "other fields", 86);
+  if (wanted.name === ID_INDEX.name) throw conflict(ID_INDEX, "different fields", 86);
   const named = living(entry).find(({ definition }) => definition.name === wanted.name);
   const kind = kindOf(wanted.key);
   const others = kind.isPacked === true ? [] : living(entry);
@@ -485,14 +487,20 @@ export function sameAs(entry: CatalogEntry, wanted: NamedDefinition): StoredInde
     ? living(entry).find(({ definition }) => kindOf(definition.key) === kind)
     : undefined;
   if (only !== undefined && !haveSameRows(only.definition, wanted))
-    throw conflict(only.definition, `${kind.name} fields, and can have only one such index`, 85);
+    throw conflict(
+      only.definition,
+      `${kind.name} fields, and a collection can have only one such index`,
+      85,
+    );
   if (index === undefined) return undefined;
   const { definition } = index;
   if (named === undefined) throw conflict(definition, "the same fields and options", 85);
-  if (!haveSameRows(definition, wanted)) throw conflict(definition, "other fields or options", 86);
+  if (!haveSameRows(definition, wanted))
+    throw conflict(definition, "different fields or options", 86);
   if (definition.expireAfterSeconds !== wanted.expireAfterSeconds)
-    throw conflict(definition, "another expireAfterSeconds", 85);
-  if (definition.hidden !== wanted.hidden) throw conflict(definition, "another hidden", 85);
+    throw conflict(definition, 'a different "expireAfterSeconds"', 85);
+  if (definition.hidden !== wanted.hidden)
+    throw conflict(definition, 'a different "hidden" setting', 85);
   return index;
 }
 
@@ -501,26 +509,28 @@ export function withIndex(entry: CatalogEntry, index: StoredIndex): CatalogEntry
     return { ...entry, indexes: [...entry.indexes, index] };
   throw indexError(
     "INDEX_BAD_DEFINITION",
-    `the collection has ${INDEXES_MAX} indexes; drop one first`,
+    `the collection already has the maximum of ${INDEXES_MAX} indexes; drop one first`,
     { mongoCode: 67 },
   );
 }
 
 function conflict({ name }: NamedDefinition, what: string, mongoCode: number): Error {
-  const message = `the collection has an index ${showValue(name)} with ${what}; use it, or drop it first`;
+  const message = `the index ${showValue(name)} already exists with ${what}; use it, or drop it first`;
   return indexError("INDEX_CONFLICT", message, { index: name, mongoCode });
 }
 
 function unfinished({ name }: NamedDefinition): Error {
   const message =
-    `the index ${showValue(name)} is unfinished, and the database was opened with readOnly; ` +
-    "open it once without that option, and wait for createIndex";
+    `the index ${showValue(name)} is not fully built, and the database was opened with "readOnly"; ` +
+    "open it once without that option, and wait for createIndex to finish";
   return new KvsError("TXN_READ_ONLY", message, { outcome: "none", details: { index: name } });
 }
 
 /** The outcome of `cause` is that of a batch of the build. The caller has only waited. */
 function diskFullError({ name }: NamedDefinition, cause: KvsError): Error {
-  const message = `the index ${showValue(name)} cannot be built because the disk is full; free some space, and its build resumes`;
+  const message =
+    `the index ${showValue(name)} cannot be built because the disk is full; ` +
+    "the build will resume when you free some space";
   const { version: _version, ...details } = cause.details;
   return new KvsError(cause.code, message, {
     outcome: "none",

@@ -84,8 +84,8 @@ export class NewCollections implements NewCatalogs {
       given ? decodeOptions(given, CATALOG_OPTIONS.create) : {},
       insertionOrder,
     );
-    if (options.viewOn !== undefined) throw notInTransaction("a view cannot be created");
-    if (options.timeseries !== undefined) throw notInTransaction("a time series cannot be created");
+    if (options.viewOn !== undefined) throw notInTransaction("cannot create a view");
+    if (options.timeseries !== undefined) throw notInTransaction("cannot create a time series");
     if (await this.#exists(collection)) {
       const message = `collection ${database}.${collection} already exists`;
       throw protocolError("COLLECTION_EXISTS", message, { details: { mongoCode: 48 } });
@@ -128,10 +128,14 @@ export class NewCollections implements NewCatalogs {
     const answer = { name: forms[0].name, id: undefined };
     if (sameAs(entry, forms[0])?.state === "ready") return answer;
     if (own === undefined)
-      throw notInTransaction(`the existing collection ${quote(collection)} cannot get an index`);
+      throw notInTransaction(
+        `cannot create an index on the existing collection ${quote(collection)}`,
+      );
     for await (const found of rows.walk({ ...rowRange(space, undefined, undefined), limit: 1 })) {
       if (found.length > 0)
-        throw notInTransaction(`${quote(collection)} has documents, and cannot get an index`);
+        throw notInTransaction(
+          `cannot create an index on the non-empty collection ${quote(collection)}`,
+        );
     }
     const definition = await enableForm(store, forms);
     const ruleIn = await ruleOfNewIndex(store, definition);
@@ -160,7 +164,7 @@ export class NewCollections implements NewCatalogs {
     if (this.#catalogs.size === 0) return;
     throw protocolError(
       "BAD_OPTION",
-      "a transaction that creates a collection cannot be prepared; commit it",
+      "a transaction that creates a collection cannot be prepared; commit it directly",
     );
   }
 
@@ -172,7 +176,9 @@ export class NewCollections implements NewCatalogs {
       for (const each of [nameKey, key]) await transaction.claim(each);
       const listed = readListed(await store.readForWrite(nameKey));
       if (listed.space !== space || (await spaces.exists(listed))) {
-        const message = `collection ${quote(name)} was created by another while transaction ${transaction.id} was open; begin it again`;
+        const message =
+          `collection ${quote(name)} was created by another operation while transaction ${transaction.id} was ` +
+          "open; retry the transaction";
         const details = { transaction: transaction.id };
         throw new KvsError("TXN_CONFLICT", message, { outcome: "none", retryable: true, details });
       }
@@ -209,6 +215,6 @@ export class NewCollections implements NewCatalogs {
 }
 
 function notInTransaction(what: string): KvsError {
-  const message = `${what} within a transaction; do that outside of it`;
+  const message = `${what} in a transaction; create it outside the transaction`;
   return protocolError("BAD_OPTION", message, { details: { mongoCode: 263 } });
 }

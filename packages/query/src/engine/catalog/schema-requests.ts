@@ -65,7 +65,7 @@ export async function setSchema(
       spaces.catalogs.trace.event(
         "info",
         "query.schema",
-        "a declared collection ignores a client's schema",
+        "ignored a client's schema because the collection is declared by a definition",
         fields,
       );
       return undefined;
@@ -80,8 +80,8 @@ export function collectionDeclared(
   what = "schema and validator",
 ): Error {
   const message =
-    `a definition of revision ${revision} has declared the ${what} of ${quote(collection)}; ` +
-    "change them in the newest definition and add a migration, or run kvsctl migrations undeclare";
+    `the ${what} of ${quote(collection)} are managed by a database definition (revision ${revision}); ` +
+    "change them in the newest definition and add a migration, or run kvsctl migration undeclare";
   return protocolError("COLLECTION_DECLARED", message, {
     details: { collection, revision, mongoCode: 20 },
   });
@@ -89,7 +89,7 @@ export function collectionDeclared(
 
 export function withoutSchemas(): Error {
   return seriesError(
-    "a time series cannot have a schema; check its points before they are inserted",
+    "a time series cannot have a schema; validate its points before you insert them",
     72,
   );
 }

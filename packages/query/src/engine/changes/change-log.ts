@@ -166,7 +166,7 @@ export class ChangeLog implements ChangeStage {
   async #enqueue(commit: Commit): Promise<Timestamp> {
     const { batch } = commit;
     if (this.#waitingBytes + batch.length > WAITING_BYTES_MAX) {
-      const message = "too many writes wait for the change log; repeat this one later";
+      const message = "too many writes are waiting for the change log; retry later";
       throw new KvsError("TXN_OVERLOADED", message, { outcome: "none", retryable: true });
     }
     this.#waitingBytes += batch.length;

@@ -265,13 +265,13 @@ class StreamEventEncoder extends EventEncoder {
     if ((from.fragment ?? 0) > 0) {
       if (!this.#options.splitsEvents)
         throw fatal(
-          "this token is that of a fragment; end the pipeline with $changeStreamSplitLargeEvent",
+          "the resume token points to a fragment of a split event; end the pipeline with $changeStreamSplitLargeEvent",
         );
       this.#resumedWithin = from;
     }
     if (from.phase !== 2) return from;
     if (this.#options.startsAfter) return super.resume(from);
-    const message = "a stream cannot be resumed after an invalidate; use startAfter";
+    const message = 'a change stream cannot be resumed after an invalidate event; use "startAfter"';
     throw protocolError("BAD_OPTION", message, { details: { mongoCode: 260 } });
   }
 
@@ -358,15 +358,16 @@ class StreamEventEncoder extends EventEncoder {
     const value = await this.pass(joinMembers(Object.entries(event)));
     if (value === undefined) return [];
     if (!hasId(value, id))
-      throw fatal(
-        "the pipeline has changed the _id of an event, which is its resume token; keep it",
-      );
+      throw fatal("the pipeline must not change the _id of an event, which is its resume token");
     const fragments = this.#options.splitsEvents
       ? await splitEvent(value, this.#deps.turns)
       : undefined;
     const readCount = this.#fragmentsRead(place);
     if (readCount >= (fragments?.length ?? 1))
-      throw fatal("the event of this token has fewer fragments now; resume before its first one");
+      throw fatal(
+        "the resume token points to an event fragment that no longer exists; " +
+          "resume from before the event's first fragment",
+      );
     if (fragments !== undefined) return this.#fragments(fragments, place).slice(readCount);
     if (value.length > DOCUMENT_MAX_BYTES) throw resultTooLarge("$changeStream");
     return [{ token, version, type, value }];

@@ -33,7 +33,7 @@ export async function locate(
   fromVersion: Timestamp = Infinity,
 ): Promise<Place> {
   const state = await readState(rows);
-  if (state === undefined) throw protocolError("CHANGES_OFF", "the change log is not on");
+  if (state === undefined) throw protocolError("CHANGES_OFF", "the change log is not enabled");
   if (from !== undefined) {
     const key = offsetKey(from.offset);
     const row = from.offset >= state.start ? await rows.read(key) : undefined;
@@ -65,8 +65,8 @@ function endOf({ offset, version, count }: Head): Place {
 
 function historyLost(oldest: Head): Error {
   const message =
-    "the change log does not reach back to this point, or the token is from other data; " +
-    "read the data again, and watch from there";
+    "this position is no longer in the change log, or the token is from a different store; " +
+    "read the data again, and watch from that point";
   const details = { oldestToken: tokenOf(endOf(oldest)), mongoCode: 286 };
   return protocolError("HISTORY_LOST", message, { details });
 }

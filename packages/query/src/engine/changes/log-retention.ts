@@ -93,7 +93,8 @@ export class LogRetention {
   /** For a reader. @throws {KvsError} `CHANGES_OFF`, `CLUSTER_VERSION`. */
   async turnOn(): Promise<void> {
     if ((await readRetention(this.#rows)).mode === "off") {
-      const message = "the change log is turned off; an administrator can call setChangeRetention";
+      const message =
+        "the change log is turned off; an administrator can turn it on with setChangeRetention";
       throw protocolError("CHANGES_OFF", message);
     }
     if (this.#isStoreReadOnly && (await readState(this.#rows)) !== undefined) return;
@@ -127,7 +128,9 @@ export class LogRetention {
       await this.#switch(false);
     } catch (cause) {
       if (!isKvsError(cause)) throw cause;
-      const message = "the retention is set, and the log will be turned on or off later";
+      const message =
+        "the retention setting was saved, but the change log could not be turned on or off yet; " +
+        "that will happen later";
       throw new KvsError(cause.code, message, { outcome: "applied", cause });
     } finally {
       this.#task.wake();

@@ -21,9 +21,14 @@ export function takeSplitStage(stages: GivenStage[]): boolean {
   if (stage === undefined) return false;
   const { operand, at } = stage;
   if (!isDocument(operand) || entriesOf(operand).length > 0)
-    throw errorAt("QUERY_BAD_OPERAND", at, "this stage takes an empty document", 7_182_800);
+    throw errorAt(
+      "QUERY_BAD_OPERAND",
+      at,
+      "the argument of this stage must be an empty object",
+      7_182_800,
+    );
   if (stages.pop() === stage) return true;
-  throw errorAt("QUERY_BAD_OPERAND", at, "this stage must be the last", 7_182_802);
+  throw errorAt("QUERY_BAD_OPERAND", at, "this stage must be the last in the pipeline", 7_182_802);
 }
 
 /**
@@ -53,6 +58,7 @@ export async function splitEvent(event: Uint8Array, turns: Turns): Promise<Membe
   }
   if (fragments.length < 2 && leftBytes >= 0) return undefined;
   if (measured.every(({ member: [name] }) => name !== "splitEvent")) return fragments;
-  const message = "an event that is split cannot have a member splitEvent; give that another name";
+  const message =
+    'cannot split an event that already has a field named "splitEvent"; rename that field';
   throw errorAt("QUERY_BAD_OPERAND", SPLIT_STAGE, message, 7_182_502);
 }

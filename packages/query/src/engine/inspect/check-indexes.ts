@@ -134,7 +134,11 @@ export function indexAdvice({ database = "?", collection = "?", index }: IndexFi
 function undecodable(error: unknown): IndexFinding[] {
   if (!isKvsError(error) || isStoreDamage(error) || !/^CODEC_|_DAMAGED/.test(error.code))
     throw error;
-  return [{ problem: `a row of the collection or of an index cannot be decoded (${error.code})` }];
+  return [
+    {
+      problem: `a row of the collection or of one of its indexes cannot be decoded (${error.code})`,
+    },
+  ];
 }
 
 /** What is wrong with the collection that has this row among the catalogs. */
@@ -145,11 +149,12 @@ async function findingsOf(checked: CheckedRows, row: Entry): Promise<IndexFindin
   const findings: IndexFinding[] = [];
   for (const [at, { name, problem }] of (await checkCatalog(checked, catalog, 0)).entries()) {
     if (problem === undefined) continue;
-    if (at === ready.length) findings.push({ problem: `the order of insertion ${problem}` });
+    if (at === ready.length) findings.push({ problem: `the insertion order index ${problem}` });
     else findings.push({ index: name, problem: `the index ${showValue(name)} ${problem}` });
   }
   const points = series && (await checkSeries(checked.rows, series, { wait: checked.pause }));
-  if (points?.problem !== undefined) findings.push({ problem: `a time series ${points.problem}` });
+  if (points?.problem !== undefined)
+    findings.push({ problem: `the time series ${points.problem}` });
   return findings;
 }
 
@@ -201,7 +206,9 @@ export async function validateCollection(
 ): Promise<Answers["validate"]> {
   const view = await source.open();
   if (view === undefined) {
-    const message = `there is no collection ${showValue(source.collection)} to validate; collections() lists them`;
+    const message =
+      `cannot validate collection ${showValue(source.collection)} because it does not exist; ` +
+      "collections() lists the existing ones";
     throw protocolError("COLLECTION_NOT_FOUND", message, { details: { mongoCode: 26 } });
   }
   const pause = (): Promise<void> | undefined => {
@@ -287,7 +294,7 @@ async function firstProblem(
         const reading = rows.read(key); // a view of its page, unless it is a promise
         const stored = reading instanceof Promise ? await reading : reading;
         if (stored === undefined || compareBytes(stored.value, value) !== 0) {
-          return `lacks an entry of the document ${describeIdOf(document)}`;
+          return `is missing an entry for the document ${describeIdOf(document)}`;
         }
         distinct.add(key.join());
       }
@@ -295,9 +302,9 @@ async function firstProblem(
     }
     await pause();
   }
-  if (surplus > 0) return `has ${surplus} entries of no document`;
+  if (surplus > 0) return `has ${surplus} entries that belong to no document`;
   for (const key of flagKeys(index, flags)) {
-    if ((await rows.read(key)) === undefined) return "lacks a flag";
+    if ((await rows.read(key)) === undefined) return "is missing an internal flag";
   }
   return undefined;
 }

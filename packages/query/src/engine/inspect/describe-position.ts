@@ -35,12 +35,12 @@ import {
 const INTERNAL_SPACES: ReadonlyMap<number, string> = new Map([
   [SPACE_LIST, "the list of databases and collections"],
   [SPACE_EXPIRY, "the list of keys that expire"],
-  [SPACE_CATALOG, "the catalogs of collections"],
-  [SPACE_ANSWERS, "the stored answers of writes"],
-  [SPACE_SESSIONS, "the sessions of gateways"],
+  [SPACE_CATALOG, "the collection catalogs"],
+  [SPACE_ANSWERS, "the stored results of writes"],
+  [SPACE_SESSIONS, "the gateway sessions"],
   [SPACE_CHANGES, "the change log"],
-  [SPACE_ANSWER_OWNERS, "the owners of stored answers"],
-  [SPACE_DECISIONS, "the decisions of transactions across stores"],
+  [SPACE_ANSWER_OWNERS, "the owners of stored write results"],
+  [SPACE_DECISIONS, "the commit decisions of transactions across stores"],
 ]);
 
 /** A store as of one moment. */

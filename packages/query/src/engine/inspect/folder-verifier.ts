@@ -175,12 +175,13 @@ class FolderRun {
     if (copy.state === "damaged") {
       verdict = "failed";
       advice.unshift(
-        "Check the disk, and restore a backup into a new folder with kvsctl restore. Without a backup, export what can still be read.",
+        "Check the disk, and restore a backup into a new folder with kvsctl backup restore. " +
+          "Without a backup, export what can still be read.",
       );
     } else if (this.#error !== undefined) {
       if (verdict === "ok") verdict = "incomplete";
       advice.push(
-        `The verification ended early with ${this.#error.code}. Remove the cause, and verify again.`,
+        `The verification ended early with ${this.#error.code}. Fix the cause, and verify again.`,
       );
     }
     const backup = this.#deps.backup()?.status();

@@ -345,6 +345,8 @@ function wholeAnswer(
 }
 
 function groupTooLarge(): KvsError {
-  const message = `the results of a group of live queries take more than ${ANSWER_BYTES_MAX} bytes together; set limits, or project fewer fields`;
+  const message =
+    `the combined results of a group of live queries exceed ${ANSWER_BYTES_MAX} bytes; ` +
+    "set limits, or project fewer fields";
   return queryError("QUERY_TOO_LARGE", message, { limitBytes: ANSWER_BYTES_MAX });
 }

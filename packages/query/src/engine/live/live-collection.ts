@@ -179,7 +179,9 @@ export class LiveCollection implements Subscriber {
   #requireDocuments(listed: Listed): void {
     if (listed.isView === true) throw isView(this.#name);
     if (listed.isSeries !== true) return;
-    const message = `${quote(this.#name)} is a time series, whose points a live query cannot follow; use watch, or repeat the query`;
+    const message =
+      `live queries are not supported on the time series ${quote(this.#name)}; ` +
+      "use watch, or run the query periodically";
     throw protocolError("BAD_OPTION", message);
   }
 

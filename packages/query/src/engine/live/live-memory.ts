@@ -59,8 +59,8 @@ export class LiveMemory {
       const limitBytes = owner === undefined ? this.#limitBytes : this.#newShareOf(owner);
       const whose = owner === undefined ? "all live queries" : `the live queries of ${owner}`;
       const message =
-        `the results of ${whose} together may hold ${limitBytes} bytes of memory, and have no room for this one; ` +
-        "keep fewer or smaller live queries open, or give the server more memory";
+        `not enough memory for this live query: the results of ${whose} are limited to ${limitBytes} bytes in ` +
+        "total; keep fewer or smaller live queries open, or give the server more memory";
       throw new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { limitBytes } });
     }
     this.#held.charge(bytes, owner);

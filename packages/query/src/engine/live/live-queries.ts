@@ -210,7 +210,7 @@ export class LiveQueries {
     owner: string | undefined,
   ): LiveCollection {
     if (!this.#canFollow)
-      throw protocolError("BAD_OPTION", "the store of this database does not serve live queries");
+      throw protocolError("BAD_OPTION", "the store of this database does not support live queries");
     const collection = new LiveCollection(this.#deps, { key, database, name }, owner);
     this.#collections.set(key, collection);
     this.#deps.feed.subscribe(collection);
@@ -265,6 +265,8 @@ function encodedQuery(query: LiveRequest["query"]): Uint8Array {
   const bytes =
     query instanceof Encoded ? query.bytes : encodeDocument(queryDocument(query), QUERY_LIMITS);
   if (bytes.length <= QUERY_BYTES_MAX) return bytes;
-  const message = `a live query takes ${bytes.length} bytes, and ${QUERY_BYTES_MAX} are allowed; shorten its lists`;
+  const message =
+    `the live query has ${bytes.length} bytes, but at most ${QUERY_BYTES_MAX} are allowed; ` +
+    "use shorter arrays in it";
   throw queryError("QUERY_TOO_LARGE", message, { bytesMax: QUERY_BYTES_MAX });
 }

@@ -632,7 +632,7 @@ const CHANGING_VARIABLE = /^\$\$(?:NOW|CLUSTER_TIME)(?![^.])/;
 function requireRepeatable({ filter }: QueryPlan, query: FindQuery): void {
   const name = changingIn([expressionsIn(filter), query.projection, query.let] as DocumentValue);
   if (name === undefined) return;
-  const message = `a live query cannot use ${name}, since its result would change without a write; put a fixed value into the query`;
+  const message = `a live query cannot use ${name}, because its result would change without a write; use a fixed value instead`;
   throw protocolError("BAD_OPTION", message);
 }
 
@@ -659,13 +659,15 @@ function changingIn(value: DocumentValue | undefined): string | undefined {
 }
 
 function runTooSlow(limitMs: number): KvsError {
-  const message = `one run of a ruled caller's live query may take ${limitMs} ms; add an index, ask for less, or raise limits.ruled.query_time`;
+  const message =
+    `the live query exceeded the time limit of ${limitMs} ms per run for ruled callers; ` +
+    "add an index, request less data, or raise limits.ruled.query_time";
   return protocolError("OPERATION_KILLED", message);
 }
 
 function resultTooLarge(limitBytes: number): KvsError {
   const message =
-    `the result of a live query takes more than the ${limitBytes} bytes of memory that are allowed, ` +
-    "skipped documents included; set a limit, filter more, or project fewer fields";
+    `the result of the live query, including skipped documents, exceeds the memory limit of ${limitBytes} ` +
+    "bytes; set a limit, narrow the filter, or project fewer fields";
   return queryError("QUERY_TOO_LARGE", message, { limitBytes });
 }

@@ -118,8 +118,8 @@ export function uploadIntervalMsOf({ uploadInterval: text }: BackupOptions): num
   if (text === undefined) return undefined;
   const ms = durationMsOf(text) ?? 0;
   if (ms >= UPLOAD_INTERVAL_MS.min && ms <= UPLOAD_INTERVAL_MS.max) return ms;
-  const expected = 'uploadInterval is a time from "750ms" to "1h", such as "30s"';
-  throw badArgument("uploadInterval", `${expected}, not ${describeGiven(text)}`);
+  const expected = '"uploadInterval" must be a duration from "750ms" to "1h", such as "30s"';
+  throw badArgument("uploadInterval", `${expected}, but got ${describeGiven(text)}`);
 }
 
 /** @throws {KvsError} `BAD_OPTION`. */
@@ -127,7 +127,10 @@ export function checkBackupOptions({ backupTo, backup }: OpenBackupOptions): voi
   const { holdBytes, takeOver, onError, keyProvider, ...texts } = BACKUP_OPTIONS.read(backup);
   for (const [name, value] of Object.entries({ backupTo, ...texts })) {
     if (value === undefined || (typeof value === "string" && value !== "")) continue;
-    throw badArgument(name, `${name} is a text that is not empty, not ${describeGiven(value)}`);
+    throw badArgument(
+      name,
+      `"${name}" must be a non-empty string, but got ${describeGiven(value)}`,
+    );
   }
   checkInteger("holdBytes", holdBytes, HOLD_BYTES_MIN);
   checkInteger("takeOver", takeOver, 1);
@@ -136,7 +139,7 @@ export function checkBackupOptions({ backupTo, backup }: OpenBackupOptions): voi
     // What was given may be a password, and has no place in a message.
     throw badArgument(
       "keyProvider",
-      'keyProvider takes a provider of master keys: fileKeyProvider("master.keys")',
+      '"keyProvider" must be a master key provider, such as fileKeyProvider("master.keys")',
     );
   }
 }

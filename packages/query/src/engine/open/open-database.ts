@@ -104,7 +104,7 @@ export function readOpenOptions(options?: OpenOptions): OpenOptions {
   checkInteger("memoryBytes", read.memoryBytes, MEMORY_BYTES_MIN);
   checkInteger("segmentBytes", segmentBytes, SEGMENT_UNIT_BYTES, SEGMENT_BYTES_MAX);
   if (segmentBytes % SEGMENT_UNIT_BYTES !== 0) {
-    const message = `segmentBytes is a multiple of ${SEGMENT_UNIT_BYTES}, not ${segmentBytes}`;
+    const message = `"segmentBytes" must be a multiple of ${SEGMENT_UNIT_BYTES}, but got ${segmentBytes}`;
     throw badArgument("segmentBytes", message);
   }
   checkAmount("checkpointLogBytes", read.checkpointLogBytes);
@@ -122,7 +122,10 @@ export function readOpenOptions(options?: OpenOptions): OpenOptions {
   if (encryption !== undefined && typeof encryption?.provider?.wrap !== "function") {
     // What was given may be a password, and has no place in a message.
     const example = '{provider: fileKeyProvider("master.keys")}';
-    throw badArgument("encryption", `encryption takes a provider of master keys: ${example}`);
+    throw badArgument(
+      "encryption",
+      `"encryption" must have a master key provider, such as ${example}`,
+    );
   }
   return read;
 }
@@ -133,7 +136,7 @@ function checkReadOnly(options: OpenOptions): void {
   if (options.shared === true)
     throw badArgument(
       "shared",
-      "shared is for processes that write; any number of them can open a folder with readOnly alone",
+      '"shared" cannot be combined with "readOnly"; any number of processes can open a folder with "readOnly" alone',
     );
   for (const name of ["backupTo", "archive", "isReplicated"] as const) {
     if (options[name] !== undefined && options[name] !== false)
@@ -157,8 +160,8 @@ export function historyMsOf({ history = 0 }: OpenOptions): number {
   const ms = typeof history === "string" ? durationMsOf(history) : history;
   if (Number.isInteger(ms) && ms! >= 0 && ms! <= HISTORY_MS_MAX) return ms!;
   const expected =
-    'history is a time of at most a year, such as "30m" or "7d", or whole milliseconds';
-  throw badArgument("history", `${expected}, not ${describeGiven(history)}`);
+    '"history" must be a duration of at most a year, such as "30m" or "7d", or a whole number of milliseconds';
+  throw badArgument("history", `${expected}, but got ${describeGiven(history)}`);
 }
 
 /** The window for the store. A reader that asks for none gets the past that the writer has kept. */
@@ -172,14 +175,17 @@ export function shortcutsOffOf({ shortcutsOff: names }: OpenOptions): Environmen
   if (names === undefined) return undefined;
   if (Array.isArray(names) && names.every((name) => typeof name === "string"))
     return parseShortcuts(names);
-  const expected = 'shortcutsOff is a list of names, such as ["all"]';
-  throw badArgument("shortcutsOff", `${expected}, not ${describeGiven(names)}`);
+  const expected = '"shortcutsOff" must be an array of names, such as ["all"]';
+  throw badArgument("shortcutsOff", `${expected}, but got ${describeGiven(names)}`);
 }
 
 /** Some number that may be infinite: no end, or never. */
 function checkAmount(name: string, value: number | undefined): void {
   if (value === undefined || (typeof value === "number" && value >= 0)) return;
-  throw badArgument(name, `${name} is a number of at least 0, not ${describeGiven(value)}`);
+  throw badArgument(
+    name,
+    `"${name}" must be a non-negative number, but got ${describeGiven(value)}`,
+  );
 }
 
 /**
@@ -191,19 +197,20 @@ function checkAmount(name: string, value: number | undefined): void {
 export function checkFolder(path: unknown): asserts path is string {
   if (typeof path !== "string" || path === "") {
     const isUnset = path === undefined || path === null || path === "";
-    const advice = isUnset ? "is the variable set that it comes from?" : undefined;
-    const expected = 'open takes a folder, "./data", or ":memory:"';
-    throw badArgument("path", `${expected}, not ${describeGiven(path, advice)}`);
+    const advice = isUnset
+      ? "if it comes from a variable, check that the variable is set"
+      : undefined;
+    const expected = 'the path for open() must be a folder, such as "./data", or ":memory:"';
+    throw badArgument("path", `${expected}, but got ${describeGiven(path, advice)}`);
   }
   const scheme = /^([a-z][a-z0-9+.-]+):\/\//i.exec(path)?.[1]?.toLowerCase();
   if (scheme === undefined) return;
   if (scheme === "kvs") {
-    const message =
-      "open takes a folder, and a URL that begins with kvs:// is a server: use connect";
+    const message = "open() requires a folder, but got a kvs:// URL; use connect() for a server";
     throw badArgument("path", message);
   }
-  const advice = scheme === "file" ? "; write open(fileURLToPath(url))" : "";
-  throw badArgument("path", `open takes a folder, and no URL with ${scheme}://${advice}`);
+  const advice = scheme === "file" ? "; use open(fileURLToPath(url))" : "";
+  throw badArgument("path", `open() requires a folder, but got a ${scheme}:// URL${advice}`);
 }
 
 /** A store and the databases in it, opened together. */
@@ -245,7 +252,7 @@ export async function openEngine(
   const { disk } = environment;
   const isOfServer = await isServerFolder(environment, path);
   if (isOfServer && (await disk.stat(storePaths(path).pages)) === undefined) {
-    const advice = "start the server, and write connect in place of open";
+    const advice = "start the server, and use connect() instead of open()";
     throw badArgument("path", `${quote(path)} belongs to a server; ${advice}`);
   }
   const streaming = plan && { commitStream: { holdBytes: plan.holdBytes } };
@@ -286,12 +293,13 @@ export async function openDatabase(
 ): Promise<HostedDatabase> {
   checkFolder(path);
   const { database = DEFAULT_DATABASE, shared, ...storeOptions } = readOpenOptions(options);
-  if (shared === true) throw badArgument("shared", 'shared needs a folder, and not ":memory:"');
+  if (shared === true)
+    throw badArgument("shared", '"shared" requires a folder, and cannot be used with ":memory:"');
   checkDatabaseName(database);
   if (storeOptions.backupTo !== undefined) {
     throw badArgument(
       "backupTo",
-      'backupTo needs a database that open has in a folder, and not ":memory:"',
+      '"backupTo" requires a database opened in a folder, and cannot be used with ":memory:"',
     );
   }
   const shortcutsOff = shortcutsOffOf(storeOptions);
@@ -332,14 +340,15 @@ async function openOn(
   if (startBackup !== undefined) {
     throw badArgument(
       "backupTo",
-      `${quote(path)} belongs to a server; start that with --backup-to`,
+      `${quote(path)} belongs to a server; start the server with --backup-to instead`,
     );
   }
   const refuse = (): Promise<never> => {
     const message =
-      `the data in ${quote(path)} belong to a server that was killed, or has had other nodes. If it was always alone, ` +
-      "start kvs-server in this folder, stop it with Ctrl-C or SIGTERM, and open the folder again. " +
-      "Otherwise write over a connection, or turn a kvsctl backup into a new folder with kvsctl restore";
+      `the data in ${quote(path)} is read-only, because it belongs to a server that was killed or was part of ` +
+      "a cluster. If the server always ran as a single node, start kvs-server in this folder, stop it with " +
+      "Ctrl-C or SIGTERM, and open the folder again. " +
+      "Otherwise write through connect(), or restore a backup into a new folder with kvsctl backup restore";
     return Promise.reject(new KvsError("TXN_READ_ONLY", message, { outcome: "none" }));
   };
   const parts = storePartsOf(environment, store, path);
@@ -360,9 +369,9 @@ async function openToRead(
 ): Promise<DatabaseEngine> {
   if ((await isServerFolder(environment, path)) && !(await isStandalone(environment, path))) {
     const message =
-      `the data in ${quote(path)} belong to a server that was killed, or has had other nodes, and may lack its newest writes. ` +
-      "If it was always alone, start kvs-server in this folder, and stop it with Ctrl-C or SIGTERM. " +
-      "Otherwise turn a kvsctl backup into a new folder with kvsctl restore";
+      `the data in ${quote(path)} belongs to a server that was killed or was part of a cluster, and may be ` +
+      "missing the latest writes. If the server always ran as a single node, start kvs-server in this folder, " +
+      "and stop it with Ctrl-C or SIGTERM. Otherwise restore a backup into a new folder with kvsctl backup restore";
     throw badArgument("path", message);
   }
   const preparedTree = store.trees().get(PREPARED_TREE);

@@ -43,7 +43,10 @@ export async function queueCollection(
   creates: boolean,
 ): Promise<QueueCollection | undefined> {
   if (!collection.startsWith(QUEUE_PREFIX))
-    throw protocolError("QUERY_BAD_NAME", `the collection of a queue begins with ${QUEUE_PREFIX}`);
+    throw protocolError(
+      "QUERY_BAD_NAME",
+      `the name of a queue's collection must begin with ${QUEUE_PREFIX}`,
+    );
   const found = await new CollectionResolver(database, rows, spaces).resolve(collection, creates);
   if (found.type === "absent") return undefined;
   const catalog = await spaces.catalogs.current(found.space);

@@ -14,9 +14,15 @@ export function fixedWarnings(rules: CompiledRules): string[] {
   return rules.fixed.flatMap(({ text: path }) => {
     if (path === "_id") return [];
     if (deletes !== undefined && !requireSameValue(inserts, deletes, path))
-      return `a caller can change the fixed ${quote(path)} by deleting a document and inserting it again; if that is not meant, set insert or delete to false`;
+      return (
+        `a caller can change the fixed field ${quote(path)} by deleting a document and inserting it again; ` +
+        'to prevent this, set the "insert" or "delete" rule to false'
+      );
     if (inserts.some(({ filter }) => testsPath(filter.template, path))) return [];
-    return `a caller can insert a document with any value in the fixed ${quote(path)}; if that is not meant, test that field in the rule insert, or set insert to false`;
+    return (
+      `a caller can insert a document with any value in the fixed field ${quote(path)}; ` +
+      'to prevent this, check that field in the "insert" rule, or set that rule to false'
+    );
   });
 }
 
@@ -28,7 +34,8 @@ export function arrayWarnings(rules: CompiledRules, typedFields: ReadonlySet<str
     .filter((path) => !typedFields.has(path.split(".")[0]!))
     .map(
       (path) =>
-        `a caller can write an array of its own and other values into ${quote(path)}; if that is not meant, use $in or a schema`,
+        `a caller can set ${quote(path)} to an array that contains other values besides its own; ` +
+        "to prevent this, use $in or a schema",
     );
 }
 

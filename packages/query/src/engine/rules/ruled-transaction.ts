@@ -21,7 +21,7 @@ import { type RuledExecutor, rethrowPlainly } from "./ruled-executor.ts";
  * a hidden document, and a retry could reserve a range of them.
  */
 export function ruledOptions(options: BeginOptions): BeginOptions {
-  if (options.joins !== undefined) throw notUnderRules("a transaction in several databases");
+  if (options.joins !== undefined) throw notUnderRules("a transaction across several databases");
   return { ...options, isolation: "serializable", mode: "optimistic", retryOf: undefined };
 }
 

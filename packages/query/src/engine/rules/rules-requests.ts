@@ -81,7 +81,9 @@ export function adviseRules(
     const own = await advise(collection, rules.readFilter(ANY_CALLER));
     for (const { name, from, match } of rules.lookups.write) {
       if ((await advise(from, match.bind(ANY_CALLER))) === undefined)
-        warnings.add(`${name} allows nothing while there is no ordinary collection ${quote(from)}`);
+        warnings.add(
+          `the lookup ${name} matches nothing, because ${quote(from)} does not exist or is not an ordinary collection`,
+        );
     }
     const { schema } = own!.entry;
     const typed = schema && (decodeRules(schema).schema as DocumentObject)["properties"];
@@ -106,7 +108,9 @@ export function explainRules(
       const key = rowKey(ruled.space, checkedIdKey(id));
       const row = await view.read(key);
       const document = row && storedDocument(key, row.value);
-      const unread = document ? await ruled.whyNot("read", document) : "there is no such document";
+      const unread = document
+        ? await ruled.whyNot("read", document)
+        : "the document does not exist";
       const whyNot = async (operation: Operation): Promise<string | undefined> =>
         // An insert is allowed even if the caller cannot read the new document.
         document && (unread === undefined || operation === "insert")
@@ -162,7 +166,8 @@ async function answerBy(
     if (!isKvsError(error, "FORBIDDEN")) throw error;
     throw badArgument(
       "collection",
-      `no collection ${quote(collection)} has rules, so ruled callers cannot use it; check its name, or call setRules`,
+      `collection ${quote(collection)} does not exist or has no rules, so ruled callers cannot use it; ` +
+        "check its name, or call setRules",
     );
   } finally {
     view.close();

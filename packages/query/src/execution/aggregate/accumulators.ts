@@ -81,7 +81,7 @@ export function compileAccumulation(call: Call, stage: StageCall): WeighedAccumu
     throw errorAt(
       "QUERY_UNSUPPORTED",
       at,
-      "no JavaScript runs in the database; use other accumulators",
+      "server-side JavaScript is not supported; use other accumulators",
       238,
     );
   if (compile === undefined) {
@@ -91,7 +91,7 @@ export function compileAccumulation(call: Call, stage: StageCall): WeighedAccumu
     throw errorAt(
       "QUERY_UNKNOWN_OPERATOR",
       at,
-      `${quote(name)} is no accumulator; ${advice}`,
+      `unknown accumulator ${quote(name)}; ${advice}`,
       mongoCode,
     );
   }
@@ -132,7 +132,7 @@ function plain(start: (call: Call, stage: StageCall) => Accumulator): Compile {
 
 function count(call: Call): Accumulation {
   if (!isDocument(call.operand) || entriesOf(call.operand).length > 0)
-    throw call.malformed("$count takes no arguments; give {}", 14);
+    throw call.malformed("$count takes no arguments; use {}", 14);
   return { input: call.compiler.compile(1, call.at), start: () => new Total(false) };
 }
 
@@ -288,7 +288,7 @@ function selectionOf(call: Call, stage: StageCall, names: readonly string[]): Se
   const countFor = (id: DocumentValue): number => {
     const given = n(new Evaluation(isDocument(id) ? id : {}, stage.within.scope));
     const wanted = Number(exactLong(given));
-    if (!(wanted > 0)) throw call.needs("a positive integer as n", given, 5_787_908);
+    if (!(wanted > 0)) throw call.needs('a positive integer for "n"', given, 5_787_908);
     return wanted;
   };
   if (isNumber(members.get("n"))) countFor(null);

@@ -100,7 +100,10 @@ export async function* aggregateResults(request: AggregateRequest, run: Pipeline
   if (aggregation.explain === true)
     yield [await run.encode((await explain(pipeline, run)) as never, "explain")];
   else if (writer === undefined) yield* pipeline.stage(NO_INPUT);
-  else throw badRequest("a pipeline that ends in $out or $merge is sent as aggregate-into");
+  else
+    throw badRequest(
+      "a pipeline that ends in $out or $merge must be sent as an aggregate-into request",
+    );
 }
 
 async function explain(
@@ -144,7 +147,7 @@ export async function begin(
   if (collection === "" && stages[0]?.name !== "$documents")
     throw queryError(
       "QUERY_BAD_OPERAND",
-      "a pipeline without a collection begins with $documents",
+      "a pipeline without a collection must begin with $documents",
       { mongoCode: 73 },
     );
   const source = { collection, comment, ...(hint !== undefined && { hint }) };
@@ -175,9 +178,10 @@ export async function decodeAggregation(bytes: Uint8Array, run: PipelineRun): Pr
   if (given === undefined)
     throw queryError(
       "QUERY_TOO_LARGE",
-      `a pipeline has more than the ${QUERY_VALUES_MAX} values allowed; split it`,
+      `the pipeline exceeds the limit of ${QUERY_VALUES_MAX} values; split it`,
     );
-  if (!isDocument(given)) throw badRequest("a pipeline is sent as an object with its options");
+  if (!isDocument(given))
+    throw badRequest("an aggregate request must be an object with the pipeline and its options");
   return Object.fromEntries(entriesOf(given)) as unknown as Aggregation;
 }
 

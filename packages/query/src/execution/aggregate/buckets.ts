@@ -28,7 +28,7 @@ function groupByOf(call: StageCall, members: Members): Evaluator {
   const start = isDocument(given) ? entriesOf(given)[0]?.[0] : given;
   if (typeof start !== "string" || !start.startsWith("$"))
     throw call.malformed(
-      'groupBy is a constant; give a path such as "$field", or an operator',
+      '"groupBy" must be a field path such as "$field", or an operator expression',
       call.name === "$bucket" ? 40_202 : 40_239,
     );
   const evaluate = call.compile(given, "groupBy");
@@ -40,10 +40,13 @@ function outputOf(call: StageCall, members: Members): Grouping {
   if (output === undefined) return new Grouping(call, COUNT);
   const isAuto = call.name === "$bucketAuto";
   if (!isDocument(output))
-    throw call.malformed("output is no object; give one", isAuto ? 40_244 : 40_196);
+    throw call.malformed('"output" must be an object', isAuto ? 40_244 : 40_196);
   const fields = entriesOf(output);
   if (!isAuto && fields.some(([name]) => name === "_id"))
-    throw call.malformed("_id is the lower boundary; choose another name", 15_948);
+    throw call.malformed(
+      `"output" cannot have a field named _id, which holds the bucket's lower boundary; choose another name`,
+      15_948,
+    );
   return new Grouping(call, isAuto && fields.length === 0 ? COUNT : fields);
 }
 
@@ -67,7 +70,10 @@ function bucket(call: StageCall): Stage {
     compare(call, other, boundaries[0]!) >= 0 &&
     compare(call, other, boundaries.at(-1)!) < 0;
   if (isWithin)
-    throw call.malformed("default lies between the boundaries; choose another value", 40_199);
+    throw call.malformed(
+      '"default" must be less than the lowest boundary, or at least the highest boundary',
+      40_199,
+    );
   const id: Evaluator = (run) => {
     const value = groupBy(run);
     const above = firstIndex(
@@ -76,7 +82,10 @@ function bucket(call: StageCall): Stage {
     );
     if (above > 0 && above < boundaries.length) return boundaries[above - 1];
     if (other !== undefined) return other;
-    throw call.failed("a value lies outside the boundaries; give a default", 40_066);
+    throw call.failed(
+      'a value is outside the boundaries; set "default" to collect such values',
+      40_066,
+    );
   };
   return thenSorted(call, grouping(fields, id), { _id: 1 });
 }
@@ -84,18 +93,15 @@ function bucket(call: StageCall): Stage {
 function boundariesOf(call: StageCall, given: DocumentValue): readonly DocumentValue[] {
   if (!isArray(given) || given.length < 2)
     throw call.malformed(
-      "boundaries is no list of at least two values; give one",
+      '"boundaries" must be an array of at least two values',
       isArray(given) ? 40_192 : 40_200,
     );
   const boundaries = given.map((each) => call.constant(each, "a boundary", 40_191) ?? null);
   for (const [at, upper] of boundaries.slice(1).entries()) {
     if (valueRank(boundaries[at]) !== valueRank(upper))
-      throw call.malformed(
-        "the boundaries have different types; give numbers only, or one type",
-        40_193,
-      );
+      throw call.malformed('"boundaries" must all be numbers, or all have the same type', 40_193);
     if (compare(call, boundaries[at]!, upper) >= 0)
-      throw call.malformed("the boundaries do not ascend; sort them", 40_194);
+      throw call.malformed('"boundaries" must be in strictly ascending order', 40_194);
   }
   return boundaries;
 }
@@ -104,7 +110,8 @@ function bucketAuto(call: StageCall): Stage {
   const { run, at, within } = call;
   const members = call.members(["groupBy", "buckets"], ["granularity", "output"]);
   const count = call.int(members.get("buckets"), [40_241, 40_242]);
-  if (count < 1) throw call.malformed("buckets is no positive integer; give one", 40_243);
+  if (count < 1)
+    throw call.malformed(`"buckets" must be a positive integer, but got ${count}`, 40_243);
   const rounding = members.has("granularity")
     ? roundingOf(call, members.get("granularity"))
     : undefined;
@@ -114,7 +121,7 @@ function bucketAuto(call: StageCall): Stage {
     if (rounding === undefined || (isNumber(value) && toDouble(value) >= 0)) return value;
     const ofNumber = isNumber(value) && toDouble(value) < 0 ? 40_260 : 40_259;
     throw call.needs(
-      "a number that is not negative, for its granularity",
+      'a non-negative number when "granularity" is set',
       value,
       isNumber(value) ? ofNumber : 40_258,
     );
@@ -242,7 +249,7 @@ function roundingOf(call: StageCall, name: Value): Rounding {
   if (series === undefined && name !== "POWERSOF2") {
     const known = [...SERIES.keys(), "POWERSOF2"].join(", ");
     throw call.malformed(
-      `the granularity is unknown; known are ${known}`,
+      `"granularity" must be one of ${known}`,
       typeof name === "string" ? 40_257 : 40_261,
     );
   }

@@ -58,11 +58,11 @@ function densify(call: StageCall): Stage {
   const path = call.path(members.get("field"), "field");
   const partitionPaths = partitionFields(call, members).map((each) => call.path(each, "a field"));
   if (partitionPaths.some((other) => other.every((name, depth) => name === (path[depth] ?? name))))
-    throw call.malformed("field overlaps one of partitionByFields; take it out of them", 8_993_000);
+    throw call.malformed('"field" must not overlap a field in "partitionByFields"', 8_993_000);
   const range = rangeOf(new Call("range", members.get("range")!, `${at}.range`, call.compiler));
   if (range.bounds === "partition" && partitionPaths.length === 0)
     throw call.malformed(
-      'the bounds "partition" need partitionByFields; give them, or "full"',
+      'bounds: "partition" requires "partitionByFields"; add it, or use bounds: "full"',
       5_733_408,
     );
   const placeOf = (document: StoredDocument): Soon<Place> =>
@@ -184,7 +184,7 @@ class Gaps {
   *#until(end: Point, isEndIncluded: number): Iterable<Place> {
     while (Math.sign(compareValues(this.#next, end)) < isEndIncluded) {
       if (++this.#made > MADE_MAX) {
-        const problem = `more than ${MADE_MAX} documents are missing; give a longer step, or narrower bounds`;
+        const problem = `the stage would generate more than ${MADE_MAX} documents; use a larger step or narrower bounds`;
         throw errorAt("QUERY_TOO_LARGE", this.#call.at, problem, 5_897_900);
       }
       yield { partition: this.#partition!, point: this.#next };
@@ -197,7 +197,7 @@ function rangeOf(call: Call): Range {
   const members = call.members(["step", "bounds"], ["unit"]);
   const step = members.get("step");
   if (!isNumber(step) || compareValues(step, 0) <= 0)
-    throw call.malformed("step is no positive number; give one", isNumber(step) ? 5_733_401 : 14);
+    throw call.malformed('"step" must be a positive number', isNumber(step) ? 5_733_401 : 14);
   const hasUnit = members.has("unit");
   return {
     after: hasUnit
@@ -208,7 +208,7 @@ function rangeOf(call: Call): Range {
       if (hasUnit ? isDate(value) : isNumber(value)) return value as Point;
       const mongoCode = isNumber(value) || isDate(value) ? 6_053_600 : 5_733_201;
       throw call.needs(
-        hasUnit ? "a date, since it has a unit," : "a number, or a unit for dates,",
+        hasUnit ? 'a date when "unit" is set' : 'a number when "unit" is not set',
         value,
         mongoCode,
       );
@@ -219,9 +219,12 @@ function rangeOf(call: Call): Range {
 function dateStep(call: Call, step: NumberValue, name: Value): Range["after"] {
   const [unit, count] = [UNITS.get(name as string), Number(exactLong(step))];
   if (unit === undefined)
-    throw call.malformed(`the unit is unknown; known are ${[...UNITS.keys()].join(", ")}`, 9);
+    throw call.malformed(`"unit" must be one of ${[...UNITS.keys()].join(", ")}`, 9);
   if (Number.isNaN(count))
-    throw call.malformed("step has a fraction; give a smaller unit", 6_586_400);
+    throw call.malformed(
+      '"step" must be an integer when "unit" is set; use a smaller unit',
+      6_586_400,
+    );
   return (point) =>
     checkedDate(addMonths(point as Date, count * unit.months) + count * unit.ms, call);
 }
@@ -231,13 +234,13 @@ function boundsOf(call: Call, given: Value, step: NumberValue | undefined): Rang
   if (given === "full" || given === "partition") return given;
   if (!isArray(given) || given.length !== 2)
     throw call.malformed(
-      'give "full", "partition" or two values as bounds',
+      '"bounds" must be "full", "partition" or an array of two values',
       isArray(given) ? 5_733_403 : 5_946_802,
     );
   if (compareValues(given[0], given[1]) > 0)
-    throw call.malformed("the bounds descend; swap them", 5_733_402);
+    throw call.malformed('"bounds" must be in ascending order', 5_733_402);
   if (!given.every(isNumber) && !given.every(isDate))
-    throw call.malformed("the bounds are neither two numbers nor two dates; give those", 5_733_406);
+    throw call.malformed('"bounds" must be two numbers or two dates', 5_733_406);
   checkStep(call, given, step);
   return given as readonly [Point, Point];
 }
@@ -245,17 +248,14 @@ function boundsOf(call: Call, given: Value, step: NumberValue | undefined): Rang
 function checkStep(call: Call, bounds: readonly Point[], step: NumberValue | undefined): void {
   if (isDate(bounds[0]) !== (step === undefined))
     throw call.malformed(
-      "give a unit for dates, and none for numbers",
+      '"unit" is required for date bounds, and not allowed for numeric bounds',
       step === undefined ? 5_733_409 : 5_733_410,
     );
   if (
     step !== undefined &&
     bounds.some((bound) => numberType(bound as NumberValue) !== numberType(step))
   )
-    throw call.malformed(
-      "step and the bounds are numbers of different types; give one type",
-      5_876_900,
-    );
+    throw call.malformed('"step" and "bounds" must have the same numeric type', 5_876_900);
 }
 
 function partitionFields(
@@ -264,7 +264,7 @@ function partitionFields(
 ): readonly string[] {
   const fields = members.get("partitionByFields") ?? [];
   if (isArray(fields) && fields.every((each) => typeof each === "string")) return fields;
-  throw call.malformed("partitionByFields is no list of paths; give one", 14);
+  throw call.malformed('"partitionByFields" must be an array of field paths', 14);
 }
 
 const METHODS: ReadonlyMap<Value, string> = new Map([
@@ -282,7 +282,10 @@ function fill(call: StageCall): Promise<Stage> {
     (path) => `$${call.outputPath(path, "a field").join(".")}`,
   );
   if (members.has("partitionBy") && members.has("partitionByFields"))
-    throw call.malformed("give either partitionBy or partitionByFields", 6_050_204);
+    throw call.malformed(
+      'specify either "partitionBy" or "partitionByFields", not both',
+      6_050_204,
+    );
   const [computed, given] = fillersOf(call, members.get("output"));
   const $setWindowFields = {
     partitionBy:
@@ -303,19 +306,20 @@ type Fields = [string, DocumentValue][];
 
 function fillersOf(call: StageCall, output: Value): [computed: Fields, given: Fields] {
   const fields = isDocument(output) ? entriesOf(output) : [];
-  if (fields.length === 0) throw call.malformed("output names no field; name one", 6_050_203);
+  if (fields.length === 0)
+    throw call.malformed('"output" must be an object with at least one field', 6_050_203);
   const [computed, given]: [Fields, Fields] = [[], []];
   for (const [path, filler] of fields) {
     const [only, other] = isDocument(filler) ? entriesOf(filler) : [];
     if (only === undefined || other !== undefined)
       throw call.malformed(
-        `give ${quote(path)} either a value or a method`,
+        `${quote(path)} must have either "value" or "method"`,
         isDocument(filler) ? 6_050_201 : 6_050_200,
       );
     if (only[0] === "value") given.push([path, { $ifNull: [`$${path}`, only[1]] }]);
     else if (only[0] === "method" && METHODS.has(only[1]))
       computed.push([path, { [METHODS.get(only[1])!]: `$${path}` }]);
-    else throw call.malformed('the method is unknown; give "locf" or "linear"', 6_050_202);
+    else throw call.malformed('"method" must be "locf" or "linear"', 6_050_202);
   }
   return [computed, given];
 }

@@ -39,16 +39,23 @@ const FORMER_LIMITS = [
 export function geoNearConditions(call: StageCall): Conditions {
   const members = membersOf(call);
   const [query = {}, path] = [members.get("query"), members.get("key")];
-  if (!isDocument(query)) throw call.malformed(`query is ${describe(query)}; give a filter`, 14);
+  if (!isDocument(query))
+    throw call.malformed(`"query" must be a filter object, but got ${describe(query)}`, 14);
   if (path !== undefined && (typeof path !== "string" || path === ""))
-    throw call.malformed("key is no path; name the field of a geo index", path === "" ? 2 : 14);
+    throw call.malformed(
+      '"key" must be the path of a field with a geospatial index',
+      path === "" ? 2 : 14,
+    );
   const { indexSearch, ...parsed } = parseConditions(
     [query],
     [...call.within.scope.variables.keys()],
   );
   refuseNear(indexSearch, call.at);
   if (indexSearch !== undefined)
-    throw call.malformed(`${indexSearch.operator} needs an index of its own; leave it out`, 2);
+    throw call.malformed(
+      `${indexSearch.operator} cannot be used in $geoNear, because it needs a different index`,
+      2,
+    );
   const nearness = nearnessOf(call, members);
   const search = new NearSearch(SPHERE_KIND, { operator: GEO_NEAR, path, nearness });
   if (members.has("includeLocs")) search.prepareMeta({ $meta: "geoNearPoint" });
@@ -58,7 +65,9 @@ export function geoNearConditions(call: StageCall): Conditions {
 /** @throws {KvsError} `QUERY_BAD_OPERAND` if a filter of a pipeline has `$near`, which would sort its documents. */
 export function refuseNear(search: Conditions["indexSearch"], at: string): void {
   if (!(search instanceof NearSearch)) return;
-  const problem = `${search.operator} cannot stand in a pipeline; begin it with $geoNear, or use $geoWithin with $centerSphere`;
+  const problem =
+    `${search.operator} is not allowed in a pipeline; ` +
+    "begin the pipeline with $geoNear, or use $geoWithin with $centerSphere";
   throw errorAt("QUERY_BAD_OPERAND", at, problem, 5_626_500);
 }
 
@@ -93,7 +102,10 @@ function membersOf(call: StageCall): Map<string, DocumentValue> {
   const { operand } = call;
   for (const [name, mongoCode] of FORMER_LIMITS) {
     if (isDocument(operand) && memberOf(operand, name) !== undefined)
-      throw call.malformed(`${name} is no argument; add a $limit stage`, mongoCode);
+      throw call.malformed(
+        `the option "${name}" is not supported; add a $limit stage instead`,
+        mongoCode,
+      );
   }
   return call.members(["near"], OPTIONS);
 }
@@ -106,7 +118,7 @@ function nearnessOf(call: StageCall, members: Map<string, DocumentValue>): () =>
   });
   if (call.fields === "all" || call.fields.size > 0)
     throw call.malformed(
-      "near or a distance reads a field; give a constant or a variable",
+      '"near" and the distance options must be constants or variables, and cannot refer to a field',
       5_860_402,
     );
   const spherical = members.get("spherical");
@@ -118,7 +130,7 @@ function nearnessOf(call: StageCall, members: Map<string, DocumentValue>): () =>
     const center = near!(evaluation);
     if (!isDocument(center) && !isArray(center))
       throw call.malformed(
-        `near is ${describe(center)}; give a GeoJSON Point or [x, y]`,
+        `"near" must be a GeoJSON Point or [x, y], but got ${describe(center)}`,
         5_860_401,
       );
     return {
@@ -136,6 +148,6 @@ function nearnessOf(call: StageCall, members: Map<string, DocumentValue>): () =>
 function numberOf(call: StageCall, name: string, value: Value): number | undefined {
   if (value === undefined) return undefined;
   if (isNumber(value) && toDouble(value) >= 0) return toDouble(value);
-  const problem = `${name} is ${describe(value)}; give a number of at least 0`;
+  const problem = `"${name}" must be a non-negative number, but got ${describe(value)}`;
   throw call.malformed(problem, isNumber(value) ? 2 : 14);
 }

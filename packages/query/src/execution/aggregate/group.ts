@@ -50,7 +50,7 @@ function group(call: StageCall): Stage {
   const id = isDocument(call.operand) ? memberOf(call.operand, "_id") : undefined;
   if (id === undefined)
     throw call.malformed(
-      "there is no _id; give null for one group of all",
+      "_id is required; use _id: null to put all documents in one group",
       isDocument(call.operand) ? 15_955 : 15_947,
     );
   const fields = entriesOf(call.operand as never).filter(([name]) => name !== "_id");
@@ -66,7 +66,7 @@ function idOf(call: StageCall, id: DocumentValue): Evaluator {
     entriesOf(id as never).some(([, each]) => typeof each === "boolean" || isNumber(each))
   )
     throw call.malformed(
-      'a field of _id is a number or a boolean; write "$field", or use $literal',
+      'a field of _id cannot be a number or a boolean; use "$field", or wrap the value in $literal',
       17_390,
     );
   const evaluate = call.compile(id, "_id");
@@ -92,7 +92,7 @@ export function countName(call: StageCall): string {
     typeof name === "string" ? COUNT_FAULTS.find(([form]) => form.test(name))?.[1] : 40_156;
   if (fault === undefined) return name as string;
   throw call.malformed(
-    "give the name of a field other than _id, without dots and a leading $",
+    "the argument must be a field name other than _id, with no dots and no leading $",
     fault,
   );
 }
@@ -110,7 +110,10 @@ function sortByCount(call: StageCall): Stage {
   const { operand } = call;
   const start = isDocument(operand) ? entriesOf(operand)[0]?.[0] : operand;
   if (typeof start !== "string" || !start.startsWith("$"))
-    throw call.malformed('give a path such as "$field", or an operator', 40_148);
+    throw call.malformed(
+      'the argument must be a field path such as "$field", or an operator expression',
+      40_148,
+    );
   const counted = grouping(new Grouping(call, COUNT), call.compiler.compile(operand, call.at));
   return thenSorted(call, counted, { count: -1 });
 }
@@ -142,19 +145,16 @@ export class Grouping {
       const [only, other] = isDocument(given) ? entriesOf(given) : [];
       if (only === undefined || other !== undefined || !only[0].startsWith("$"))
         throw call.malformed(
-          `${quote(name)} is ${describe(given)}; give one accumulator, such as {$sum: 1}`,
+          `${quote(name)} must be an object with one accumulator, such as {$sum: 1}, but got ${describe(given)}`,
           other === undefined ? 40_234 : 40_238,
         );
       if (name.includes(".") || name.startsWith("$"))
         throw call.malformed(
-          `${quote(name)} has a dot or a leading $; choose another name`,
+          `the field name ${quote(name)} must not contain a dot or begin with $`,
           name.includes(".") ? 40_235 : 40_236,
         );
       if (isArray(only[1]))
-        throw call.malformed(
-          `${only[0]} takes one argument here; give it without brackets`,
-          40_237,
-        );
+        throw call.malformed(`${only[0]} takes a single argument here, not an array`, 40_237);
       return compileAccumulation(
         new Call(...only, `${call.at}.${name}.${only[0]}`, call.compiler),
         call,

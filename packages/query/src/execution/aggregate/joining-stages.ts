@@ -167,7 +167,10 @@ function lookupMembers(call: StageCall): Members {
   const members: Members = new Map(given.filter(([name, value]) => !isAbsent(name, value)));
   const unknown = [...members.keys()].find((name) => !known.includes(name));
   if (unknown !== undefined)
-    throw call.malformed(`${quote(unknown)} is no argument; known are ${known.join(", ")}`, 40_415);
+    throw call.malformed(
+      `unknown argument ${quote(unknown)}; expected one of ${known.join(", ")}`,
+      40_415,
+    );
   const hasFields = members.has("localField");
   if (
     hasFields === members.has("foreignField") &&
@@ -175,7 +178,7 @@ function lookupMembers(call: StageCall): Members {
   )
     return members;
   throw call.malformed(
-    "give both localField and foreignField, or a pipeline; let needs a pipeline",
+    'specify both "localField" and "foreignField", or a "pipeline"; "let" requires a "pipeline"',
     9,
   );
 }
@@ -324,7 +327,7 @@ async function facet(call: StageCall): Promise<Stage> {
   const { run, at } = call;
   const given = isDocument(call.operand) ? entriesOf(call.operand) : [];
   if (given.length === 0)
-    throw call.malformed("there is no facet; give an object of pipelines", 40_169);
+    throw call.malformed("the argument must be an object with at least one pipeline", 40_169);
   // The branches share the outer scope instead of copying it. They start before their input does, so a copy would lack
   // the `$$SEARCH_META` that a `$search` sets when it starts.
   const inner = { ...call.inner(), scope: call.within.scope };
@@ -332,7 +335,7 @@ async function facet(call: StageCall): Promise<Stage> {
   for (const [name, pipeline] of given) {
     if (call.outputPath(name, "a name").length > 1 || !isArray(pipeline))
       throw call.malformed(
-        `${quote(name)} is no facet; give a name without dots, and a list of stages`,
+        `invalid facet ${quote(name)}: its name must not contain a dot, and its value must be an array of stages`,
         name.includes(".") ? 16_412 : 40_170,
       );
     branches.push(await inner.compile(givenStages(pipeline, `${at}.${name}`, 40_171), inner));

@@ -86,8 +86,8 @@ export class PipelineMemory {
     const limitBytes = this.#maxBytes;
     const isOwn = this.#heldBytes + bytes > limitBytes;
     const problem = isOwn
-      ? `the pipeline holds more than the ${limitBytes} bytes of memory allowed; collect fewer or smaller values`
-      : "other requests hold the memory that the pipeline needs; try again later";
+      ? `the pipeline exceeds its memory limit of ${limitBytes} bytes; collect fewer or smaller values`
+      : "other requests are using the memory that the pipeline needs; try again later";
     const details = { limitBytes, mongoCode: 146 };
     return new KvsError("MEMORY_LIMIT", `at ${at}: ${problem}`, { outcome: "none", details });
   }

@@ -120,7 +120,7 @@ function pairOf(field: SortField): readonly [string, SortDirection] {
 export function joinPathOf(call: StageCall): string {
   if (call.within.join?.values === undefined)
     throw call.malformed(
-      "this stage stands only in a $lookup with foreignField; remove it",
+      'this internal stage is only allowed in a $lookup with "foreignField"; remove it',
       40_324,
     );
   return call.outputPath(call.operand, "foreignField").join(".");

@@ -192,7 +192,7 @@ export class PipelineRun extends ManyFields implements Turns {
     const source = this.#sources.get(collection);
     if (source !== undefined) return source;
     const name = JSON.stringify(collection.slice(0, 128));
-    const message = `the pipeline reads the collection ${name}, which its request does not list`;
+    const message = `the pipeline reads the collection ${name}, which is not listed in the request`;
     throw protocolError("PROTOCOL_BAD_REQUEST", message);
   }
 
@@ -260,7 +260,7 @@ export class PipelineRun extends ManyFields implements Turns {
   /** A sorter that ends with `endSort`, or with the pipeline. @throws {KvsError} `QUERY_TOO_LARGE`. */
   beginSort(sort: SortSpec, limit: number = Infinity): ExternalSorter {
     if (this.#whileOpen(this.#sorters).size >= SORTS_MAX) {
-      const message = `more than ${SORTS_MAX} stages of a pipeline sort at once; use fewer facets`;
+      const message = `a pipeline can run at most ${SORTS_MAX} sorts at once; use fewer facets`;
       throw queryError("QUERY_TOO_LARGE", message);
     }
     const options = { sort, skip: 0, limit, space: this.#space, turns: this, isSelective: true };
@@ -292,7 +292,7 @@ export class PipelineRun extends ManyFields implements Turns {
 
 export function resultTooLarge(at: string): Error {
   const message =
-    `at ${at}: a result exceeds the ${DOCUMENT_MAX_BYTES} bytes of a document; ` +
+    `at ${at}: a result exceeds the document size limit of ${DOCUMENT_MAX_BYTES} bytes; ` +
     "collect fewer or smaller values, or follow a $lookup with $unwind";
   return queryError("QUERY_RESULT_TOO_LARGE", message, { mongoCode: 10_334 });
 }

@@ -58,16 +58,22 @@ const STAGES: ReadonlyMap<string, Stages[string]> = new Map(
 const UNSUPPORTED: ReadonlyMap<string, string> = new Map(
   (
     [
-      ["$changeStream", "use watch; the gateway for MongoDB takes it as the first stage"],
+      [
+        "$changeStream",
+        "use watch(); only the MongoDB gateway accepts this stage, as the first stage",
+      ],
       [
         "$changeStreamSplitLargeEvent",
-        "the gateway for MongoDB takes it as the last stage of a change stream",
+        "only the MongoDB gateway accepts this stage, as the last stage of a change stream",
       ],
-      ["$listSearchIndexes", "use indexes; the gateway for MongoDB takes it as the first stage"],
+      [
+        "$listSearchIndexes",
+        "use indexes(); only the MongoDB gateway accepts this stage, as the first stage",
+      ],
       [
         "$collStats $indexStats $planCacheStats $queryStats $querySettings $currentOp $listSessions $listLocalSessions " +
           "$listCatalog $listClusterCatalog $listSampledQueries $shardedDataDistribution",
-        "ask for stats, indexes or the metrics of the server",
+        "use stats(), indexes() or the server's metrics instead",
       ],
     ] as const
   ).flatMap(([names, advice]) => names.split(" ").map((name) => [name, advice] as const)),
@@ -152,19 +158,18 @@ function checkPlaces(given: readonly GivenStage[], within: PipelineContext): voi
   if (run.stageCount > STAGES_MAX)
     throw queryError(
       "QUERY_TOO_LARGE",
-      `a pipeline has more than the ${STAGES_MAX} stages allowed; split it`,
+      `the pipeline exceeds the limit of ${STAGES_MAX} stages; split it`,
       { mongoCode: 7_749_501 },
     );
   if (parents.length > NESTING_MAX) {
-    const message = `sub-pipelines nest deeper than the ${NESTING_MAX} levels allowed; split the pipeline`;
+    const message = `sub-pipelines are nested more than ${NESTING_MAX} levels deep; split the pipeline`;
     throw queryError("QUERY_TOO_DEEP", message, { mongoCode: 232 });
   }
   for (const [position, stage] of given.entries()) {
     checkPlace(stage, position, parents);
     if (isSource(stage) && stage.name !== "$documents") checkSearchPlace(stage, position, within);
     if (stage.name === GEO_NEAR && (position > 0 || within.source === undefined)) {
-      const problem =
-        "$geoNear has to be the first stage of a pipeline on a collection; move it there";
+      const problem = "$geoNear must be the first stage of a pipeline on a collection";
       throw errorAt("QUERY_BAD_OPERAND", stage.at, problem, position > 0 ? 40_603 : 40_600);
     }
   }
@@ -175,14 +180,14 @@ function checkSearchPlace(stage: GivenStage, position: number, within: PipelineC
   const refuse = (problem: string, mongoCode: number): never => {
     throw errorAt("QUERY_BAD_OPERAND", at, `${name} ${problem}`, mongoCode);
   };
-  if (within.parents.at(-1) === "$facet") refuse("cannot stand within $facet; move it out", 40_600);
+  if (within.parents.at(-1) === "$facet") refuse("is not allowed inside $facet", 40_600);
   if (position > 0) {
     refuse(
-      "has to be the first stage, and no stage of a view may come before it; move it to the front, or into $unionWith",
+      "must be the first stage, and cannot follow the stages of a view; move it to the front, or into $unionWith",
       Object.hasOwn(FUSION_STAGES, name) ? 10_170_100 : 40_602,
     );
   }
-  if (within.source?.hint !== undefined) refuse("chooses its own indexes; leave the hint out", 2);
+  if (within.source?.hint !== undefined) refuse("chooses its own indexes; remove the hint", 2);
 }
 
 function checkPlace({ name, at }: GivenStage, position: number, parents: readonly string[]): void {
@@ -190,21 +195,16 @@ function checkPlace({ name, at }: GivenStage, position: number, parents: readonl
     throw errorAt(
       "QUERY_BAD_OPERAND",
       at,
-      `${name} is the last stage of the outermost pipeline; move it`,
+      `${name} must be the last stage of the outermost pipeline`,
       WRITER_CODES[parents.at(-1) ?? ""] ?? 40_601,
     );
   if (parents.includes("$facet") && (name === "$facet" || name === "$documents"))
-    throw errorAt(
-      "QUERY_BAD_OPERAND",
-      at,
-      `${name} cannot stand within $facet; move it out`,
-      40_600,
-    );
+    throw errorAt("QUERY_BAD_OPERAND", at, `${name} is not allowed inside $facet`, 40_600);
   if (name === "$documents" && position > 0)
     throw errorAt(
       "QUERY_BAD_OPERAND",
       at,
-      "$documents is the first stage; use it within $unionWith",
+      "$documents must be the first stage; to add documents later, use it inside $unionWith",
       40_602,
     );
   if (!STAGES.has(name)) throw unknownStage(name, at);
@@ -222,7 +222,7 @@ function unknownStage(name: string, at: string): Error {
     return errorAt("QUERY_UNSUPPORTED", at, `${name} is not supported: ${instead}`, 238);
   const nearest = closestName(name.slice(0, 100), [...STAGES.keys(), "$out", "$merge"]);
   const advice = nearest === undefined ? "see docs/aggregation.md" : `did you mean ${nearest}?`;
-  return errorAt("QUERY_UNKNOWN_OPERATOR", at, `${quote(name)} is no stage; ${advice}`, 40_324);
+  return errorAt("QUERY_UNKNOWN_OPERATOR", at, `unknown stage ${quote(name)}; ${advice}`, 40_324);
 }
 
 /**

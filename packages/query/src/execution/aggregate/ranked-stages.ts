@@ -106,13 +106,13 @@ export class RankedStage {
   constructor(call: StageCall) {
     const { name, operand, at, run, within } = call;
     if (!isDocument(operand))
-      throw call.malformed(`the operand is ${describe(operand)}; give an object`, 9);
+      throw call.malformed(`the argument must be an object, but got ${describe(operand)}`, 9);
     const members = new Map(entriesOf(operand));
     const [index, filter] = [members.get("index"), members.get("filter")];
     members.delete("index");
     members.delete("filter");
     if (!isNullish(index) && typeof index !== "string")
-      throw call.malformed(`index is ${describe(index)}; give its name`, 14);
+      throw call.malformed(`"index" must be the name of an index, but got ${describe(index)}`, 14);
     const conditions: AnyDocument = isNullish(filter) ? {} : filterOf(call, filter);
     this.call = call;
     this.source = run.source(within.source!.collection);

@@ -82,7 +82,7 @@ export function scoreStage(call: StageCall): Stage {
   const normalization = choiceOf(call, members, "normalization", NORMALIZATIONS) ?? "none";
   const weight = numberOf(call, members.get("weight") ?? 1, "weight", 14);
   if (!(weight >= 0 && weight <= 1))
-    throw call.malformed(`the weight is ${weight}; give a number from 0 to 1`, 2);
+    throw call.malformed(`"weight" must be a number from 0 to 1, but got ${weight}`, 2);
   const hasDetails = wantsDetails(call, members);
   return (input) => {
     const normalizer = new Normalizer(normalization);
@@ -193,27 +193,33 @@ async function inputsOf(
   check: (stages: readonly GivenStage[], at: string) => void,
 ): Promise<Input[]> {
   const pipelines = objectOf(call, given.pipelines, "input.pipelines");
-  if (pipelines.size === 0) throw call.malformed("input.pipelines is empty; give a pipeline", 2);
+  if (pipelines.size === 0)
+    throw call.malformed("input.pipelines must contain at least one pipeline", 2);
   const weights = weightsOf(call, given.weights, [...pipelines.keys()]);
   const { source } = call.within;
   const inputs: Input[] = [];
   for (const name of [...pipelines.keys()].toSorted()) {
     const at = `${call.at}.input.pipelines.${name}`;
     if (name === "" || call.outputPath(name, "a name").length > 1) {
-      const problem = `${quote(name)} is no name of a pipeline; give one without dots`;
+      const problem = `invalid pipeline name ${quote(name)}: it must not be empty or contain a dot`;
       throw call.malformed(problem, name === "" ? 15_998 : 16_412);
     }
     const stages = givenStages(pipelines.get(name), at);
     if (stages.length === 0)
-      throw errorAt("QUERY_BAD_OPERAND", at, "the pipeline has no stage", given.codes.empty);
+      throw errorAt(
+        "QUERY_BAD_OPERAND",
+        at,
+        "the pipeline must have at least one stage",
+        given.codes.empty,
+      );
     const nested = stages.find((stage) => Object.hasOwn(FUSION_STAGES, stage.name));
     if (nested !== undefined) {
-      const problem = "a fusion cannot be the input of another; list its pipelines here";
+      const problem = "fusion stages cannot be nested; list the inner pipelines in the outer stage";
       throw errorAt("QUERY_BAD_OPERAND", nested.at, problem, given.codes.nested);
     }
     const changing = stages.find((stage) => !SELECTING.includes(stage.name));
     if (changing !== undefined) {
-      const problem = `an input takes only ${SELECTING.join(", ")}; move other stages behind ${call.name}`;
+      const problem = `an input pipeline can contain only ${SELECTING.join(", ")}; move other stages after ${call.name}`;
       throw errorAt("QUERY_BAD_OPERAND", changing.at, problem, given.codes.changing);
     }
     check(stages, at);
@@ -230,13 +236,16 @@ function weightsOf(call: StageCall, given: Value, names: readonly string[]): Map
   for (const [name, member] of members) {
     if (!names.includes(name)) {
       const nearest = closestName(name.slice(0, 100), names);
-      const advice = nearest === undefined ? "leave it out" : `did you mean ${nearest}?`;
-      const problem = `the weight ${quote(name)} belongs to no pipeline; ${advice}`;
+      const advice = nearest === undefined ? "remove it" : `did you mean ${nearest}?`;
+      const problem = `the weight ${quote(name)} does not match any input pipeline; ${advice}`;
       throw call.malformed(problem, members.size > names.length ? 9_460_301 : 9_967_500);
     }
     const weight = numberOf(call, member, `the weight of ${quote(name)}`, 13_118);
     if (!(weight >= 0))
-      throw call.malformed(`the weight of ${quote(name)} is ${weight}; give 0 or more`, 9_460_300);
+      throw call.malformed(
+        `the weight of ${quote(name)} must not be negative, but got ${weight}`,
+        9_460_300,
+      );
     weights.set(name, weight);
   }
   return weights;
@@ -349,11 +358,13 @@ async function rankFusion(call: StageCall): Promise<Stage> {
 function checkRanked(stages: readonly GivenStage[], at: string): void {
   const score = stages.find(({ name }) => name === "$score");
   if (score !== undefined) {
-    const problem = "$rankFusion takes ranks, not scores; use $sort, or $scoreFusion";
+    const problem =
+      "$score is not allowed in $rankFusion, which combines ranks; use $sort, or $scoreFusion";
     throw errorAt("QUERY_BAD_OPERAND", score.at, problem, 10_614_800);
   }
   if (stages.some(({ name }) => name === "$sort" || SEARCHES.has(name))) return;
-  const problem = "the pipeline has no order; begin it with $search or $vectorSearch, or add $sort";
+  const problem =
+    "the input pipeline must be sorted; begin it with $search or $vectorSearch, or add $sort";
   throw errorAt("QUERY_BAD_OPERAND", at, problem, 9_191_100);
 }
 
@@ -463,15 +474,22 @@ function expressionOf(call: StageCall, combination: Members): DocumentValue | un
   const method = choiceOf(call, combination, "method", ["avg", "expression"]);
   const expression = combination.get("expression");
   if ((method === "expression") !== (expression !== undefined))
-    throw call.malformed('give the method "expression" and its expression together', 10_017_300);
+    throw call.malformed(
+      'method: "expression" and the option "expression" must be specified together',
+      10_017_300,
+    );
   if (expression !== undefined && !isNullish(combination.get("weights")))
-    throw call.malformed("an expression takes no weights; multiply within it", 10_017_301);
+    throw call.malformed(
+      '"weights" cannot be combined with "expression"; apply the weights inside the expression',
+      10_017_301,
+    );
   return expression;
 }
 
 function checkScored(stages: readonly GivenStage[], at: string): void {
   if (stages.some(givesScores)) return;
-  const problem = "the pipeline has no scores; begin it with a search, or add $score";
+  const problem =
+    "the input pipeline must produce scores; begin it with a search stage, or add $score";
   throw errorAt("QUERY_BAD_OPERAND", at, problem, 9_402_500);
 }
 
@@ -547,12 +565,12 @@ function partOf(
 
 function objectOf(call: StageCall, given: Value, what: string): Members {
   if (isDocument(given)) return new Map(entriesOf(given));
-  throw call.malformed(`${what} is ${describe(given)}; give an object`, 14);
+  throw call.malformed(`${what} must be an object, but got ${describe(given)}`, 14);
 }
 
 function numberOf(call: StageCall, given: Value, what: string, mongoCode: number): number {
   if (isNumber(given)) return toDouble(given);
-  throw call.malformed(`${what} is ${describe(given)}; give a number`, mongoCode);
+  throw call.malformed(`${what} must be a number, but got ${describe(given)}`, mongoCode);
 }
 
 function choiceOf<Choice extends string>(
@@ -564,12 +582,12 @@ function choiceOf<Choice extends string>(
   const given = members.get(name);
   const choice = choices.find((each) => each === given);
   if (choice !== undefined || isNullish(given)) return choice;
-  const problem = `${name} is ${showValue(given)}; give one of ${choices.join(", ")}`;
+  const problem = `"${name}" must be one of ${choices.join(", ")}, but got ${showValue(given)}`;
   throw call.malformed(problem, typeof given === "string" ? 2 : 14);
 }
 
 function wantsDetails(call: StageCall, members: Members): boolean {
   const given = members.get("scoreDetails") ?? false;
   if (typeof given === "boolean") return given;
-  throw call.malformed(`scoreDetails is ${describe(given)}; give true or false`, 14);
+  throw call.malformed(`"scoreDetails" must be true or false, but got ${describe(given)}`, 14);
 }

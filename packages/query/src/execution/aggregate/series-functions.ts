@@ -129,13 +129,13 @@ function curveOf(
 ): { input: Evaluator; unitMs: number | undefined } {
   const members = call.members(["input"], ["unit"]);
   if (sortBy.length !== 1)
-    throw call.malformed(`${call.name} needs sortBy with one field; give that`, 9);
+    throw call.malformed(`${call.name} requires "sortBy" with exactly one field`, 9);
   const input = weighed(call.compile(members.get("input")!, "input"));
   if (!members.has("unit")) return { input, unitMs: undefined };
   const unit = UNITS.get(members.get("unit") as string);
   if (unit !== undefined && unit.months === 0) return { input, unitMs: unit.ms };
   throw call.malformed(
-    "the unit is none from millisecond to week; give one",
+    '"unit" must be millisecond, second, minute, hour, day or week',
     unit === undefined ? 9 : 5_490_710,
   );
 }
@@ -159,13 +159,17 @@ function timeOf(
 ): NumberValue {
   if (unitMs === undefined ? isNumber(value) : isDate(value)) return numeric(value)!;
   if (unitMs !== undefined)
-    throw call.needs("a date to sort by, since it has a unit", value, codes[0]);
-  throw call.needs("a number to sort by, or a unit", value, codes[isDate(value) ? 1 : 2]);
+    throw call.needs('a date to sort by when "unit" is set', value, codes[0]);
+  throw call.needs(
+    'a number to sort by when "unit" is not set',
+    value,
+    codes[isDate(value) ? 1 : 2],
+  );
 }
 
 function derivative(call: Call, context: Context): WindowFunction {
   const { input, unitMs } = curveOf(call, context);
-  if (context.window === undefined) throw call.malformed("$derivative needs a window; give one", 9);
+  if (context.window === undefined) throw call.malformed('$derivative requires a "window"', 9);
   const bounds = boundsOf(context);
   const over =
     (partition: Partition) =>
@@ -273,13 +277,16 @@ function weightOf(call: Call, members: ReadonlyMap<string, DocumentValue>): Numb
   if (members.size === 2 && count > 0n) return quotient(toDecimal(2), count + 1n);
   if (members.size === 2 && isNumber(alpha) && toDouble(alpha) > 0 && toDouble(alpha) < 1)
     return toDecimal(alpha);
-  throw call.malformed("give either N, a positive integer, or alpha, a number between 0 and 1", 9);
+  throw call.malformed(
+    'specify either "N" (a positive integer) or "alpha" (a number between 0 and 1)',
+    9,
+  );
 }
 
 function linearFill(call: Call, context: Context): WindowFunction {
   checkPositional(call, context, false);
   if (context.sortBy.length !== 1)
-    throw call.malformed("$linearFill needs sortBy with one field; give that", 605_001);
+    throw call.malformed('$linearFill requires "sortBy" with exactly one field', 605_001);
   const over = (partition: Partition): ((position: number) => Promise<Value>) => {
     const { rows } = partition;
     const xAt = (position: number): NumberValue => {
@@ -298,7 +305,7 @@ function linearFill(call: Call, context: Context): WindowFunction {
       const [x, y] = [xAt(position), yAt(position)];
       if (position > 0 && compareValues(x, xAt(position - 1)) === 0)
         throw call.failed(
-          "two documents of a partition have the same value to sort by; group them first",
+          'two documents in a partition have the same "sortBy" value; group them first',
           6_050_106,
         );
       if (y !== undefined) [before, after] = [position, position + 1];
@@ -322,7 +329,10 @@ function scaler(call: Call, context: Context): WindowFunction {
     stage.constant(members.get("max") ?? 1, "max", 9),
   ];
   if (members.size === 2 || !isNumber(min) || !isNumber(max) || compareValues(min, max) >= 0)
-    throw call.malformed("give both min and max, as ascending numbers, or neither", 9);
+    throw call.malformed(
+      '"min" and "max" must be specified together, and must be numbers with "min" less than "max"',
+      9,
+    );
   const bounds = boundsOf(context, true);
   const over = (partition: Partition): ((position: number) => Promise<Value>) => {
     const numberAt = (position: number): NumberValue => {

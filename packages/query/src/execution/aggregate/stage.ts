@@ -197,7 +197,7 @@ export class StageCall extends Call {
   outputPath(given: Value, what: string, mongoCode = 14): readonly string[] {
     if (typeof given === "string") return fieldNames(given, this.at);
     throw this.malformed(
-      `${what} is ${describe(given)}; give the name of a field`,
+      `${what} must be a field name, but got ${describe(given)}`,
       isNullish(given) && mongoCode === 14 ? 40_414 : mongoCode,
     );
   }
@@ -207,19 +207,19 @@ export class StageCall extends Call {
     const fields = isDocument(given) ? entriesOf(given) : [];
     if (fields.length === 0)
       throw this.malformed(
-        "there is no field to sort by; write {field: 1}",
+        "a sort must be an object with at least one field, such as {field: 1}",
         isDocument(given) ? 15_976 : this.name === "$sort" ? 15_973 : 14,
       );
     const scores = fields.map(([, direction]) => this.#scoreIn(direction));
     const pairs = fields.map(([name, direction], at) => {
-      this.path(name, "a field of the sort");
+      this.path(name, "a sort field");
       if (scores[at] !== undefined) return [name, { $meta: "textScore" }];
       if (isDocument(direction) && memberOf(direction, "$meta") !== undefined)
         return [name, direction];
       const sign = isNumber(direction) ? wholeOf(direction) : 0;
       if (Math.abs(sign) === 1) return [name, sign];
       throw this.malformed(
-        `the direction of ${quote(name)} is ${describe(direction)}; give 1 or -1`,
+        `the sort direction of ${quote(name)} must be 1 or -1, but got ${describe(direction)}`,
         isNumber(direction) ? 15_975 : 15_974,
       );
     });
@@ -233,7 +233,7 @@ export class StageCall extends Call {
     if (only?.[0] !== "$meta" || other !== undefined) return undefined;
     const name = SCORE_NAMES.find((each) => each === only[1]);
     if (name !== undefined) return name;
-    const problem = `a sort by $meta takes one of ${SCORE_NAMES.join(", ")}`;
+    const problem = `$meta in a sort must be one of ${SCORE_NAMES.join(", ")}`;
     throw errorAt("QUERY_UNSUPPORTED", this.at, problem, 31_138);
   }
 
@@ -242,7 +242,7 @@ export class StageCall extends Call {
     const count = exactLong(given);
     if (count !== undefined && count >= min) return Number(count);
     throw this.malformed(
-      `${describe(given)} is no integer of at least ${min}; give one`,
+      `expected an integer of at least ${min}, but got ${describe(given)}`,
       mongoCode,
     );
   }
@@ -252,7 +252,7 @@ export class StageCall extends Call {
     const compiler = new ExpressionCompiler(expressionOptions(this.within));
     const evaluate = compiler.compile(readExpression(expression, this.at), this.at);
     if (compiler.fields === "all" || compiler.fields.size > 0)
-      throw this.malformed(`${what} reads a field; give a constant`, mongoCode);
+      throw this.malformed(`${what} must be a constant, and cannot refer to a field`, mongoCode);
     const evaluation = (this.#constants ??= new Evaluation({}, this.within.scope));
     const value = evaluation.weigh(evaluate(evaluation));
     this.run.memory.reserve(this.at).add(heapBytes(value));
@@ -269,18 +269,18 @@ export class StageCall extends Call {
       entriesOf(given).some(([member]) => member !== "db" && member !== "coll")
     )
       throw this.malformed(
-        "a collection has the members db and coll; leave the others out",
+        'a collection reference can have only the fields "db" and "coll"',
         40_415,
       );
     if (!isNullish(database) && typeof database !== "string")
-      throw this.malformed(`db is ${describe(database)}; give its name`, 14);
+      throw this.malformed(`"db" must be a database name, but got ${describe(database)}`, 14);
     if (typeof name !== "string")
       throw this.malformed(
-        `the collection is ${describe(name)}; give its name`,
+        `the collection name must be a string, but got ${describe(name)}`,
         isDocument(given) ? 14 : mongoCode,
       );
     if (isNullish(database) || database === "" || database === this.run.database) return name;
-    const problem = "a pipeline cannot reach another database; leave db out";
+    const problem = 'a pipeline cannot access another database; remove "db"';
     throw errorAt("QUERY_UNSUPPORTED", this.at, problem, 238);
   }
 
@@ -306,12 +306,14 @@ export class StageCall extends Call {
   /** The names and expressions of a `let`. */
   variables(given: Value): [string, DocumentValue][] {
     if (isNullish(given)) return [];
-    if (!isDocument(given)) throw this.malformed(`let is ${describe(given)}; give an object`, 14);
+    if (!isDocument(given))
+      throw this.malformed(`"let" must be an object, but got ${describe(given)}`, 14);
     const variables = entriesOf(readExpression(given, this.at) as AnyDocument);
     const bad = variables.find(([name]) => !/^[a-z\P{ASCII}][\w\P{ASCII}]*$/u.test(name));
     if (bad === undefined) return variables;
     throw this.malformed(
-      `${quote(bad[0])} is no name of a variable; begin it with a small letter`,
+      `invalid variable name ${quote(bad[0])}: it must begin with a lowercase letter, and contain only ` +
+        "letters, digits and _",
       9,
     );
   }
@@ -332,14 +334,14 @@ export function givenStages(pipeline: Value, at: string, noStageCode = 14): Give
     throw errorAt(
       "QUERY_BAD_OPERAND",
       at,
-      `${describe(pipeline)} is no pipeline; give a list of stages`,
+      `a pipeline must be an array of stages, but got ${describe(pipeline)}`,
       14,
     );
   return pipeline.map((stage: DocumentValue, position) => {
     const [only, other] = isDocument(stage) ? entriesOf(stage) : [];
     if (only !== undefined && other === undefined)
       return { name: only[0], operand: only[1], at: `${at}[${position}].${only[0]}` };
-    const problem = "a stage is an object with one member, such as { $match: … }";
+    const problem = "a stage must be an object with exactly one field, such as { $match: … }";
     throw errorAt(
       "QUERY_BAD_OPERAND",
       `${at}[${position}]`,

@@ -65,7 +65,7 @@ export const BY_KEY: SortField = { path: parsePath("key"), direction: 1 };
 
 export function filterOf(call: StageCall, given: Value = call.operand): AnyDocument {
   if (isDocument(given)) return given;
-  throw call.malformed(`the filter is ${describe(given)}; give an object`, 15_959);
+  throw call.malformed(`the filter must be an object, but got ${describe(given)}`, 15_959);
 }
 
 /** The operand of `$skip` or `$limit`. */
@@ -129,7 +129,7 @@ export function planWithoutIndex(call: StageCall, filter: AnyDocument): QueryPla
   const operator = plan.indexSearch?.operator;
   if (operator !== undefined)
     throw call.malformed(
-      `${operator} stands only in a $match that is the first stage; move it`,
+      `${operator} is only allowed in a $match that is the first stage of the pipeline`,
       17_313,
     );
   return plan;
@@ -229,7 +229,7 @@ export function sampleSize(call: StageCall): number {
   const count = isNumber(size) ? wholeOf(size) : 0;
   if (count > 0) return count;
   throw call.malformed(
-    `the size is ${describe(size)}; give 1 or more`,
+    `"size" must be a number of at least 1, but got ${describe(size)}`,
     isNumber(size) ? 28_747 : 28_746,
   );
 }

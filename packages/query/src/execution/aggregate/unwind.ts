@@ -43,11 +43,11 @@ export function unwind(call: StageCall): Stage {
   ].map((name) => members.get(name));
   if (typeof path !== "string" || !path.startsWith("$"))
     throw call.malformed(
-      'the path does not begin with $; write it as "$field"',
+      'the path must be a string that begins with $, such as "$field"',
       typeof path === "string" ? 28_818 : 28_808,
     );
   if (typeof preserves !== "boolean")
-    throw call.malformed("preserveNullAndEmptyArrays is no boolean; give true or false", 28_809);
+    throw call.malformed('"preserveNullAndEmptyArrays" must be true or false', 28_809);
   const names = call.outputPath(path.slice(1), "the path");
   const field = new EncodedPath(names);
   const indexField =

@@ -58,9 +58,8 @@ export type WindowFunctions = Readonly<
 
 /** Refuses a window for a function that takes none, and a missing order for one that needs it. */
 export function checkPositional(call: Call, { window, sortBy }: Context, needsOrder = true): void {
-  if (window !== undefined) throw call.malformed(`${call.name} takes no window; leave it out`, 9);
-  if (needsOrder && sortBy.length === 0)
-    throw call.malformed(`${call.name} needs an order; give sortBy`, 9);
+  if (window !== undefined) throw call.malformed(`${call.name} does not accept a "window"`, 9);
+  if (needsOrder && sortBy.length === 0) throw call.malformed(`${call.name} requires "sortBy"`, 9);
 }
 
 /** The window of the row at a position: the first position in it, and the one after its last. */
@@ -82,7 +81,7 @@ export function boundsOf(context: Context, holdsOwnRow = false): Bounds {
 function checkOwnRow(call: Call, given: Value, stage: StageCall): void {
   const [from = 0, to = 0] = given === undefined ? [] : offsetsOf(call, given, stage);
   if (compareValues(from, 0) > 0 || compareValues(to, 0) < 0)
-    throw call.malformed("the window lacks the current document; widen it", 9);
+    throw call.malformed("the window must include the current document", 9);
 }
 
 function documentBounds(
@@ -91,16 +90,19 @@ function documentBounds(
   { stage, sortBy }: Context,
 ): Bounds {
   if (members.size > Number(members.has("documents")))
-    throw call.malformed("give documents, or range with or without a unit", 9);
+    throw call.malformed(
+      'a window must have either "documents", or "range" with an optional "unit"',
+      9,
+    );
   const [lower, upper] = offsetsOf(
     call,
     members.get("documents") ?? ["unbounded", "unbounded"],
     stage,
   );
   if ([lower, upper].some((offset) => offset !== undefined && exactInt(offset) === undefined))
-    throw call.malformed("a bound of documents is no integer; give one", 9);
+    throw call.malformed('the bounds in "documents" must be integers, "current" or "unbounded"', 9);
   if (sortBy.length === 0 && (lower ?? upper) !== undefined)
-    throw call.malformed("a window of documents needs an order; give sortBy", 5_339_901);
+    throw call.malformed('a bounded "documents" window requires "sortBy"', 5_339_901);
   const [before, after] = [exactInt(lower) ?? -Infinity, exactInt(upper) ?? Infinity];
   return ({ length }, position) => [
     Math.max(0, position + before),
@@ -111,17 +113,17 @@ function documentBounds(
 /** The two bounds as numbers; `undefined` for `unbounded`. */
 function offsetsOf(call: Call, given: Value, stage: StageCall): Value[] {
   if (!isArray(given) || given.length !== 2)
-    throw call.malformed("give a lower and an upper bound", 9);
+    throw call.malformed("a window's bounds must be an array with a lower and an upper bound", 9);
   const offsets = given.map((bound) => {
     if (bound === "unbounded") return undefined;
     const offset = bound === "current" ? 0 : stage.constant(bound, "a bound", 9);
     if (isNumber(offset)) return offset;
-    throw call.malformed('a bound is no number; give one, or "current" or "unbounded"', 9);
+    throw call.malformed('a window bound must be a number, "current" or "unbounded"', 9);
   });
   const [lower, upper] = offsets;
   if (lower === undefined || upper === undefined || toDouble(lower) <= toDouble(upper))
     return offsets;
-  throw call.malformed("the lower bound exceeds the upper one; swap them", 5_339_900);
+  throw call.malformed("the lower bound must not be greater than the upper bound", 5_339_900);
 }
 
 function rangeBounds(
@@ -131,12 +133,12 @@ function rangeBounds(
 ): Bounds {
   if (sortBy.length !== 1 || sortBy[0]!.direction !== 1)
     throw call.malformed(
-      "a range needs sortBy with one ascending field; give that",
+      'a "range" window requires "sortBy" with exactly one ascending field',
       sortBy.length === 1 ? 8_947_401 : 5_339_902,
     );
   const unit = members.get("unit");
   if (unit !== undefined && !UNITS.has(unit as string))
-    throw call.malformed(`the unit is unknown; known are ${[...UNITS.keys()].join(", ")}`, 9);
+    throw call.malformed(`"unit" must be one of ${[...UNITS.keys()].join(", ")}`, 9);
   const range = members.get("range") as readonly DocumentValue[];
   const limits = offsetsOf(call, range, stage).map((amount) => {
     if (amount === undefined) return undefined;
@@ -151,7 +153,9 @@ function rangeBounds(
     const value = rows[position]!.key[1];
     if (value === undefined || !(unit === undefined ? isNumber(value) : isDate(value)))
       throw stage.needs(
-        unit === undefined ? "a number to sort a range by" : "a date to sort a range by",
+        unit === undefined
+          ? 'a number to sort by for a "range" window without "unit"'
+          : 'a date to sort by for a "range" window with "unit"',
         value,
         unit === undefined ? 5_429_414 : 5_429_513,
       );

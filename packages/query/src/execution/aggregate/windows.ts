@@ -51,7 +51,7 @@ function setWindowFields(stage: StageCall): Stage {
   const sortBy = compareValues(order, {}) === 0 ? [] : stage.order(order);
   const partitionBy = stage.compile(members.get("partitionBy") ?? null, "partitionBy");
   const output = members.get("output");
-  if (!isDocument(output)) throw stage.malformed("output is no object; give one", 14);
+  if (!isDocument(output)) throw stage.malformed('"output" must be an object', 14);
   const functions = entriesOf(output).map(([name, given]) =>
     functionOf(name, given, stage, sortBy),
   );
@@ -130,7 +130,7 @@ function functionOf(
     : [];
   if (only === undefined || other !== undefined)
     throw stage.malformed(
-      `${quote(field)} needs one function, such as {$sum: 1}, and may have a window`,
+      `${quote(field)} must have exactly one window function, such as {$sum: 1}, and an optional "window"`,
       9,
     );
   const call = new Call(...only, `${stage.at}.output.${field}.${only[0]}`, stage.compiler);
@@ -153,11 +153,11 @@ const FUNCTIONS: ReadonlyMap<string, WindowFunctions[string]> = new Map(
 
 function rank(call: Call, context: Context): WindowFunction {
   if (context.window !== undefined)
-    throw call.malformed(`${call.name} takes no window; leave it out`, 5_371_601);
+    throw call.malformed(`${call.name} does not accept a "window"`, 5_371_601);
   if (compareValues(call.operand, {}) !== 0)
-    throw call.malformed(`${call.name} takes no arguments; give {}`, 5_371_603);
+    throw call.malformed(`${call.name} takes no arguments; use {}`, 5_371_603);
   if (context.sortBy.length === 0)
-    throw call.malformed(`${call.name} needs an order; give sortBy`, 5_371_602);
+    throw call.malformed(`${call.name} requires "sortBy"`, 5_371_602);
   const sort = [BY_KEY, ...context.sortBy];
   const over = ({ rows }: Partition): ((position: number) => Value) => {
     let current = 0;
@@ -176,7 +176,7 @@ function shift(call: Call, context: Context): WindowFunction {
   checkPositional(call, context);
   const members = call.members(["output", "by"], ["default"]);
   const by = exactInt(members.get("by"));
-  if (by === undefined) throw call.malformed("by is no integer; give one", 9);
+  if (by === undefined) throw call.malformed('"by" must be an integer', 9);
   const outside = context.stage.constant(members.get("default") ?? null, "default", 9);
   const output = call.compile(members.get("output")!, "output");
   return {

@@ -111,27 +111,27 @@ class Merge implements Writer {
     const [call, matched, unmatched] = [this.#call, this.#whenMatched, this.#whenNotMatched];
     if (!isArray(matched) && !WHEN_MATCHED.includes(matched))
       throw call.malformed(
-        "whenMatched is unknown; give merge, replace, keepExisting, fail or a pipeline",
+        '"whenMatched" must be "merge", "replace", "keepExisting", "fail" or a pipeline',
         typeof matched === "string" ? 2 : 51_191,
       );
     if (!WHEN_NOT_MATCHED.includes(unmatched))
       throw call.malformed(
-        "whenNotMatched is unknown; give insert, discard or fail",
+        '"whenNotMatched" must be "insert", "discard" or "fail"',
         typeof unmatched === "string" ? 2 : 14,
       );
     if ((matched === "keepExisting" || matched === "fail") && unmatched !== "insert")
       throw call.malformed(
-        `with whenMatched ${matched}, nothing would be written; let whenNotMatched insert`,
+        `whenMatched: "${matched}" requires whenNotMatched: "insert", or nothing would be written`,
         51_181,
       );
     if (hasVariables && !isArray(matched))
-      throw call.malformed("let needs a pipeline as whenMatched; leave it out", 51_199);
+      throw call.malformed('"let" is only allowed when "whenMatched" is a pipeline', 51_199);
   }
 
   async begin({ source }: Target): Promise<void> {
     if ((await source.isSeries?.()) === true) {
       const problem =
-        "its target is a time series, which has no unique index; use $out, or insert the results";
+        "cannot merge into a time series, because it has no unique index; use $out, or insert the results";
       throw this.#call.malformed(problem, 1_074_330);
     }
     this.#isSparse = await this.#requireIndex(source);
@@ -166,7 +166,7 @@ class Merge implements Writer {
       );
       if (index !== undefined) return index.isSparse;
       throw this.#call.malformed(
-        "no unique index has exactly the fields of on; create one",
+        'the target collection must have a unique index on exactly the "on" fields',
         51_183,
       );
     } finally {
@@ -190,7 +190,8 @@ class Merge implements Writer {
     if (stored !== undefined) return this.#replacement(stored, result);
     if (this.#whenNotMatched === "fail")
       throw call.failed(
-        "no document matches a result; let whenNotMatched insert or discard",
+        "a result has no matching document in the target collection; " +
+          'to allow this, set "whenNotMatched" to "insert" or "discard"',
         13_113,
       );
     return this.#whenNotMatched === "insert" ? insertion(call, result, target) : undefined;
@@ -210,7 +211,7 @@ class Merge implements Writer {
       const field = path.join(".");
       if (field === "_id" && value === undefined) return undefined;
       if (isArray(value) || (this.#isSparse && isNullish(value)))
-        throw this.#call.needs(`one value at ${field} to match by`, value, 51_132);
+        throw this.#call.needs(`a single value in the "on" field ${field}`, value, 51_132);
       filter.set(field, { $eq: value ?? null });
     }
     return filter;
@@ -233,7 +234,9 @@ class Merge implements Writer {
       const { data: content } = await run.read(stored, undefined, async (members) => {
         const changed = (await this.#change(members, given)) as AnyDocument;
         if (compareValues(memberOf(changed, "_id") ?? id, id) === 0) return run.encode(changed, at);
-        const message = `at ${at}: a result would change the _id ${showValue(id)}; remove its _id with $unset`;
+        const message =
+          `at ${at}: a result would change the _id of the document ${showValue(id)}; ` +
+          "remove _id from the result with $unset";
         throw protocolError("QUERY_BAD_ID", message, { details: { mongoCode: 66 } });
       });
       return { type: "replace", query: { filter: { _id: { $eq: id } } }, content };
@@ -246,9 +249,9 @@ class Merge implements Writer {
 function pathsOf(call: StageCall, on: Value): (readonly string[])[] {
   const fields = [on].flat();
   const paths = fields.map((field) => call.outputPath(field, "on", isArray(on) ? 51_134 : 51_186));
-  if (paths.length === 0) throw call.malformed("on is empty; name a field", 51_187);
+  if (paths.length === 0) throw call.malformed('"on" must name at least one field', 51_187);
   if (new Set(fields).size < fields.length)
-    throw call.malformed("on repeats a field; name each once", 31_465);
+    throw call.malformed('"on" must not contain duplicate fields', 31_465);
   return paths;
 }
 
@@ -258,7 +261,10 @@ function changeOf(call: StageCall, whenMatched: Value, given: Value): Change {
   if (!isArray(whenMatched)) return (_, result) => result;
   const own = call.variables(given);
   if (own.some(([name, expression]) => name === "new" && expression !== "$$ROOT"))
-    throw call.malformed("$$new is the result; choose another name", 51_273);
+    throw call.malformed(
+      "the variable $$new is reserved for the result document; choose another name",
+      51_273,
+    );
   const variables = [["new", "$$ROOT"] as const, ...own].map(
     ([name, expression]) => [name, call.compile(expression, name)] as const,
   );

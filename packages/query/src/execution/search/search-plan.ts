@@ -67,7 +67,7 @@ const SEARCH_OPTIONS = new KnownOptions<Given<SearchQuery>>(
     exhaustive: true,
     weights: true,
   },
-  (name) => (/^(?:q|query|words)$/u.test(name) ? "the words belong into text" : undefined),
+  (name) => (/^(?:q|query|words)$/u.test(name) ? 'pass the search words as "text"' : undefined),
 );
 const COMPLETE_OPTIONS = new KnownOptions<Given<CompleteOptions>>("complete", {
   ...SHARED,
@@ -115,7 +115,7 @@ export class SearchPlan {
     const given = SEARCH_OPTIONS.read(options);
     const { text, vector, highlight = false } = given;
     if (text === undefined && vector === undefined)
-      throw badArgument("text", 'search takes words, a vector or both: search("words")');
+      throw badArgument("text", 'search requires text, a vector or both, such as search("words")');
     checkOptions(given);
     this.#given = given;
     this.text = textOf("text", text)?.trim() === "" ? undefined : (text as string | undefined);
@@ -252,24 +252,30 @@ function checkOptions(given: Given<SearchQuery>): void {
   checkPaths("fields", given.fields);
   checkPaths("highlight", pathsOf(given.highlight));
   if (given.filter !== undefined && "$text" in membersOf("filter", given.filter))
-    throw badArgument("filter", "the filter of a search takes no $text; give the words as text");
+    throw badArgument(
+      "filter",
+      'the filter of a search cannot contain $text; pass the search words as "text"',
+    );
   if (given.weights !== undefined) WEIGHTS.read(membersOf("weights", given.weights));
   if (given.syntax === "lucene" && (given.fuzzy === true || given.prefix === true))
-    throw badArgument("syntax", "Lucene's syntax takes no fuzzy or prefix; write word~ or word*");
+    throw badArgument(
+      "syntax",
+      '"fuzzy" and "prefix" cannot be used with Lucene syntax; write word~ or word* instead',
+    );
 }
 
 function facetsOf(given: DocumentValue): SearchPlan["facets"] {
   const isList = Array.isArray(given);
   if (isList && given.length > 0) checkPaths("facets", given);
   if (!isList && !isDocument(given))
-    throw wrong("facets", 'a list of fields such as ["genre"]', given);
+    throw wrong("facets", 'an array of fields such as ["genre"]', given);
   const listed = isList
     ? Array.from(new Set(given as string[]), (path) => [path, {}] as const)
     : entriesOf(given);
   return listed.map(([path, options]) => {
     const { limit, boundaries } = FACET_OPTIONS.read(membersOf(`the facet ${path}`, options));
     if (limit !== undefined && boundaries !== undefined)
-      throw badArgument("facets", "a facet takes limit or boundaries, not both");
+      throw badArgument("facets", 'a facet can have "limit" or "boundaries", but not both');
     const numBuckets = integerOf("the limit of a facet", limit, 1, 1000);
     return [path, present({ path, numBuckets, boundaries })];
   });
@@ -282,7 +288,7 @@ function pathsOf(highlight: DocumentValue | undefined): DocumentValue | undefine
 function checkPaths(name: string, given: DocumentValue | undefined): void {
   const paths = Array.isArray(given) ? given : [given ?? ""];
   if (given === null || paths.length === 0 || !paths.every((path) => typeof path === "string"))
-    throw wrong(name, "a field or a list of fields", given);
+    throw wrong(name, "a field name or an array of field names", given);
 }
 
 function checkChoice(name: string, given: DocumentValue | undefined, choices: string[]): void {
@@ -312,5 +318,5 @@ function membersOf(name: string, given: DocumentValue): Record<string, DocumentV
 }
 
 function wrong(name: string, wanted: string, given: unknown): Error {
-  return badArgument(name, `${name} is ${wanted}, not ${describeGiven(given)}`);
+  return badArgument(name, `${name} must be ${wanted}, but got ${describeGiven(given)}`);
 }

@@ -204,7 +204,8 @@ class Search {
       const head = { score: scoreOf(meta) ?? 0, highlights: meta?.searchHighlights ?? [] };
       const data = objectWith(head, "document", document);
       if (data.length <= FOUND_LIMITS.maxBytes!) return { id: undefined, data };
-      const message = "a hit and its highlights exceed the size of a document; give a projection";
+      const message =
+        "a search hit and its highlights exceed the document size limit; use a projection to return fewer fields";
       throw queryError("QUERY_RESULT_TOO_LARGE", message);
     };
   }

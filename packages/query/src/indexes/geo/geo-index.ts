@@ -143,7 +143,7 @@ function* cellsOfField(
     return cells;
   } catch (error) {
     if (!isKvsError(error, "GEO_TOO_COMPLEX")) throw error;
-    throw refusal("too many edges of the shape lie close together; simplify it", 16_755);
+    throw refusal("the shape has too many edges close together; simplify it", 16_755);
   }
 }
 

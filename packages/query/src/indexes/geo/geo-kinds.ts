@@ -43,7 +43,9 @@ function checkShared(name: string, key: IndexDefinition["key"], given: DocumentO
   if (other !== undefined)
     throw badDefinition(`a ${name} index cannot have a ${other[1]} field; create two indexes`);
   if (given["expireAfterSeconds"] !== undefined)
-    throw badDefinition(`a ${name} index holds no dates; give expireAfterSeconds to another index`);
+    throw badDefinition(
+      `a ${name} index does not support "expireAfterSeconds"; set it on another index`,
+    );
 }
 
 /** As in MongoDB. */
@@ -54,23 +56,24 @@ function checkPlane(key: IndexDefinition["key"], given: DocumentObject): IndexDe
   if (key.filter(([, order]) => order === "2d").length > 1)
     throw badDefinition("an index can have only one 2d field; create two indexes", 16_800);
   if (key[0]![1] !== "2d")
-    throw badDefinition("the 2d field must be the first of its index", 16_801);
+    throw badDefinition("the 2d field must be the first field of the index", 16_801);
   if (parseCollation(given["collation"]) !== undefined)
-    throw badDefinition("a 2d index takes no collation; leave it out");
+    throw badDefinition("a 2d index does not support a collation");
   const definition: { -readonly [Name in keyof IndexDefinition]: IndexDefinition[Name] } = { key };
   for (const name of ["bits", "min", "max"] as const) {
     const value = given[name];
     if (value === undefined) continue;
-    if (!isNumber(value)) throw badDefinition(`${name} is a number, not ${showValue(value)}`, 14);
+    if (!isNumber(value))
+      throw badDefinition(`"${name}" must be a number, but got ${showValue(value)}`, 14);
     definition[name] = toDouble(value);
   }
   const { bits = BITS_MAX } = definition;
   if (!(bits >= 1 && bits <= BITS_MAX))
-    throw badDefinition(`bits is 1 to ${BITS_MAX}, not ${bits}`, 72);
+    throw badDefinition(`"bits" must be from 1 to ${BITS_MAX}, but got ${bits}`, 72);
   const { min, max } = gridOf(definition);
   if (!(min < max && Number.isFinite(max - min)))
     throw badDefinition(
-      `min and max must be finite, and min less than max, not ${min} and ${max}`,
+      `"min" and "max" must be finite, with "min" less than "max", but got ${min} and ${max}`,
       72,
     );
   return definition;

@@ -72,12 +72,13 @@ function whyNotOnSphere(value: DocumentValue, shape: Shape | string): string | u
   if (typeof shape === "string") {
     const isList = isArray(value) && membersOf(value[0]) !== undefined;
     return isList
-      ? "a list of locations is no shape; use a MultiPoint, or a list of documents that have one location each"
+      ? "an array of locations is not a valid shape; " +
+          "use a MultiPoint, or an array of documents with one location each"
       : shape;
   }
   if (shape.type === "figure")
     return shape.isBig
-      ? "a polygon with strict winding order can stand only in a query"
+      ? "a polygon with strict winding order is only allowed in a query"
       : undefined;
   return isOnEarth(shape)
     ? undefined
@@ -114,7 +115,10 @@ function problemOfPair(
       ? readPair(value, true)
       : atOnce(readStoredShape(value, true, readsPairsFirst));
   if (members === undefined || (typeof point !== "string" && point.type === "figure"))
-    return [`${showValue(value)} is no pair [x, y]; GeoJSON needs a 2dsphere index`, 16_804];
+    return [
+      `${showValue(value)} is not a coordinate pair [x, y]; GeoJSON requires a 2dsphere index`,
+      16_804,
+    ];
   if (typeof point === "string") return [point, members.length === 1 ? 13_068 : 13_026];
   const { x, y } = point;
   if (Math.min(x, y) >= min && Math.max(x, y) <= max) return undefined;

@@ -274,7 +274,7 @@ export class NearReader extends ManyFields implements DocumentReader {
     const { entry } = item;
     if (item.type === "entry" && this.#seen?.isNew(idKeyOfEntry(entry)) === false) return undefined;
     if (this.#seen?.isFull === true)
-      throw tooLarge(`tell more than ${this.#seen.count} documents apart`);
+      throw tooLarge(`deduplicate more than ${this.#seen.count} documents`);
     examined.documentsExamined++;
     const use = (document: StoredDocument | undefined): Promise<void> | undefined => {
       if (document === undefined) return undefined;
@@ -316,7 +316,7 @@ export class NearReader extends ManyFields implements DocumentReader {
     const count = this.#items.length;
     if (count === 0 || count % CHARGED_ITEMS !== 0) return count;
     if (count > QUEUE_ITEMS_MAX)
-      throw tooLarge(`order more than ${QUEUE_ITEMS_MAX} locations at once`);
+      throw tooLarge(`sort more than ${QUEUE_ITEMS_MAX} locations at once`);
     const [space, charged] = [this.#deps.sortSpace, this.#charged];
     if (charged.bytes === 0) space.whenLost?.(this, () => giveBack(space, charged));
     space.quota?.require(CHARGED_ITEMS * ITEM_BYTES);
@@ -346,7 +346,7 @@ function middleOf({ first, last }: CellRange): CellRange {
 
 function tooLarge(what: string): Error {
   const message =
-    `a search by distance cannot ${what}; set a limit or a distance, ` +
-    "and give single values for the fields before the geo field of its index";
+    `a search by distance cannot ${what}; ` +
+    "set a limit or a maximum distance, and filter by equality on the index fields before the geospatial field";
   return queryError("QUERY_TOO_LARGE", message);
 }

@@ -137,11 +137,13 @@ export class NearSearch implements IndexSearch {
   #unserved({ text }: DocumentPath, { unit }: Nearness): Error {
     const needed =
       unit === "plane"
-        ? `with a pair needs the index {${showValue(text)}: "2d"}; create it, or give a GeoJSON Point for a 2dsphere index`
+        ? `with a coordinate pair needs the index {${showValue(text)}: "2d"}; ` +
+          "create it, or use a GeoJSON Point with a 2dsphere index"
         : `needs the index {${showValue(text)}: "2dsphere"}; create it`;
     return refusal(
       `unable to find index for $geoNear query: ${this.operator} ${needed}. ` +
-        "A compound index also needs a condition on its first field, and a partial index the conditions of its filter",
+        "To use a compound index, the query must also filter on its first field; " +
+        "to use a partial index, it must include the index's filter",
       291,
     );
   }
@@ -149,7 +151,7 @@ export class NearSearch implements IndexSearch {
 
 function hinted(hint: Hint, planners: readonly IndexPlanner[]): readonly IndexPlanner[] {
   if (hint.type !== "natural") return [hintedIndex(hint, planners)];
-  const message = "a search by distance reads a geo index; leave the hint $natural out";
+  const message = "a search by distance must use a geospatial index; remove the $natural hint";
   throw queryError("QUERY_BAD_HINT", message, { mongoCode: 2 });
 }
 
@@ -163,7 +165,10 @@ function onlyGeoPath(planners: readonly GeoPlanner[]): string {
       27,
     );
   if (other !== undefined)
-    throw refusal("the collection has several geo indexes; give $geoNear the field in key", 27);
+    throw refusal(
+      'the collection has several geospatial indexes; set "key" in $geoNear to the field to use',
+      27,
+    );
   return only.index.fields[only.index.geoFields[0]!]!.path.text;
 }
 

@@ -33,13 +33,17 @@ function parseNear(operator: string, beside: Map<string, DocumentValue>, at: str
   if (isDocument(operand) && memberOf(operand, "$geometry") !== undefined) {
     const [other] = beside.keys();
     if (other !== undefined) {
-      const advice = `write distances beside $geometry, and other conditions in $and`;
-      throw badOperand(at, `${other} cannot stand beside ${operator}`, advice);
+      const advice = "put distances next to $geometry, and other conditions in $and";
+      throw badOperand(at, `${other} is not allowed next to ${operator}`, advice);
     }
     const within = new Map(entriesIn(operand));
     const center = centerOf(within.get("$geometry"), true, place);
     if (center.unit !== "meters")
-      throw badOperand(place, "$geometry is a pair", 'write {type: "Point", coordinates: […]}');
+      throw badOperand(
+        place,
+        "$geometry must be a GeoJSON Point, but got a coordinate pair",
+        'write {type: "Point", coordinates: […]}',
+      );
     within.delete("$geometry");
     return { ...center, ...distancesIn(within, place, false) };
   }
@@ -57,11 +61,11 @@ export function centerOf(
   at: string,
 ): Pick<Nearness, "center" | "unit"> {
   const center = readPoint(value);
-  if (typeof center === "string") throw badOperand(at, center, "give a GeoJSON Point or [x, y]");
+  if (typeof center === "string") throw badOperand(at, center, "use a GeoJSON Point or [x, y]");
   if (!center.isLegacy) return { center, unit: "meters" };
   if (isSpherical && !isOnEarth(center)) {
     const problem = `longitude/latitude is out of bounds in [${center.x}, ${center.y}]`;
-    throw badOperand(at, problem, "give the longitude first");
+    throw badOperand(at, problem, "the longitude must come first");
   }
   return { center, unit: isSpherical ? "radians" : "plane" };
 }
@@ -80,12 +84,17 @@ function distancesIn(
   const distances = { minDistance: 0, maxDistance: Infinity };
   for (const [name, value] of members) {
     if (name !== "$minDistance" && name !== "$maxDistance") {
-      const advice = "only $minDistance and $maxDistance can; write other conditions in $and";
-      throw badOperand(at, `${showValue(name)} cannot stand here`, advice, isLegacy ? 34_413 : 2);
+      const advice = "use only $minDistance and $maxDistance, and put other conditions in $and";
+      throw badOperand(at, `${showValue(name)} is not allowed here`, advice, isLegacy ? 34_413 : 2);
     }
     if (!isNumber(value) || !(toDouble(value) >= 0)) {
       const code = isLegacy ? LEGACY_CODES[name]! + Number(isNumber(value)) : 2;
-      throw badOperand(at, `${name} is ${showValue(value)}`, "give a number of at least 0", code);
+      throw badOperand(
+        at,
+        `invalid ${name} ${showValue(value)}`,
+        "it must be a non-negative number",
+        code,
+      );
     }
     distances[name === "$minDistance" ? "minDistance" : "maxDistance"] = toDouble(value);
   }

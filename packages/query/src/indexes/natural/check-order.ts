@@ -20,7 +20,7 @@ export async function checkOrder(
       const entry = orderEntry(order, sequenceOf(row), key);
       const stored = await rows.read(entry.key);
       if (stored === undefined || compareBytes(stored.value, entry.value) !== 0)
-        return `lacks the document ${describeIdOf(storedDocument(key, row))}`;
+        return `is missing the document ${describeIdOf(storedDocument(key, row))}`;
       await turns.wait();
     }
   }
@@ -29,7 +29,7 @@ export async function checkOrder(
     surplus += batch.count;
     await turns.wait();
   }
-  if (surplus > 0) return `has ${surplus} entries of no document`;
+  if (surplus > 0) return `has ${surplus} entries that belong to no document`;
   return order.cap && checkState(rows, space, order, turns);
 }
 
@@ -46,10 +46,13 @@ async function checkState(
       const row = batch.value(at);
       const [document, number] = [storedDocument(batch.key(at), row), sequenceOf(row)];
       if (number <= state.evicted || number > state.last)
-        return `has the document ${describeIdOf(document)} outside the range of its cap`;
+        return `has the document ${describeIdOf(document)} outside the capped collection's current range`;
       bytes += await documentBsonBytes(document, turns);
     }
   }
   if (state.count === count && state.bytes === bytes) return undefined;
-  return `counts ${state.count} documents of ${state.bytes} bytes, but there are ${count} of ${bytes}`;
+  return (
+    `records ${state.count} documents with ${state.bytes} bytes, but there are ${count} documents ` +
+    `with ${bytes} bytes`
+  );
 }

@@ -16,17 +16,26 @@ export function storedOrderOptions(options: OrderOptions): OrderOptions {
   const { insertionOrder, capped, size, max } = options;
   for (const [name, flag] of Object.entries({ insertionOrder, capped })) {
     if (flag !== undefined && typeof flag !== "boolean")
-      throw badOption(`${name} is true or false`, 14);
+      throw badOption(`"${name}" must be true or false`, 14);
   }
   if (capped !== true) {
     if ((size ?? max) !== undefined)
-      throw badOption("size and max are options of capped collections; add capped: true", 72);
+      throw badOption(
+        '"size" and "max" are only valid for a capped collection; add capped: true',
+        72,
+      );
     return insertionOrder === true ? { insertionOrder } : {};
   }
   if (insertionOrder === false)
-    throw badOption("a capped collection always has insertion order; leave that option out", 72);
+    throw badOption(
+      "a capped collection always keeps insertion order; remove insertionOrder: false",
+      72,
+    );
   if (size === undefined)
-    throw badOption("a capped collection needs size, the most bytes of its documents", 72);
+    throw badOption(
+      'a capped collection requires "size", the maximum total size of its documents in bytes',
+      72,
+    );
   return {
     capped,
     size: checkedLimit("size", size, SIZE_MAX),
@@ -37,7 +46,7 @@ export function storedOrderOptions(options: OrderOptions): OrderOptions {
 /** @throws {KvsError} `BAD_OPTION` if the changes have limits, and the collection is not capped. */
 export function checkCapChange(own: OrderOptions | undefined, { size, max }: OrderOptions): void {
   if ((size ?? max) !== undefined && own?.capped !== true)
-    throw badOption("the collection is not capped, so it has no size or max to change", 72);
+    throw badOption('cannot change "size" or "max", because the collection is not capped', 72);
 }
 
 export function hasOrder({ insertionOrder, capped }: OrderOptions): boolean {
@@ -51,7 +60,7 @@ export function capOf({ capped, size, max = Infinity }: OrderOptions = {}): Cap 
 function checkedLimit(name: string, given: unknown, highest: number): number {
   const limit = typeof given === "string" ? Number.NaN : Number(given);
   if (Number.isInteger(limit) && limit >= 1 && limit <= highest) return limit;
-  throw badOption(`${name} of a capped collection is an integer from 1 to ${highest}`, 2);
+  throw badOption(`"${name}" of a capped collection must be an integer from 1 to ${highest}`, 2);
 }
 
 function badOption(message: string, mongoCode: number): Error {

@@ -168,7 +168,7 @@ class Expansion {
       throw refused(
         this.#index,
         this.#members,
-        `${showValue(path.text)} is hashed, and meets an array`,
+        `the hashed field ${showValue(path.text)} must not contain an array`,
         16_766,
       );
     }
@@ -180,7 +180,7 @@ class Expansion {
     return refused(
       this.#index,
       this.#members,
-      `${showValue(text)} and an earlier field meet different arrays`,
+      `${showValue(text)} and an earlier index field are in different arrays (parallel arrays cannot be indexed)`,
       171,
     );
   }

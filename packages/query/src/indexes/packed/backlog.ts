@@ -237,8 +237,8 @@ export class Backlog {
   #refusal(cause: KvsError | undefined): KvsError {
     const why =
       cause === undefined
-        ? `has made no room for ${WAIT_MS_MAX / 1000} s; write more slowly`
-        : `cannot pack them: ${withoutCode(cause)}`;
+        ? `the backlog has been full for ${WAIT_MS_MAX / 1000} s; reduce the write rate`
+        : `processing them failed: ${withoutCode(cause)}`;
     const index = this.#indexName;
     const subject = index === undefined ? "the time series" : `the index ${showValue(index)}`;
     const message = `${subject} has ${this.amount.documents} pending documents, and ${why}`;

@@ -518,10 +518,10 @@ class SetMaker<Derived> {
 
 function tooMuchHeld(held: MemoryBudget, owner: string | undefined): KvsError<"MEMORY_LIMIT"> {
   const limitBytes = owner === undefined ? held.limitBytes : held.shareOf(owner);
-  const subject = owner === undefined ? "this server would" : owner;
+  const subject = owner === undefined ? "this server" : owner;
   const message =
-    `the open searches of ${subject} keep more than ${limitBytes} bytes of documents that their indexes had not packed yet; ` +
-    "close their cursors, or run fewer at once";
+    `the open searches of ${subject} would hold more than ${limitBytes} bytes of documents that are waiting ` +
+    "to be indexed; close their cursors, or run fewer searches at once";
   return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { limitBytes } });
 }
 
@@ -531,7 +531,8 @@ function tooMuchPending(
   limitBytes: number,
 ): KvsError<"MEMORY_LIMIT"> {
   const message =
-    `the search must hold ${count} documents that the index ${showValue(index)} has not packed yet, and they take more than ` +
-    `${limitBytes} bytes of memory; write fewer documents in one transaction, or search again shortly after its commit`;
+    `the search must hold ${count} documents that are waiting to be added to the index ${showValue(index)}, ` +
+    `which exceeds the memory limit of ${limitBytes} bytes; ` +
+    "write fewer documents per transaction, or search again shortly after the commit";
   return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { index } });
 }

@@ -116,7 +116,7 @@ function valueCounter(
         if (count === 0) bytes += name.length + VALUE_OVERHEAD_BYTES;
       }
       if (bytes <= MEMORY_BYTES_MAX) return;
-      const message = `the facet of ${showValue(path)} meets more than ${counts.size} different values; narrow the search`;
+      const message = `the facet on ${showValue(path)} has too many distinct values (more than ${counts.size}); narrow the search`;
       throw queryError("QUERY_TOO_LARGE", message, { mongoCode: 8 });
     },
     async buckets(turns) {

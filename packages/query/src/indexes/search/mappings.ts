@@ -166,13 +166,22 @@ class MappingReader {
     for (const name of given?.names ?? []) {
       const path = prefix + name;
       if (name === "" || name.startsWith("$"))
-        throw given!.error(undefined, `${showValue(name)} cannot be the name of a field`);
+        throw given!.error(
+          undefined,
+          `invalid field name ${showValue(name)}: it must not be empty or begin with $`,
+        );
       if (path.length > PATH_CHARACTERS_MAX)
-        throw given!.error(undefined, `a path has more than ${PATH_CHARACTERS_MAX} characters`);
+        throw given!.error(
+          undefined,
+          `a field path can have at most ${PATH_CHARACTERS_MAX} characters`,
+        );
       if (name.includes("."))
-        throw given!.error(name, 'a name has no dot; nest it in a field of the type "document"');
+        throw given!.error(
+          name,
+          'a field name must not contain a dot; nest the field in a field of type "document"',
+        );
       if (this.paths.push(path) > PATHS_MAX)
-        throw given!.error(name, `the index has more than ${PATHS_MAX} fields`);
+        throw given!.error(name, `a search index can have at most ${PATHS_MAX} fields`);
       fields.set(name, this.#field(given!.objects(name), path));
     }
     const dynamic = this.#dynamic(options);
@@ -194,7 +203,7 @@ class MappingReader {
     const name = dynamic.text("typeSet") ?? dynamic.missing("typeSet");
     const mapping = this.#typeSets.get(name);
     if (mapping !== undefined) return mapping;
-    throw dynamic.error("typeSet", `typeSets has no ${showValue(name)}`);
+    throw dynamic.error("typeSet", `${showValue(name)} is not defined in "typeSets"`);
   }
 
   #field(types: readonly Options[], path: string): Draft {
@@ -202,7 +211,8 @@ class MappingReader {
     const seen = new Set<string>();
     for (const options of types) {
       const type = options.text("type") ?? options.missing("type");
-      if (seen.has(type)) throw options.error("type", `the field is ${showValue(type)} twice`);
+      if (seen.has(type))
+        throw options.error("type", `the type ${showValue(type)} is listed twice for this field`);
       seen.add(type);
       if (type === "document")
         Object.assign(
@@ -241,7 +251,7 @@ class MappingReader {
       store: [true, false],
     });
     if (options.choice("norms", ["include", "omit"]) === "omit")
-      throw options.unsupported("norms", "scores without the lengths of fields");
+      throw options.unsupported("norms", "omitting norms (scoring without field lengths)");
     checkSimilarity(options);
     return this.#text(options, prefix);
   }
@@ -265,10 +275,13 @@ class MappingReader {
 
   #multi(options: Options): TextMapping[] {
     if (options.names.length > MULTI_MAX)
-      throw options.error(undefined, `a field has at most ${MULTI_MAX} further analyzers`);
+      throw options.error(undefined, `a field can have at most ${MULTI_MAX} alternate analyzers`);
     return options.names.map((name) => {
       if (!/^[^:]{1,64}$/u.test(name))
-        throw options.error(undefined, "a name has 1 to 64 characters and no colon");
+        throw options.error(
+          undefined,
+          "the name of an alternate analyzer must have 1 to 64 characters and no colon",
+        );
       const each = options.object(name)!.only(STRING_OPTIONS);
       return this.#string(each.accept({ type: ["string"] }), `multi:${name}:`);
     });
@@ -287,7 +300,10 @@ class MappingReader {
       foldDiacritics: options.flag("foldDiacritics") ?? true,
     };
     if (grams.minGrams > grams.maxGrams)
-      throw options.error("minGrams", `${grams.minGrams} is above maxGrams, ${grams.maxGrams}`);
+      throw options.error(
+        "minGrams",
+        `"minGrams" (${grams.minGrams}) must not be greater than "maxGrams" (${grams.maxGrams})`,
+      );
     const analyzerName = options.text("analyzer") ?? STANDARD;
     const base = this.#analyzer(options, "analyzer", analyzerName);
     const { index, query } = autocompleteAnalyzers(base, grams);
@@ -343,7 +359,7 @@ function recursive(mapping: Draft): Mapping {
 
 function unknownType(type: string, options: Options): Error {
   if (!UNSUPPORTED_TYPES.includes(type))
-    return options.error("type", `${showValue(type)} is no type; ${adviceOf(type, TYPES)}`);
+    return options.error("type", `unknown type ${showValue(type)}; ${adviceOf(type, TYPES)}`);
   const advice = /vector/iu.test(type) ? " in a search index; create a vector index" : "";
   return options.unsupported("type", `the type ${showValue(type)}${advice}`);
 }
@@ -368,7 +384,7 @@ function storedSourceOf(definition: Options): Projection | undefined {
   const options = definition.object("storedSource")!.only(["include", "exclude"]);
   const [name, other] = options.names;
   if (name === undefined || other !== undefined)
-    throw options.error(undefined, "give either include or exclude");
+    throw options.error(undefined, 'specify exactly one of "include" and "exclude"');
   const paths = options.texts(name)!.filter((path) => name === "include" || path !== "_id");
   return parseProjection(new Map(paths.map((path) => [path, name === "include"])));
 }

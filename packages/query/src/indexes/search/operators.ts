@@ -174,7 +174,10 @@ export class Translation {
     let make = this.#regexps.get(pattern);
     if (make === undefined) {
       if (this.#regexps.size === REGEXPS_MAX)
-        throw options.error("query", `a search has at most ${REGEXPS_MAX} regular expressions`);
+        throw options.error(
+          "query",
+          `a search can have at most ${REGEXPS_MAX} regular expressions`,
+        );
       this.#regexps.set(pattern, (make = compileRegexp(pattern, `${options.at}.query`)));
     }
     return make(field);
@@ -210,7 +213,7 @@ export function operatorOf(holder: Options): string {
   if (other === undefined) return name;
   throw holder.error(
     undefined,
-    `there are two operators, ${name} and ${other}; join them by compound`,
+    `only one operator is allowed, but got "${name}" and "${other}"; combine them with "compound"`,
   );
 }
 
@@ -218,7 +221,7 @@ function scoreOf(options: Options, isCompound: boolean): Options | undefined {
   const kinds = ["boost", "constant", ...(isCompound ? ["dismax"] : [])];
   const score = options.object("score")?.only(kinds, ["function", "embedded"]);
   if (score === undefined || score.names.length === 1) return score;
-  throw score.error(undefined, `give either ${kinds.join(" or ")}`);
+  throw score.error(undefined, `specify exactly one of ${kinds.join(", ")}`);
 }
 
 function factorOf(score: Options | undefined, name: string): number | undefined {
@@ -258,9 +261,12 @@ function checkClauses(options: Options, dismax: Options | undefined): void {
     (name) => options.objects(name).length > 0,
   );
   if (given.length === 0)
-    throw options.error(undefined, "give a clause in must, should, filter or mustNot");
+    throw options.error(
+      undefined,
+      'at least one clause is required in "must", "should", "filter" or "mustNot"',
+    );
   if (dismax !== undefined && given.join() !== "should")
-    throw dismax.error(undefined, "a compound with dismax has clauses only in should");
+    throw dismax.error(undefined, 'a compound with "dismax" can have only "should" clauses');
 }
 
 /** In Atlas the clauses of a `dismax` count as one, so no document matches two. */
@@ -490,14 +496,17 @@ function range(options: Options, translation: Translation): Query | undefined {
   const values = names.map((name) => options.value(name)!);
   const [type, ...others] = values.map(fieldTypeOf);
   if (new Set(names.map((name) => name[0])).size !== names.length || names.length === 0)
-    throw options.error(undefined, "give gt or gte, lt or lte, or one of each");
+    throw options.error(
+      undefined,
+      "specify a lower bound (gt or gte), an upper bound (lt or lte), or one of each",
+    );
   if (
     !["number", "date", "token", "objectId", "uuid"].includes(type!) ||
     others.some((each) => each !== type)
   )
     throw options.error(
       undefined,
-      "the bounds are numbers, dates, strings, ObjectIds or UUIDs, of one type",
+      "the bounds must have the same type, and must be numbers, dates, strings, ObjectIds or UUIDs",
     );
   const bounds: Bounds = Object.fromEntries(names.map((name, at) => [name, values[at]!]));
   return translation.eachPath(options, values, (path, mapping) =>
@@ -507,14 +516,17 @@ function range(options: Options, translation: Translation): Query | undefined {
 
 function near(options: Options, translation: Translation, { factor }: Share): Query | undefined {
   const origin = options.value("origin") ?? options.missing("origin");
-  if (isDocument(origin)) throw options.unsupported("origin", "near with a GeoJSON point");
+  if (isDocument(origin)) throw options.unsupported("origin", '"near" with a GeoJSON point');
   const type = fieldTypeOf(origin) ?? "";
   if (!["number", "date"].includes(type) || !Number.isFinite(magnitudeOf(origin)))
     throw options.wrong("origin", "a number or a date");
   const pivot = options.number("pivot", 0, Number.MAX_SAFE_INTEGER) ?? options.missing("pivot");
   if (pivot === 0) throw options.wrong("pivot", "a number above 0");
   if (factor === undefined)
-    throw options.unsupported("origin", "near in a compound that stands in should, or has dismax");
+    throw options.unsupported(
+      "origin",
+      '"near" in a compound that is inside "should" or uses "dismax"',
+    );
   return translation.eachPath(options, [origin], (path, mapping) => {
     const field = VALUE + path;
     if (factor > 0)

@@ -22,7 +22,8 @@ export class Options {
   #isBesideFilter = false;
 
   constructor(value: DocumentValue, at: string, refusal: Refusal, nulls: Nulls = "wrong") {
-    if (!isDocument(value)) throw refusal(at, `expected an object, not ${showValue(value)}`, false);
+    if (!isDocument(value))
+      throw refusal(at, `expected an object, but got ${showValue(value)}`, false);
     this.at = at;
     this.#members = new Map(entriesOf(value));
     this.#refusal = refusal;
@@ -54,7 +55,7 @@ export class Options {
         this.#members.delete(name);
       else if (unsupported.includes(name)) throw this.unsupported(name, name);
       else if (!known.includes(name))
-        throw this.error(undefined, `${showValue(name)} is unknown; ${adviceOf(name, known)}`);
+        throw this.error(undefined, `unknown option ${showValue(name)}; ${adviceOf(name, known)}`);
     }
     return this;
   }
@@ -71,7 +72,7 @@ export class Options {
 
   /** For `options.text("query") ?? options.missing("query")`. */
   missing(name: string): never {
-    throw this.error(undefined, `${name} is required`);
+    throw this.error(undefined, `"${name}" is required`);
   }
 
   text(name: string): string | undefined {
@@ -137,7 +138,7 @@ export class Options {
   }
 
   wrong(name: string, expected: string): Error {
-    return this.error(name, `expected ${expected}, not ${showValue(this.value(name))}`);
+    return this.error(name, `expected ${expected}, but got ${showValue(this.value(name))}`);
   }
 
   /** @param name That of the option, or `undefined` for the whole object. */
@@ -159,5 +160,5 @@ export class Options {
 export function adviceOf(name: string, known: readonly string[]): string {
   const closest = closestName(name, known);
   if (closest !== undefined) return `did you mean ${showValue(closest)}?`;
-  return known.length === 0 ? "remove it" : `known are ${known.slice(0, 30).join(", ")}`;
+  return known.length === 0 ? "remove it" : `expected one of ${known.slice(0, 30).join(", ")}`;
 }

@@ -69,7 +69,7 @@ export function parseOrder(stage: Options): Order {
   const after = tokenIn(stage, "searchAfter", keys);
   const before = tokenIn(stage, "searchBefore", keys);
   if (after !== undefined && before !== undefined)
-    throw stage.error(undefined, "give searchAfter or searchBefore, not both");
+    throw stage.error(undefined, 'specify either "searchAfter" or "searchBefore", not both');
   return { keys, after: after ?? before, isReversed: before !== undefined };
 }
 
@@ -162,7 +162,7 @@ function tokenIn(stage: Options, name: string, keys: readonly SortKey[]): Token 
   if (isToken) return { score, id, values, statistics };
   throw stage.error(
     name,
-    'this is no {$meta: "searchSequenceToken"} of a search with the same sort',
+    'invalid token; it must be the {$meta: "searchSequenceToken"} of a search with the same sort',
   );
 }
 

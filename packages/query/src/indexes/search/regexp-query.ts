@@ -33,7 +33,9 @@ function translate(part: string, at: string): string {
   if (part === "@") return "(?:.*)";
   if (part === "#") return String.raw`[^\s\S]`;
   if (part === "^" || part === "$") return literal(part);
-  const message = `at ${at}: KVS does not support Lucene's ${UNSUPPORTED[part]}; write \\${part} for the character`;
+  const message =
+    `at ${at}: KVS does not support Lucene's ${UNSUPPORTED[part]} operator; ` +
+    `write \\${part} to match the character itself`;
   throw queryError("QUERY_BAD_REGEX", message, { mongoCode: 2 });
 }
 

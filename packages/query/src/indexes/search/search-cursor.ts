@@ -95,7 +95,10 @@ function checkPaths(
     if (path !== undefined)
       requireValues(paths, { at: `${options.at}.sort`, path, sample: undefined });
   if (returnsStoredSource && index.mappings.storedSource === undefined)
-    throw options.error("returnStoredSource", "the definition of the index has no storedSource");
+    throw options.error(
+      "returnStoredSource",
+      'this option requires "storedSource" in the index definition',
+    );
 }
 
 /** The predicate of a serializable search. A wildcard also finds the paths that only the written document has. */
@@ -365,7 +368,9 @@ class SearchCursor implements RankedCursor {
   }
 
   #damaged(id: Uint8Array): Error {
-    const message = `the search index ${showValue(this.#search.translation.index.name)} lists the document with the key ${toHex(id)}, which does not exist; drop the index and create it again`;
+    const message =
+      `the search index ${showValue(this.#search.translation.index.name)} refers to a document that does not ` +
+      `exist (key ${toHex(id)}); drop the index and create it again`;
     return queryError("QUERY_DAMAGED_ROW", message);
   }
 }

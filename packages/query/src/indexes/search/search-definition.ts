@@ -77,23 +77,28 @@ export function laterSearchFeature({
 
 export function refuseSearchOptions(given: DocumentObject): void {
   if (given["language"] !== undefined)
-    throw badDefinition("only a search index has language; a text index has default_language");
+    throw badDefinition(
+      '"language" is only valid for a search index; a text index uses "default_language"',
+    );
   if (given["definition"] !== undefined)
-    throw badDefinition('definition needs a search index or a vector index, as {"$**": "search"}');
+    throw badDefinition(
+      '"definition" is only valid for a vector index or a search index, such as {"$**": "search"}',
+    );
 }
 
 function refuseSharedOptions(given: DocumentObject): void {
   for (const name of ["unique", "sparse"])
     if (given[name] === true) throw badDefinition(`a search index cannot be ${name}`);
   if (parseCollation(given["collation"]) !== undefined)
-    throw badDefinition("a search index has no collation; give it a language");
+    throw badDefinition('a search index does not support a collation; set "language" instead');
   for (const name of ["default_language", "language_override"])
     if (given[name] !== undefined)
       throw badDefinition(
-        `only a text index has ${name}; a search index has one language, in the option language`,
+        `"${name}" is only valid for a text index; ` +
+          'a search index has a single language, set with the option "language"',
       );
   if (given["expireAfterSeconds"] !== undefined)
-    throw badDefinition("a search index has no expireAfterSeconds");
+    throw badDefinition('a search index does not support "expireAfterSeconds"');
 }
 
 function definitionOf(
@@ -106,7 +111,8 @@ function definitionOf(
   const meant = derived.find((each) => given === undefined || compareValues(given, each) === 0);
   if (meant !== undefined) return meant;
   throw badDefinition(
-    'with definition, the fields are {"$**": "search"} and there is no language; name both in the definition',
+    'with "definition", the index fields must be {"$**": "search"} and "language" must not be set; ' +
+      "specify both in the definition",
   );
 }
 
@@ -126,7 +132,9 @@ function derivedDefinitions(
   const isDynamic = key.some(([path]) => path === EVERY_PATH);
   const fields = key.flatMap(([path, order]): ShortField[] => {
     if (order !== "search" && order !== 1 && order !== -1)
-      throw badDefinition(`a search index has no ${showValue(order)} field; give "search" or 1`);
+      throw badDefinition(
+        `a field of a search index must be "search" or 1, but got ${showValue(order)}`,
+      );
     if (path === EVERY_PATH) return [];
     const values = isDynamic ? ["string", ...VALUE_TYPES] : VALUE_TYPES;
     return [{ names: path.split("."), types: order === "search" ? ["string"] : values }];
@@ -145,7 +153,7 @@ function analyzerOfLanguage(language: string): string {
   if (name === "none") return "standard";
   const known: readonly string[] = [...LANGUAGES, "chinese", "japanese", "korean", "cjk"];
   if (known.includes(name)) return name;
-  throw badDefinition(`the language ${showValue(language)} is unknown; ${adviceOf(name, known)}`);
+  throw badDefinition(`unknown language ${showValue(language)}; ${adviceOf(name, known)}`);
 }
 
 interface ShortField {

@@ -99,14 +99,18 @@ export class DocumentValues {
   #at(path: string, mapping: Mapping, characters: number): PathValues {
     this.characters += characters;
     if (this.characters > CHARACTERS_MAX)
-      this.problem = `its indexed fields are longer than ${CHARACTERS_MAX} characters, where autocomplete, bigrams, n-grams and shingles count many times`;
+      this.problem =
+        `its indexed fields exceed ${CHARACTERS_MAX} characters (autocomplete, bigrams, n-grams and shingles ` +
+        "count several times)";
     let found = this.paths.get(path);
     if (found !== undefined) return found;
     this.paths.set(path, (found = { path, mapping, texts: [], values: [] }));
     if (this.paths.size > PATHS_MAX)
-      this.problem = `it has more than ${PATHS_MAX} different paths; name the fields to index in place of a dynamic mapping`;
+      this.problem =
+        `it has more than ${PATHS_MAX} distinct field paths; ` +
+        "list the fields to index instead of using a dynamic mapping";
     if (path.length > PATH_CHARACTERS_MAX)
-      this.problem = `one of its paths has more than ${PATH_CHARACTERS_MAX} characters`;
+      this.problem = `one of its field paths has more than ${PATH_CHARACTERS_MAX} characters`;
     return found;
   }
 }

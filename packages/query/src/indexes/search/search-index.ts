@@ -170,7 +170,9 @@ export async function foundPathsOf(
   if (memo.paths !== undefined) return memo.paths;
   const names = await searcher.fields("", FOUND_FIELDS_MAX + 1);
   if (names.length <= FOUND_FIELDS_MAX) return (memo.paths = pathsOf(names));
-  const message = `the dynamic mapping has made more than ${FOUND_FIELDS_MAX} fields, too many for a wildcard; name the paths to search`;
+  const message =
+    `the dynamic mapping has indexed more than ${FOUND_FIELDS_MAX} fields, which is too many for a wildcard ` +
+    "path; list the paths to search";
   throw queryError("QUERY_TOO_LARGE", message, { mongoCode: 8 });
 }
 

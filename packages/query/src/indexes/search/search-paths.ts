@@ -73,8 +73,7 @@ export class SearchPaths {
   /** Counts work towards `WORK_MAX`. @throws {KvsError} `QUERY_TOO_LARGE`. */
   charge(work: number): void {
     if ((this.#work += work) <= WORK_MAX) return;
-    const message =
-      "the search has too much text or too many values for its number of fields; use fewer";
+    const message = "the search is too large; use less text, fewer values or fewer fields";
     throw queryError("QUERY_TOO_LARGE", message, { mongoCode: 8 });
   }
 
@@ -131,10 +130,10 @@ export class SearchPaths {
     const index = `the search index ${showValue(name)}`;
     const advice = ["string", "autocomplete"].includes(type ?? "string")
       ? "add that type to its definition"
-      : `add that type to its definition, or {${showValue(path)}: 1} to the fields of createIndex`;
+      : `add that type to its definition, or add {${showValue(path)}: 1} to the fields in createIndex`;
     const problem = isMapped
-      ? `${index} does not have ${showValue(path)} as the type ${type}; ${advice}`
-      : `${index} does not have the path ${showValue(path)}; ${adviceOf(path, mappings.paths)}`;
+      ? `${index} does not index ${showValue(path)} as type ${type}; ${advice}`
+      : `${index} does not include the path ${showValue(path)}; ${adviceOf(path, mappings.paths)}`;
     return queryError("QUERY_BAD_OPERAND", `at ${at}: ${problem}`, {
       unindexedPath: path,
       mongoCode: 8,

@@ -63,7 +63,7 @@ export function parseSearchStage(name: string, operand: AnyDocument, at: string)
 function holderOf(options: Options, facet: Options | undefined): Options | undefined {
   const beside = options.names.find((name) => OPERATOR_NAMES.includes(name));
   if (facet !== undefined && beside !== undefined)
-    throw options.error(beside, "beside facet, the operator belongs into facet.operator");
+    throw options.error(beside, 'when "facet" is used, the operator must be inside facet.operator');
   const holder =
     facet === undefined
       ? options

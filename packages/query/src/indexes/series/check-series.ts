@@ -81,9 +81,9 @@ async function checkRow(
         own.series === id && own.timeMs === timeMs && timeMs >= earliestMs && timeMs <= latestMs
       );
     };
-    if (!points.every(isInPlace)) return "has a point under another time or series";
+    if (!points.every(isInPlace)) return "has a point stored under the wrong time or series";
     const isFound = await isListed(rows, series, key, points);
-    return isFound ? points.length : "has a bucket that its directory lacks";
+    return isFound ? points.length : "has a bucket that is missing from its directory";
   } catch (error) {
     if (!isKvsError(error)) throw error;
     return `has a damaged row: ${withoutCode(error)}`;

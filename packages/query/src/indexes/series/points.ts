@@ -54,14 +54,16 @@ export class PointPlacer {
    */
   place(bytes: Uint8Array): Point {
     if (bytes.length > POINT_BYTES_MAX) {
-      const message = `a point of a time series has at most ${POINT_BYTES_MAX} bytes, and this one has ${bytes.length}; store it in another collection`;
+      const message =
+        `a time series point can have at most ${POINT_BYTES_MAX} bytes, but got ${bytes.length}; ` +
+        "store it in another collection";
       throw seriesError(message, 10_334);
     }
     this.#fields.read(bytes);
     const { timeMs, metaFrom, metaTo } = this.#fields;
     if (Number.isNaN(timeMs))
       throw seriesError(
-        `each point of this time series needs a date in ${quote(this.#timeField)}`,
+        `each point of this time series must have a date in the field ${quote(this.#timeField)}`,
         2,
       );
     const { series, sorted } = this.#metaAt(bytes, metaFrom, metaTo);

@@ -29,18 +29,22 @@ export function storedSeriesOptions(options: Options): SeriesOptions {
   if (timeseries === undefined) {
     if (expireAfterSeconds === undefined) return {};
     const message =
-      "only a time series has expireAfterSeconds; other collections give it to an index";
+      '"expireAfterSeconds" is a collection option only for a time series; ' +
+      "for other collections, set it on an index";
     throw seriesError(message, 72);
   }
   refuseOthers(options);
   const given = membersOf(timeseries, NAMES);
   if (given.timeField === undefined)
-    throw seriesError("timeseries needs timeField, the name of the field with the date", 40_414);
+    throw seriesError(
+      '"timeseries" requires "timeField", the name of the field that holds the date',
+      40_414,
+    );
   const timeField = checkedField("timeField", given.timeField);
   const metaField =
     given.metaField === undefined ? undefined : checkedField("metaField", given.metaField);
   if (metaField === timeField || metaField === "_id")
-    throw seriesError("metaField cannot be _id or the timeField; name another field", 72);
+    throw seriesError('"metaField" must not be _id or the same as "timeField"', 72);
   return {
     timeseries: { timeField, ...(metaField !== undefined && { metaField }), ...checkedSpan(given) },
     ...(expireAfterSeconds !== undefined && {
@@ -55,7 +59,7 @@ function refuseOthers(options: Options): void {
   for (const [name, value] of Object.entries(others)) {
     const isEmpty = isDocument(value) && entriesOf(value).length === 0;
     if (value !== undefined && value !== false && !isEmpty)
-      throw seriesError(`a time series cannot have the option ${name}; leave it out`, 72);
+      throw seriesError(`a time series does not support the option "${name}"`, 72);
   }
 }
 
@@ -67,13 +71,17 @@ export function changedSeriesOptions(
   const before = own?.timeseries;
   if (before === undefined) {
     if ((timeseries ?? expireAfterSeconds) === undefined) return {};
-    const message = "the collection is no time series; set expireAfterSeconds on an index";
-    throw seriesError(timeseries ? "a collection does not become a time series" : message, 72);
+    const message =
+      'the collection is not a time series; set "expireAfterSeconds" on an index instead';
+    throw seriesError(
+      timeseries ? "an existing collection cannot be converted to a time series" : message,
+      72,
+    );
   }
   const { timeField, metaField } = before;
   const span = checkedSpan(timeseries === undefined ? before : membersOf(timeseries, SPAN_NAMES));
   if (span.bucketMaxSpanSeconds! < before.bucketMaxSpanSeconds!)
-    throw seriesError("the granularity of a time series can only become coarser", 72);
+    throw seriesError("the granularity of a time series can only be changed to a coarser one", 72);
   return {
     timeseries: { timeField, metaField, ...span },
     expireAfterSeconds: expireAfterSeconds === "off" ? undefined : expireAfterSeconds,
@@ -82,11 +90,10 @@ export function changedSeriesOptions(
 
 /** An index of a time series has no rows of its own, so it must not promise anything. @throws {KvsError} `BAD_OPTION`. */
 export function checkSeriesIndex(definition: NamedDefinition, kind: IndexKind): void {
-  if (definition.unique === true)
-    throw seriesError("a time series cannot have a unique index; leave that option out", 72);
+  if (definition.unique === true) throw seriesError("a time series cannot have a unique index", 72);
   if (definition.expireAfterSeconds !== undefined)
     throw seriesError(
-      "an index of a time series cannot expire points; give the collection expireAfterSeconds",
+      'an index on a time series does not support "expireAfterSeconds"; set it on the collection instead',
       72,
     );
   if (kind.isPacked === true || kind.name === "text")
@@ -95,17 +102,20 @@ export function checkSeriesIndex(definition: NamedDefinition, kind: IndexKind): 
 
 function membersOf(given: unknown, names: readonly string[]): Partial<TimeSeriesOptions> {
   if (!isDocument(given))
-    throw seriesError('timeseries is an object, such as {timeField: "at"}', 14);
+    throw seriesError('"timeseries" must be an object, such as {timeField: "at"}', 14);
   const members = toPlain(given) as Partial<TimeSeriesOptions>;
   const unknown = Object.keys(members).find((name) => !names.includes(name));
   if (unknown === undefined) return members;
-  throw seriesError(`timeseries takes ${names.join(", ")}, and not ${quote(unknown)}`, 40_415);
+  throw seriesError(
+    `unknown option ${quote(unknown)} in "timeseries"; expected one of ${names.join(", ")}`,
+    40_415,
+  );
 }
 
 function checkedField(option: string, name: unknown): string {
-  if (typeof name !== "string") throw seriesError(`${option} is the name of a field`, 14);
+  if (typeof name !== "string") throw seriesError(`"${option}" must be a field name`, 14);
   if (name !== "" && !name.includes(".") && !name.startsWith("$")) return name;
-  const message = `${option} names a top-level field, without a dot or a leading $`;
+  const message = `"${option}" must be the name of a top-level field, with no dot and no leading $`;
   throw seriesError(message, name.startsWith("$") ? 2 : 72);
 }
 
@@ -118,25 +128,26 @@ function checkedSpan(given: Partial<TimeSeriesOptions>): Partial<TimeSeriesOptio
     return { bucketRoundingSeconds: span, bucketMaxSpanSeconds: span };
   const { granularity = "seconds" } = given;
   const usual = SPANS.get(granularity);
-  if (usual === undefined) throw seriesError("granularity is seconds, minutes or hours", 2);
+  if (usual === undefined)
+    throw seriesError('"granularity" must be "seconds", "minutes" or "hours"', 2);
   if (rounding === undefined && (span ?? usual) === usual)
     return { granularity, bucketMaxSpanSeconds: usual };
   const message =
-    "give either granularity, or bucketMaxSpanSeconds and bucketRoundingSeconds with the same value";
+    'specify either "granularity", or both "bucketMaxSpanSeconds" and "bucketRoundingSeconds" with the same value';
   throw seriesError(message, 72);
 }
 
 function checkedExpiry(given: unknown): number {
   const seconds = typeof given === "string" ? Number.NaN : Math.trunc(Number(given ?? Number.NaN));
   if (seconds >= 0 && seconds <= Number.MAX_SAFE_INTEGER) return seconds;
-  throw seriesError("expireAfterSeconds is a number of seconds, 0 or more", 72);
+  throw seriesError('"expireAfterSeconds" must be a non-negative number', 72);
 }
 
 function integer(name: string, given: unknown, lowest: number, highest: number): number {
   const isNumber = typeof given !== "string" && typeof given !== "boolean" && given !== null;
   const number = isNumber ? Number(given) : Number.NaN;
   if (Number.isInteger(number) && number >= lowest && number <= highest) return number;
-  throw seriesError(`${name} is an integer from ${lowest} to ${highest}`, isNumber ? 2 : 14);
+  throw seriesError(`"${name}" must be an integer from ${lowest} to ${highest}`, isNumber ? 2 : 14);
 }
 
 /** Refuses an option or a request that does not fit a time series. */

@@ -36,7 +36,9 @@ export class SeriesPath implements AccessPath {
   constructor(catalog: Catalog, plan: QueryPlan, query: PlannedQuery, turns: Turns) {
     const { hint, indexSearch } = plan;
     if (indexSearch !== undefined) {
-      const message = `${indexSearch.operator} needs the rows of an index, which a time series lacks; use another operator, or another collection`;
+      const message =
+        `${indexSearch.operator} is not supported on a time series, which stores no index entries; ` +
+        "use another operator or another collection";
       throw seriesError(message, indexSearch.operator === "$text" ? 27 : 291);
     }
     if (hint !== undefined && hint.type !== "natural") {

@@ -31,23 +31,24 @@ const TYPES: ReadonlyMap<string, string> = new Map([
 export function parseText(operand: DocumentValue, at: string): TextCondition {
   const bad = (problem: string, mongoCode: number): Error =>
     errorAt("QUERY_BAD_OPERAND", at, problem, mongoCode);
-  if (!isDocument(operand)) throw bad('$text takes an object; write {$search: "words"}', 2);
+  if (!isDocument(operand)) throw bad('$text must be an object, such as {$search: "words"}', 2);
   const members = new Map(entriesOf(operand));
   for (const [name, value] of members) {
     const type = TYPES.get(name);
-    if (type === undefined) throw bad(`${showValue(name)} is no option of $text; leave it out`, 2);
-    if (typeof value !== type) throw bad(`${name} is ${showValue(value)}; give a ${type}`, 14);
+    if (type === undefined) throw bad(`unknown $text option ${showValue(name)}`, 2);
+    if (typeof value !== type)
+      throw bad(`${name} must be a ${type}, but got ${showValue(value)}`, 14);
   }
   const search = members.get("$search") as string | undefined;
-  if (search === undefined) throw bad('$search is missing; write {$search: "words"}', 4);
+  if (search === undefined) throw bad('$search is required, as in {$search: "words"}', 4);
   if (search.length > SEARCH_CHARACTERS_MAX) {
-    const problem = `$search has more than the ${SEARCH_CHARACTERS_MAX} characters allowed; shorten it`;
+    const problem = `$search exceeds the limit of ${SEARCH_CHARACTERS_MAX} characters; shorten it`;
     throw errorAt("QUERY_TOO_LARGE", at, problem);
   }
   const name = members.get("$language") ?? "";
   const language = languageNamed(name);
   if (language === undefined && name !== "") {
-    const problem = `the language ${showValue(name)} is not supported; there are ${LANGUAGE_NAMES}`;
+    const problem = `the language ${showValue(name)} is not supported; the supported languages are ${LANGUAGE_NAMES}`;
     throw errorAt("QUERY_UNSUPPORTED", at, problem, 2);
   }
   const sensitivity = {

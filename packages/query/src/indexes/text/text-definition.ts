@@ -45,46 +45,49 @@ export function checkTextDefinition(
   // The stored form has two fields for the texts, and is checked again when the index is changed.
   if (definition.key.length <= INDEX_FIELDS_MAX) return definition;
   throw badDefinition(
-    `a text index has at most ${INDEX_FIELDS_MAX - 2} fields beside its text fields`,
+    `a text index can have at most ${INDEX_FIELDS_MAX - 2} fields besides its text fields`,
   );
 }
 
 /** As in MongoDB, another index ignores the options about languages. */
 export function refuseWeights(given: DocumentObject): void {
-  if (given["weights"] !== undefined) throw badDefinition("only a text index has weights");
+  if (given["weights"] !== undefined)
+    throw badDefinition('"weights" is only valid for a text index');
 }
 
 function checkBesideTexts(fields: IndexDefinition["key"], given: DocumentObject): void {
   for (const [path, order] of fields) {
-    if (order === "text")
-      throw badDefinition("the text fields of an index stand next to each other");
-    if (order === "hashed") throw badDefinition("a text index has no hashed field");
+    if (order === "text") throw badDefinition("the text fields of an index must be adjacent");
+    if (order === "hashed") throw badDefinition("a text index cannot have a hashed field");
     if (path === "_fts" || path === "_ftsx")
-      throw badDefinition(`a text index has no field ${path}`);
+      throw badDefinition(`the field name ${path} is reserved in a text index`);
   }
   if (parseCollation(given["collation"]) !== undefined)
-    throw badDefinition("a text index has no collation");
+    throw badDefinition("a text index does not support a collation");
   if (given["expireAfterSeconds"] !== undefined)
-    throw badDefinition("a text index has no expireAfterSeconds");
+    throw badDefinition('a text index does not support "expireAfterSeconds"');
 }
 
 function checkWeights(paths: readonly string[], given: DocumentValue): Record<string, number> {
-  if (!isDocument(given)) throw badDefinition(`weights is an object, not ${showValue(given)}`);
+  if (!isDocument(given))
+    throw badDefinition(`"weights" must be an object, but got ${showValue(given)}`);
   const weights = new Map(paths.map((path) => [path, 1]));
   for (const [path, value] of entriesOf(given)) {
     const weight = isNumber(value) ? Math.trunc(toDouble(value)) : 0;
     if (!(weight >= 1 && weight <= WEIGHT_MAX))
       throw badDefinition(
-        `the weight of ${showValue(path)} is 1 to ${WEIGHT_MAX}, not ${showValue(value)}`,
+        `the weight of ${showValue(path)} must be a number from 1 to ${WEIGHT_MAX}, but got ${showValue(value)}`,
       );
     weights.set(path, weight);
   }
   if (weights.size === 0 || weights.size > PATHS_MAX)
-    throw badDefinition(`a text index has 1 to ${PATHS_MAX} text fields`);
+    throw badDefinition(
+      `a text index must have 1 to ${PATHS_MAX} text fields, but got ${weights.size}`,
+    );
   for (const path of weights.keys()) {
     const { names } = parsePath(path, "the index");
     if (path !== WILDCARD && (path === "_fts" || names.some((name) => name.startsWith("$"))))
-      throw badDefinition(`${showValue(path)} is no field of a text index`);
+      throw badDefinition(`${showValue(path)} is not a valid field for a text index`);
   }
   const sorted = [...weights].toSorted(([left], [right]) => (left < right ? -1 : 1));
   return documentOf(sorted) as Record<string, number>;
@@ -94,9 +97,11 @@ function checkLanguages(given: DocumentObject): Omit<IndexDefinition, "key"> {
   const { default_language: language = "english", language_override: member = "language" } = given;
   if (typeof language !== "string" || languageNamed(language) === undefined)
     throw badDefinition(
-      `the language ${showValue(language)} is not supported; there are ${LANGUAGE_NAMES}`,
+      `the language ${showValue(language)} is not supported; the supported languages are ${LANGUAGE_NAMES}`,
     );
   if (typeof member !== "string" || !/^[^$.][^.]*$/.test(member))
-    throw badDefinition(`language_override is the name of a member, not ${showValue(member)}`);
+    throw badDefinition(
+      `"language_override" must be the name of a top-level field, but got ${showValue(member)}`,
+    );
   return { default_language: language, language_override: member };
 }

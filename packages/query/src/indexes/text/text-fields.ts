@@ -121,8 +121,9 @@ export class TextFields {
     const language = languageNamed(name);
     if (name === undefined || language !== undefined) return language;
     const message =
-      `the text index ${showValue(this.#name)} does not support the language ${showValue(name)}, which the member ` +
-      `${showValue(this.#override)} of a document names; there are ${LANGUAGE_NAMES}, and language_override names another member`;
+      `the text index ${showValue(this.#name)} does not support the language ${showValue(name)} in the ` +
+      `document's field ${showValue(this.#override)}; ` +
+      `use one of ${LANGUAGE_NAMES}, or set "language_override" to another field`;
     const mongoCode = typeof name === "string" ? 17_262 : 17_261;
     throw indexError("INDEX_BAD_DOCUMENT", message, { index: this.#name, mongoCode });
   }

@@ -47,7 +47,12 @@ function textEntries(index: IndexLayout, texts: TextFields): Index["entries"] {
     const values = index.fields.map(({ path }) => follow(members, path.names, 0).value);
     values.fill(undefined, place, place + (index.isUnique ? 2 : 1));
     if (values.some(isArray))
-      throw refused(index, members, "a field beside the text fields meets an array", 201);
+      throw refused(
+        index,
+        members,
+        "the non-text fields of a text index must not contain an array",
+        201,
+      );
     const scores = new Map<string, number>();
     for (const each of texts.textsOf(members, flags)) {
       yield PAUSE;

@@ -176,8 +176,9 @@ async function planOn(
   }
   if (plan !== undefined) return plan;
   const message =
-    `the text index ${showValue(index.name)} does not serve this filter; give values for the fields before its ` +
-    "text fields, and the conditions of its partial filter; a collation allows no texts there";
+    `the text index ${showValue(index.name)} cannot be used for this filter; ` +
+    "the filter must have equality conditions on the fields before the text fields, and include the index's " +
+    "partial filter, if any; with a collation, those conditions cannot use strings";
   throw queryError("QUERY_BAD_OPERAND", message, { mongoCode: 291 });
 }
 

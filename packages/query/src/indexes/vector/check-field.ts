@@ -46,12 +46,12 @@ async function visitLists(
     for (const [slot, entry] of entries) {
       const row = await rows.read(lists.keys.place(entry.idKey));
       if (row === undefined || compareBytes(row.value, encodeNumbers([list.number, slot])) !== 0)
-        return `has a vector of the document ${showId(entry.idKey)} in the wrong place`;
+        return `stores the vector of the document ${showId(entry.idKey)} in the wrong position`;
       if (!context.isPending(entry.idKey)) visit(entry);
       await turns.wait();
     }
     if (entries.size !== list.count || list.count + stored.deletedSlots.length !== list.slotCount)
-      return `has a wrong count for its list ${list.number}`;
+      return `has an incorrect count for vector list ${list.number}`;
     rowCount += stored.keys.length;
   }
   const { keys } = lists;
@@ -59,7 +59,7 @@ async function visitLists(
     (await countRows(context, keys.lists)) === rowCount &&
     (await countRows(context, keys.places)) === vectorCount &&
     (await countRows(context, keys.centroids)) === directory.lists.length;
-  return isComplete ? undefined : "has rows that do not agree with its directory of lists";
+  return isComplete ? undefined : "has rows that do not match its directory of vector lists";
 }
 
 async function visitDocuments(
@@ -92,12 +92,13 @@ async function differenceIn(
     if (bucketOf(entry) !== bucket) return;
     const found = held.get(toHex(entry.idKey));
     held.delete(toHex(entry.idKey));
-    if (found === undefined) problem ??= `lacks the vector of the document ${showId(entry.idKey)}`;
+    if (found === undefined)
+      problem ??= `is missing the vector of the document ${showId(entry.idKey)}`;
     else if (found.checksum !== checksumOf(entry))
-      problem ??= `has an outdated vector of the document ${found.id}`;
+      problem ??= `has an outdated vector for the document ${found.id}`;
   });
   const [extra] = held.values();
-  return problem ?? `has a vector of the document ${extra!.id}, which has none`;
+  return problem ?? `has a vector for the document ${extra!.id}, but that document has no vector`;
 }
 
 async function countRows({ rows, turns }: CheckContext, range: PackedRange): Promise<number> {

@@ -39,13 +39,15 @@ export function checkVectorDefinition(
   given: DocumentObject,
 ): IndexDefinition {
   for (const name of ["unique", "sparse", "expireAfterSeconds"])
-    if ((given[name] ?? false) !== false) throw badDefinition(`a vector index has no ${name}`);
+    if ((given[name] ?? false) !== false)
+      throw badDefinition(`a vector index does not support "${name}"`);
   if (parseCollation(given["collation"]) !== undefined)
-    throw badDefinition("a vector index has no collation");
+    throw badDefinition("a vector index does not support a collation");
   const other = key.find(([, order]) => order !== "vector" && order !== 1);
   if (other !== undefined)
     throw badDefinition(
-      `a field of a vector index is "vector", or 1 for a filter field; ${showValue(other[0])} is ${showValue(other[1])}`,
+      `the field ${showValue(other[0])} of a vector index must be "vector", or 1 for a filter field, but got ` +
+        `${showValue(other[1])}`,
     );
   const present = Object.entries(given).filter(([, value]) => value !== undefined);
   const options = new Options(Object.fromEntries(present), "", refuse);
@@ -58,7 +60,9 @@ export function checkVectorDefinition(
 export function refuseVectorOptions(given: DocumentObject): void {
   for (const name of ["dimensions", "similarity", "recall"])
     if (given[name] !== undefined)
-      throw badDefinition(`only a vector index has ${name}, as on {embedding: "vector"}`);
+      throw badDefinition(
+        `"${name}" is only valid for a vector index, such as {embedding: "vector"}`,
+      );
 }
 
 /** @throws {KvsError} `INDEX_BAD_DEFINITION`. */
@@ -68,7 +72,10 @@ export function compileFields(definition: DocumentValue): VectorFields {
   options.integer("numPartitions", 1, 4);
   const fields = options.objects("fields");
   if (fields.length > INDEX_FIELDS_MAX)
-    throw options.error("fields", `a vector index has at most ${INDEX_FIELDS_MAX} fields`);
+    throw options.error(
+      "fields",
+      `a vector index can have at most ${INDEX_FIELDS_MAX} fields, but got ${fields.length}`,
+    );
   const vectors: VectorField[] = [];
   const filters: DocumentPath[] = [];
   const seen = new Set<string>();
@@ -77,7 +84,8 @@ export function compileFields(definition: DocumentValue): VectorFields {
       throw field.unsupported("type", "autoEmbed; compute the vectors in your program");
     const type = field.choice("type", ["vector", "filter"]) ?? field.missing("type");
     const path = pathOf(field);
-    if (seen.has(path.text)) throw field.error("path", `${showValue(path.text)} comes twice`);
+    if (seen.has(path.text))
+      throw field.error("path", `the path ${showValue(path.text)} is listed twice`);
     seen.add(path.text);
     if (type === "vector") vectors.push(vectorField(field, path, vectors.length));
     else {
@@ -86,13 +94,15 @@ export function compileFields(definition: DocumentValue): VectorFields {
     }
   }
   if (vectors.length > 0) return { vectors, filters };
-  throw options.error("fields", 'a vector index needs a field of the type "vector"');
+  throw options.error("fields", 'a vector index must have a field of type "vector"');
 }
 
 function definitionOfShortForm(key: IndexDefinition["key"], options: Options): DocumentValue {
   const numDimensions = options.integer("dimensions", 1, DIMENSIONS_MAX);
   if (numDimensions === undefined)
-    throw badDefinition("a vector index needs the length of its vectors, as in {dimensions: 384}");
+    throw badDefinition(
+      'a vector index requires "dimensions", the length of its vectors, such as {dimensions: 384}',
+    );
   const similarity = options.choice("similarity", SIMILARITIES) ?? "cosine";
   return {
     fields: key.map(([path, order]): DocumentValue =>
@@ -113,7 +123,8 @@ function requireAgreement(
     const paths = order === "vector" ? vectors.map((field) => field.path) : filters;
     if (!paths.some(({ text }) => text === path))
       throw badDefinition(
-        `the definition has no ${order === "vector" ? order : "filter"} field ${showValue(path)}, which the key names`,
+        `${showValue(path)} is in the index key, but is not a ${order === "vector" ? order : "filter"} ` +
+          "field in the definition",
       );
   }
   const stated = {
@@ -122,13 +133,15 @@ function requireAgreement(
   };
   for (const name of ["dimensions", "similarity"] as const)
     if (vectors.some((field) => field[name] !== (stated[name] ?? field[name])))
-      throw badDefinition(`${name} differs from the definition; give only one of the two`);
+      throw badDefinition(
+        `the option "${name}" conflicts with "definition"; specify only one of them`,
+      );
 }
 
 function pathOf(field: Options): DocumentPath {
   const path = parsePath(field.text("path") ?? field.missing("path"), `${field.at}.path`);
   if (path.names.some((name) => name.startsWith("$")))
-    throw field.error("path", "a name begins with $; name a member of the documents");
+    throw field.error("path", "a field name must not begin with $");
   return path;
 }
 
@@ -139,7 +152,7 @@ function vectorField(field: Options, path: DocumentPath, number: number): Vector
     .accept({ quantization: ["none", "scalar", "binary"], indexingMethod: ["hnsw", "flat"] });
   const graph = field.object("hnswOptions")?.only(["maxEdges", "numEdgeCandidates"]);
   for (const name of graph?.names ?? []) graph!.integer(name, 1);
-  if (path.names[0] === "_id") throw field.error("path", "an _id holds no vector");
+  if (path.names[0] === "_id") throw field.error("path", "_id cannot be a vector field");
   return {
     number,
     path,

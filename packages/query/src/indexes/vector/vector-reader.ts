@@ -54,7 +54,7 @@ export class VectorReader {
     for (const name of this.#names) {
       const shape = SHAPE_OF[document[at]!];
       if (shape === Shape.ARRAY)
-        return "lies within an array; give each vector a document of its own";
+        return "is inside an array; store each vector in a separate document";
       at = shape === Shape.MAP ? memberAt(document, at, name) : -1;
       if (at < 0) return false;
     }
@@ -73,7 +73,7 @@ export class VectorReader {
     const isBinary = shape === Shape.EXTENSION && bytes[payloadAt - 1] === ExtensionType.BINARY;
     if (isBinary && bytes[payloadAt] === VECTOR_SUBTYPE)
       return this.#readBinary(bytes.subarray(payloadAt + 1, tokenEnd(bytes, at)));
-    return `is ${describe(bytes, at)}, and no vector; write an array of numbers, or a BSON vector`;
+    return `must be an array of numbers or a BSON vector, but got ${describe(bytes, at)}`;
   }
 
   #readArray(bytes: Uint8Array, from: number): true | VectorProblem {
@@ -102,7 +102,7 @@ export class VectorReader {
       } else {
         const value = shortValueAt(bytes, at);
         if (!isNumber(value))
-          return `has ${describe(bytes, at)} at position ${index}, and no number`;
+          return `must contain only numbers, but has ${describe(bytes, at)} at position ${index}`;
         vector[index] = toDouble(value);
         at = tokenEnd(bytes, at);
       }
@@ -115,7 +115,7 @@ export class VectorReader {
     const { vector } = this;
     const count = elementCountOf(bytes);
     if (count === undefined)
-      return "is a BSON vector with an invalid header; its type is float32, int8 or packed bits";
+      return "is a BSON vector with an invalid header; its type must be float32, int8 or packed bits";
     if (count !== vector.length) return this.#wrongLength(count);
     // BSON's floats are little-endian, like those of every machine on which the kernels run.
     if (bytes[0] === VectorType.FLOAT32) this.#vectorBytes.set(bytes.subarray(2));
@@ -130,13 +130,13 @@ export class VectorReader {
     let squares = 0;
     for (let at = 0; at < vector.length; at++) squares += vector[at]! * vector[at]!;
     if (squares === 0 && this.#field.similarity === "cosine")
-      return "has only zeros, and so no direction for the cosine similarity";
+      return "is all zeros, which is not allowed with cosine similarity";
     if (squares <= NORM_MAX ** 2) return true;
     const at = vector.findIndex((number) => !Number.isFinite(number));
     if (at < 0) return "has a Euclidean length above 1e18; scale its numbers down";
     return Number.isNaN(vector[at])
       ? `has NaN at position ${at}`
-      : `has an infinity, or a number too large for a float of 32 bits, at position ${at}`;
+      : `has an infinite value, or a number too large for a 32-bit float, at position ${at}`;
   }
 
   #wrongLength(count: number): VectorProblem {
@@ -167,5 +167,5 @@ function describe(bytes: Uint8Array, at: number): string {
   const shape = SHAPE_OF[bytes[at]!];
   if (shape === Shape.ARRAY) return "an array";
   if (shape === Shape.MAP) return "an object";
-  return shape === Shape.STRING ? "a text" : "binary data";
+  return shape === Shape.STRING ? "a string" : "binary data";
 }

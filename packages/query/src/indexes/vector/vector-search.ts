@@ -37,7 +37,7 @@ export class VectorSearch implements RankedSearch {
   constructor(operand: AnyDocument, at: string) {
     const options = new Options(operand, at, refuse, "absent");
     if ((options.value("query") ?? null) !== null)
-      throw options.unsupported("query", "automatic embeddings; give a queryVector");
+      throw options.unsupported("query", 'automatic embeddings; pass "queryVector" instead');
     options.only(
       ["index", "filter", "path", "queryVector", "limit", "numCandidates", "exact"],
       ["query", "explainOptions", "searchNodePreference", "returnStoredSource", "parentFilter"],
@@ -98,7 +98,9 @@ export class VectorSearch implements RankedSearch {
     if (field !== undefined && other === undefined) return field;
     const paths = index.vectors.map(({ path }) => showValue(path.text)).join(", ");
     const advice =
-      this.#path === undefined ? "name one as path" : `not in ${showValue(this.#path)}`;
+      this.#path === undefined
+        ? 'choose one with "path"'
+        : `${showValue(this.#path)} is not one of its vector fields`;
     throw this.#options.error(
       undefined,
       `the index ${showValue(index.name)} has vectors in ${paths}; ${advice}`,

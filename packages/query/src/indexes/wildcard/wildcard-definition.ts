@@ -28,10 +28,10 @@ export function checkWildcardDefinition(key: Key, given: DocumentObject): IndexD
   if (second !== undefined)
     throw badDefinition("only one field of an index can be a wildcard", 7_246_201);
   if (key.some(([, order]) => order === "hashed"))
-    throw badDefinition("a wildcard index has no hashed field; use 1 for the field");
+    throw badDefinition('a wildcard index cannot have a hashed field; use 1 instead of "hashed"');
   for (const option of ["unique", "sparse", "expireAfterSeconds"]) {
     if ((given[option] ?? false) !== false)
-      throw badDefinition(`a wildcard index does not take ${option}; leave the option out`);
+      throw badDefinition(`a wildcard index does not support "${option}"`);
   }
   const [pattern] = wildcard!;
   const ordinary = key.filter((field) => field !== wildcard).map(([path]) => path);
@@ -39,7 +39,10 @@ export function checkWildcardDefinition(key: Key, given: DocumentObject): IndexD
   if (pattern !== "$**") {
     checkSubtree(pattern, ordinary);
     if (projection === undefined) return { key };
-    throw badDefinition(`wildcardProjection needs the field "$**", not ${showValue(pattern)}`, 9);
+    throw badDefinition(
+      `"wildcardProjection" requires the index field "$**", but got ${showValue(pattern)}`,
+      9,
+    );
   }
   if (projection === undefined) {
     if (ordinary.length === 0) return { key };
@@ -52,7 +55,10 @@ export function checkWildcardDefinition(key: Key, given: DocumentObject): IndexD
 
 export function refuseProjection(given: DocumentObject): void {
   if (given["wildcardProjection"] !== undefined)
-    throw badDefinition('only an index such as {"$**": 1} has a wildcardProjection', 2);
+    throw badDefinition(
+      '"wildcardProjection" is only valid for a wildcard index, such as {"$**": 1}',
+      2,
+    );
 }
 
 export function isWildcardField([path, order]: Key[number]): boolean {
@@ -67,21 +73,27 @@ function rootOf(pattern: string): string {
 function checkSubtree(pattern: string, ordinary: readonly string[]): void {
   const root = rootOf(pattern);
   if (parsePath(root, "the index", 67).names.some((name) => name.startsWith("$")))
-    throw badDefinition(`only the last name of the path ${showValue(pattern)} can begin with $`);
+    throw badDefinition(`only the last part of the path ${showValue(pattern)} can begin with $`);
   const twice = ordinary.find((path) => isWithin(path, root));
   if (twice === undefined) return;
-  const message = `the field ${showValue(twice)} lies within ${showValue(pattern)}; index it only once`;
+  const message = `the field ${showValue(twice)} is already covered by ${showValue(pattern)}; index it only once`;
   throw badDefinition(message, 7_246_204);
 }
 
 function checkProjection(given: DocumentValue): Flags {
   if (!isDocument(given))
-    throw badDefinition(`wildcardProjection is an object, not ${showValue(given)}`, 14);
+    throw badDefinition(`"wildcardProjection" must be an object, but got ${showValue(given)}`, 14);
   if (entriesIn(given).length === 0)
-    throw badDefinition("wildcardProjection is empty; name a path, or leave the option out", 9);
+    throw badDefinition(
+      '"wildcardProjection" must not be empty; add a path, or remove the option',
+      9,
+    );
   const { type, includesId, members } = parseProjection(given);
   if (type === "compute")
-    throw badDefinition("wildcardProjection computes nothing; give each path 1 or 0", 51_271);
+    throw badDefinition(
+      '"wildcardProjection" cannot have computed fields; set each path to 1 or 0',
+      51_271,
+    );
   const flags = pathsIn(members).map((path) => [path, Number(type === "include")] as const);
   if (memberOf(given, "_id") !== undefined && !members.has("_id"))
     flags.push(["_id", Number(includesId)]);
@@ -92,7 +104,7 @@ function checkProjection(given: DocumentValue): Flags {
 function checkLeftOut(path: string, flags: Flags): void {
   const named = flags.find(([other]) => isWithin(path, other));
   if (named === undefined ? isInclusion(flags) : named[1] === 0) return;
-  const message = `the index has the field ${showValue(path)}, so wildcardProjection must leave that out`;
+  const message = `${showValue(path)} is also a regular field of the index, so "wildcardProjection" must exclude it`;
   if (named !== undefined) throw badDefinition(message, 7_246_208);
   throw badDefinition(message, flags.at(-1)![0] > path ? 7_246_209 : 7_246_210);
 }

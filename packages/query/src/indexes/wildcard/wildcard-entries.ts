@@ -68,7 +68,7 @@ function ordinaryValues(index: WildcardLayout, members: AnyDocument): FieldValue
     if (field === index.pathField || field === index.pathField + 1) return null;
     const { value } = follow(members, path.names, 0);
     if (!isArray(value)) return value;
-    const why = `${showValue(path.text)} meets an array, which only the wildcard field may do`;
+    const why = `${showValue(path.text)} contains an array, which is only allowed in the wildcard field`;
     throw refused(index, members, why, 7_246_301);
   });
 }

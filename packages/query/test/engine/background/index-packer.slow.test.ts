@@ -354,7 +354,7 @@ describe("when two slices are pending", () => {
       await expect(things.insert({ _id: -1, tag: "red" })).rejects.toMatchObject({
         code: "TXN_OVERLOADED",
         message: expect.stringMatching(
-          /"tag_1" has 20 pending documents, and cannot pack them: page 7 is damaged/u,
+          /"tag_1" has 20 pending documents, and processing them failed: page 7 is damaged/u,
         ),
       });
       expect(await things.delete(0)).toBe(true);
@@ -370,7 +370,7 @@ describe("when two slices are pending", () => {
       await things.insertMany(tagged(2 * SLICE, "red"));
 
       await expect(things.insert({ _id: -1, tag: "red" })).rejects.toThrow(
-        /has made no room for 60 s/u,
+        /the backlog has been full for 60 s/u,
       );
     }));
 });

@@ -235,7 +235,9 @@ test("a request that is refused leaves the format as it is", () =>
     await expect(database.createCollection("a", { validator: { n: 1 } })).rejects.toThrow(
       "COLLECTION_EXISTS",
     );
-    await expect(database.changeCollection("a", { index })).rejects.toThrow("no index fits");
+    await expect(database.changeCollection("a", { index })).rejects.toThrow(
+      "no matching index was found",
+    );
 
     expect(store.format).toBe(1);
   }));

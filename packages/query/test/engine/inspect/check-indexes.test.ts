@@ -9,11 +9,11 @@ import { catalogOf, withThings } from "../../indexes/fixture.ts";
 const value = Uint8Array.of(0, 1);
 /** From the keys of the index: a flag, and two entries. */
 const DAMAGE: [string, (keys: Uint8Array[]) => Mutation][] = [
-  ["lacks a flag", (keys) => ({ type: "delete", key: keys[0]! })],
-  ['lacks an entry of the document "a"', (keys) => ({ type: "delete", key: keys[1]! })],
-  ['lacks an entry of the document "a"', (keys) => ({ type: "put", key: keys[2]!, value })],
+  ["is missing an internal flag", (keys) => ({ type: "delete", key: keys[0]! })],
+  ['is missing an entry for the document "a"', (keys) => ({ type: "delete", key: keys[1]! })],
+  ['is missing an entry for the document "a"', (keys) => ({ type: "put", key: keys[2]!, value })],
   [
-    "has 1 entries of no document",
+    "has 1 entries that belong to no document",
     (keys) => ({ type: "put", key: Uint8Array.of(...keys[2]!, 1), value }),
   ],
 ];

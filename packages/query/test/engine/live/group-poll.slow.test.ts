@@ -120,11 +120,11 @@ test("a group refuses what it cannot read together, and throws the error of a qu
     const tx = await db.begin();
 
     expect(() => db.live({})).toThrow("1 to 64 live queries");
-    expect(() => db.live({ c } as never)).toThrow("c is no cursor of this handle");
+    expect(() => db.live({ c } as never)).toThrow('"c" must be a cursor from this database handle');
     expect(() => db.live({ c: db.as(ADA.claims).collection("c").find() })).toThrow(
-      "no cursor of this handle",
+      "must be a cursor from this database handle",
     );
-    expect(() => db.live({ c: tx.collection("c").find() })).toThrow("within a transaction");
+    expect(() => db.live({ c: tx.collection("c").find() })).toThrow("inside a transaction");
     expect(() => db.live({ a: c.find(), b: c.find({}, { consistency: "local" }) })).toThrow(
       "same consistency",
     );
@@ -389,5 +389,7 @@ test("the results of a group may take 32 MiB together", () =>
       db.live(Object.fromEntries(Array.from({ length }, (_, at) => [at, large.find()])));
 
     expect(Object.keys((await groupOf(32).next()).value!)).toHaveLength(32);
-    await expect(groupOf(33).next()).rejects.toThrow(/QUERY_TOO_LARGE.*33554432 bytes together/);
+    await expect(groupOf(33).next()).rejects.toThrow(
+      /QUERY_TOO_LARGE.*combined results.* exceed 33554432 bytes/,
+    );
   }));

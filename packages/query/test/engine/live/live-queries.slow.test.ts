@@ -268,7 +268,7 @@ test.for<[FindQuery, string]>([
   [{ filter: { $sampleRate: 0.5 } }, "cannot use $rand"],
   [{ projection: { r: { $rand: {} } } }, "cannot use $rand"],
   [{ filter: { $expr: "$$t" }, let: { t: "$$NOW" } }, "cannot use $$NOW"],
-  [{ filter: { a: "x".repeat(300_000) } }, "shorten its lists"],
+  [{ filter: { a: "x".repeat(300_000) } }, "use shorter arrays"],
   [{ filter: { a: { $nope: 1 } } }, "$nope"],
 ])("query %# is refused", ([query, message]) =>
   withWorld(async ({ engine, follow }) => {
@@ -286,7 +286,7 @@ test("a time series is refused, also to a reader that has followed its name befo
     await database.createCollection("c", { timeseries: { timeField: "at" } });
     await c.insertOne({ at: new Date(0), sensor: "a" });
 
-    await expect(reader.catchUp()).rejects.toThrow('"c" is a time series');
+    await expect(reader.catchUp()).rejects.toThrow('not supported on the time series "c"');
   }));
 
 test("results count towards the memory budget, within limits for one and for all", () => {

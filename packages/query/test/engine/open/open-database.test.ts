@@ -74,13 +74,13 @@ test("closing waits for the writes that have begun, in all their steps", async (
 });
 
 test.each([
-  [undefined, "not undefined; is the variable set that it comes from?"],
-  [null, "not null; is the variable set that it comes from?"],
-  ["", 'open takes a folder, "./data", or ":memory:", not ""'],
-  [5, "not 5"],
-  ["kvs://127.0.0.1:5000/shop", "a URL that begins with kvs:// is a server: use connect"],
-  ["file:///var/data", "write open(fileURLToPath(url))"],
-  ["mongodb://user:secret@localhost/shop", /no URL with mongodb:\/\/$/],
+  [undefined, "but got undefined; if it comes from a variable, check that the variable is set"],
+  [null, "but got null; if it comes from a variable, check that the variable is set"],
+  ["", 'must be a folder, such as "./data", or ":memory:", but got ""'],
+  [5, "but got 5"],
+  ["kvs://127.0.0.1:5000/shop", "but got a kvs:// URL; use connect() for a server"],
+  ["file:///var/data", "use open(fileURLToPath(url))"],
+  ["mongodb://user:secret@localhost/shop", /but got a mongodb:\/\/ URL$/],
 ])("%s is no folder, and nothing is made", async (path, message) => {
   await inWorld(async (environment) => {
     const refused = openDatabase(environment, path as string, SMALL);
@@ -91,19 +91,37 @@ test.each([
 });
 
 test.each([
-  [null, "the options of open are an object, not null"],
-  [{ memoryBytes: "1gb" }, 'memoryBytes is an integer of at least 16384, not "1gb"'],
-  [{ segmentBytes: 1000 }, "segmentBytes is a multiple of 512, not 1000"],
-  [{ checkpointIntervalMs: "1h" }, 'checkpointIntervalMs is a number of at least 0, not "1h"'],
-  [{ encryption: "secret" }, /a provider of master keys: \{provider: fileKeyProvider\(\S+\)\}$/],
-  [{ compression: true }, "the options of compression are an object, not true"],
-  [{ onFailure: true }, "onFailure is a function, not true"],
-  [{ shortcutsOff: ["all", "blind-puts"] }, 'no shortcut "blind-puts"; did you mean "blind-put"?'],
-  [{ shortcutsOff: [""] }, /there is no shortcut ""; use all, /],
-  [{ shortcutsOff: "all" }, 'shortcutsOff is a list of names, such as ["all"], not "all"'],
-  [{ shortcutsOff: true }, 'shortcutsOff is a list of names, such as ["all"], not true'],
-  [{ shortcutsOff: null }, 'shortcutsOff is a list of names, such as ["all"], not null'],
-  [{ shortcutsOff: ["all", 1] }, "shortcutsOff is a list of names"],
+  [null, "the options of open must be an object, but got null"],
+  [{ memoryBytes: "1gb" }, '"memoryBytes" must be an integer of at least 16384, but got "1gb"'],
+  [{ segmentBytes: 1000 }, '"segmentBytes" must be a multiple of 512, but got 1000'],
+  [
+    { checkpointIntervalMs: "1h" },
+    '"checkpointIntervalMs" must be a non-negative number, but got "1h"',
+  ],
+  [
+    { encryption: "secret" },
+    /a master key provider, such as \{provider: fileKeyProvider\(\S+\)\}$/,
+  ],
+  [{ compression: true }, "the options of compression must be an object, but got true"],
+  [{ onFailure: true }, "onFailure must be a function, but got true"],
+  [
+    { shortcutsOff: ["all", "blind-puts"] },
+    'unknown shortcut "blind-puts"; did you mean "blind-put"?',
+  ],
+  [{ shortcutsOff: [""] }, /unknown shortcut ""; use all, /],
+  [
+    { shortcutsOff: "all" },
+    '"shortcutsOff" must be an array of names, such as ["all"], but got "all"',
+  ],
+  [
+    { shortcutsOff: true },
+    '"shortcutsOff" must be an array of names, such as ["all"], but got true',
+  ],
+  [
+    { shortcutsOff: null },
+    '"shortcutsOff" must be an array of names, such as ["all"], but got null',
+  ],
+  [{ shortcutsOff: ["all", 1] }, '"shortcutsOff" must be an array of names'],
 ])("%o is no way to open a database, and nothing is made", async (options, message) => {
   await inWorld(async (environment) => {
     const refused = openDatabase(environment, "data", options as unknown as OpenOptions);

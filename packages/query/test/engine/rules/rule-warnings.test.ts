@@ -4,8 +4,8 @@ import { newStorage, withDatabase } from "../../fixture.ts";
 
 const OWN = { _id: "$$user.sub" };
 const FREE = { ...OWN, plan: "free" };
-const BY_DELETE = 'change the fixed "plan" by deleting';
-const BY_INSERT = 'any value in the fixed "plan"';
+const BY_DELETE = 'change the fixed field "plan" by deleting';
+const BY_INSERT = 'any value in the fixed field "plan"';
 
 test.each<[DocumentRules, string[]]>([
   [{ write: OWN }, [BY_DELETE]],
@@ -21,7 +21,7 @@ test.each<[DocumentRules, string[]]>([
   [{ write: OWN, insert: false }, []],
   [{ update: OWN, insert: FREE }, []],
   [{ write: FREE }, []],
-  [{ update: { owner: "$$user.sub" } }, ['other values into "owner"']],
+  [{ update: { owner: "$$user.sub" } }, ['set "owner" to an array that contains other values']],
   [{ delete: { owner: "$$user.sub" } }, []],
 ])("setRules with a fixed plan and %j warns of %j", (rules, expected) =>
   withDatabase(newStorage(), async (db) => {

@@ -132,14 +132,14 @@ test("bad options, and cursors that cannot tail, are refused with the cause", ()
     const create = (options: object): Promise<unknown> => database.createCollection("d", options);
     await database.collection("plain").insert({});
 
-    await expect(create({ capped: true })).rejects.toThrow("needs size");
+    await expect(create({ capped: true })).rejects.toThrow('requires "size"');
     await expect(create({ max: 3 })).rejects.toThrow("add capped: true");
-    await expect(create({ capped: true, size: "9" })).rejects.toThrow("is an integer");
+    await expect(create({ capped: true, size: "9" })).rejects.toThrow("must be an integer");
     await expect(create({ insertionOrder: 1 })).rejects.toThrow("true or false");
     await expect(database.changeCollection("plain", { max: 1 })).rejects.toThrow("not capped");
     await expect(database.collection("plain").find().tail().next()).rejects.toThrow("not capped");
-    await expect(things.find().sort({ n: 1 }).tail().next()).rejects.toThrow("leave the sort out");
+    await expect(things.find().sort({ n: 1 }).tail().next()).rejects.toThrow("remove the sort");
     await expect(
       database.transaction((each) => each.collection("things").find().tail().next()),
-    ).rejects.toThrow("within a transaction");
+    ).rejects.toThrow("cannot be used in a transaction");
   }));

@@ -117,5 +117,7 @@ test("checkIndexes finds a document that the order lacks", () =>
     encodeBatch(batch, [{ type: "delete", key: entry!.key }]);
     await store.propose(batch.view());
 
-    expect(await checkIndexes(store)).toEqual(['the order of insertion lacks the document "m"']);
+    expect(await checkIndexes(store)).toEqual([
+      'the insertion order index is missing the document "m"',
+    ]);
   }));

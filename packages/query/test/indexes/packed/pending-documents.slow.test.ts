@@ -24,7 +24,9 @@ test("a search derives from its transaction's writes at most half of a server's 
     expect(await search(things, "large")).toEqual([0]);
     await things.insertMany(tagged(1, "large", 1));
 
-    await expect(search(things, "large")).rejects.toThrow(`take more than ${75 << 20} bytes`);
+    await expect(search(things, "large")).rejects.toThrow(
+      `exceeds the memory limit of ${75 << 20} bytes`,
+    );
     await sleep(given.clock, 31_000);
     expect(memory.usedBytes).toBe(0);
   }));

@@ -236,7 +236,7 @@ test("a dynamic mapping refuses a document with too many paths, and leaves embed
     await things.insert({ _id: 1, few: [5], many: Array.from({ length: 384 }, () => 5) });
 
     await expect(things.insert({ _id: 2, wide })).rejects.toThrow(
-      /cannot hold the document 2: it has more than 1000 different paths/u,
+      /cannot add the document 2 to the index "[^"]+": it has more than 1000 distinct field paths/u,
     );
     await expect(things.insert({ _id: 3, text: "a ".repeat(2_100_000) })).rejects.toMatchObject({
       code: "INDEX_BAD_DOCUMENT",

@@ -279,7 +279,7 @@ test("a check finds a bucket that the directory lacks", () =>
     const key = presenceKey((await catalogOf(store)).series!, { window: 0, series: seriesOf("a") });
     await store.batch([{ type: "delete", key }]);
 
-    expect(JSON.stringify(await checkIndexes(store))).toContain("directory lacks");
+    expect(JSON.stringify(await checkIndexes(store))).toContain("missing from its directory");
   }));
 
 const UNSORTED = { site: "hall", id: 1, parts: [{ b: 1, a: 2 }] };

@@ -104,7 +104,9 @@ describe.each(["appended", "packed"])("points that are %s", (state) => {
       expect(last).toEqual({ _id: 5, n: 7 });
       expect(await numbersOf(things)).toEqual([-1, 2, 3, 5, 7, 9, 20]);
       expect(await things.count({ sensor: "b" })).toBe(1);
-      await expect(things.updateMany({}, { $unset: { at: 1 } })).rejects.toThrow(/needs a date/u);
+      await expect(things.updateMany({}, { $unset: { at: 1 } })).rejects.toThrow(
+        /must have a date/u,
+      );
       expect(await things.deleteMany({}, { atomic: false })).toMatchObject({ deletedCount: 7 });
       await untilPacked(opened);
       expect((await rowsOf(opened)).buckets).toEqual([]);

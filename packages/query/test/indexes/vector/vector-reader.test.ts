@@ -57,16 +57,16 @@ test.each<[unknown, string]>([
   [binary(0x10, 0, 1), "has 8 dimensions"],
   [[1, NaN, 3], "has NaN at position 1"],
   [floats(1, 2, NaN), "has NaN at position 2"],
-  [[-Infinity, 1, 1], "has an infinity"],
-  [[1, 1, 1e39], "too large for a float of 32 bits, at position 2"],
+  [[-Infinity, 1, 1], "has an infinite value"],
+  [[1, 1, 1e39], "too large for a 32-bit float, at position 2"],
   [[1, 1e30, 1], "has a Euclidean length above 1e18"],
-  [[0, -0, 1e-60], "has only zeros"],
-  [[1, "2", 3], 'has "2" at position 1, and no number'],
+  [[0, -0, 1e-60], "is all zeros"],
+  [[1, "2", 3], 'must contain only numbers, but has "2" at position 1'],
   [[1, 2, null], "has null at position 2"],
   [[[1], 2, 3], "has an array at position 0"],
-  ["[1,2,3]", 'is "[1,2,3]", and no vector'],
-  [{ 0: 1, 1: 2, 2: 3 }, "is an object"],
-  [new Uint8Array(12), "is 12 bytes"],
+  ["[1,2,3]", 'a BSON vector, but got "[1,2,3]"'],
+  [{ 0: 1, 1: 2, 2: 3 }, "but got an object"],
+  [new Uint8Array(12), "but got 12 bytes"],
   [binary(), "invalid header"],
   [binary(0x27, 0, 1, 2, 3), "invalid header"],
   [binary(0x10, 9, 1, 2), "invalid header"],
@@ -75,5 +75,5 @@ test.each<[unknown, string]>([
 });
 
 test("a vector within an array of objects is a problem, and is not passed over in silence", () => {
-  expect(read({ a: [{ v: [1, 2, 3] }] })).toContain("lies within an array");
+  expect(read({ a: [{ v: [1, 2, 3] }] })).toContain("is inside an array");
 });

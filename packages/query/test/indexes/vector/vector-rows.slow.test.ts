@@ -44,9 +44,9 @@ test("the rows of the example have the bytes that the page of the format shows",
   }));
 
 test.each([
-  ["a", undefined, 'has a vector of the document "a", which has none'],
-  ["a", "c", 'has an outdated vector of the document "a"'],
-  ["b", "c", 'lacks the vector of the document "b"'],
+  ["a", undefined, 'has a vector for the document "a", but that document has no vector'],
+  ["a", "c", 'has an outdated vector for the document "a"'],
+  ["b", "c", 'is missing the vector of the document "b"'],
 ])(
   "checkIndexes notices if the row of %s becomes that of %s behind the index's back",
   (id, source, problem) =>
@@ -61,9 +61,9 @@ test.each([
 );
 
 test.each([
-  [[1, 4, 0x40], "has rows that do not agree with its directory"],
-  [[1, 3, 0, 0, 0, 9, 0], "has rows that do not agree with its directory"],
-  [[1, 3, 0, 0, 0, 0, 0], 'has a vector of the document "b" in the wrong place'],
+  [[1, 4, 0x40], "has rows that do not match its directory"],
+  [[1, 3, 0, 0, 0, 9, 0], "has rows that do not match its directory"],
+  [[1, 3, 0, 0, 0, 0, 0], 'stores the vector of the document "b" in the wrong position'],
 ])("checkIndexes notices a wrong row under the key %j", (key, problem) =>
   withExample(async ({ store }, space) => {
     await damage(store, [

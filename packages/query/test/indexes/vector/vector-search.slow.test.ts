@@ -131,30 +131,33 @@ test("a write of a bad vector is refused with the document's id, and so is a bui
   withLine(async ({ things }) => {
     await expect(things.insert({ _id: "a", v: [1] })).rejects.toMatchObject({
       code: "INDEX_BAD_DOCUMENT",
-      message: expect.stringContaining(
-        'the document "a": "v" has 1 dimensions, but the index has 2',
+      message: expect.stringMatching(
+        /the document "a" to the index "[^"]+": "v" has 1 dimensions, but the index has 2/u,
       ),
     });
     await expect(things.update(2, { $set: { "v.1": NaN } })).rejects.toThrow(
-      'the document 2: "v" has NaN at position 1',
+      /the document 2 to the index "[^"]+": "v" has NaN at position 1/u,
     );
     await expect(things.createIndex({ odd: "vector" }, PLANE)).rejects.toThrow(
-      'the document 1: "odd" is 1, and no vector',
+      /the document 1 to the index "[^"]+": "odd" must be an array of numbers or a BSON vector, but got 1/u,
     );
     expect(await nearestIds(things, ORIGIN)).toEqual([1, 2]);
   }));
 
 test.each<[object, string]>([
-  [{ limit: 1 }, "queryVector is required"],
-  [{ queryVector: [0, 0] }, "limit is required"],
-  [{ ...ORIGIN, limit: 0 }, "expected a number from 1 to 100000, not 0"],
+  [{ limit: 1 }, '"queryVector" is required'],
+  [{ queryVector: [0, 0] }, '"limit" is required'],
+  [{ ...ORIGIN, limit: 0 }, "expected a number from 1 to 100000, but got 0"],
   [{ ...ORIGIN, numCandidates: 10_001 }, "from 1 to 10000"],
   [{ ...ORIGIN, queryVector: [1, 2, 3] }, "queryVector has 3 dimensions, but the index has 2"],
   [{ ...ORIGIN, queryVector: [NaN, 1] }, "queryVector has NaN at position 0"],
-  [{ ...ORIGIN, queryVector: "cats" }, 'queryVector is "cats", and no vector'],
-  [{ ...ORIGIN, path: "w" }, 'has vectors in "v"; not in "w"'],
+  [
+    { ...ORIGIN, queryVector: "cats" },
+    'queryVector must be an array of numbers or a BSON vector, but got "cats"',
+  ],
+  [{ ...ORIGIN, path: "w" }, 'has vectors in "v"; "w" is not one of its vector fields'],
   [{ ...ORIGIN, exactly: true }, 'did you mean "exact"?'],
-  [{ query: "cats", limit: 1 }, "give a queryVector"],
+  [{ query: "cats", limit: 1 }, 'pass "queryVector"'],
 ])("the stage %j is refused", (stage, message) =>
   withLine(({ things }) => expect(nearestIds(things, stage)).rejects.toThrow(message)),
 );
@@ -179,7 +182,7 @@ test("an index with two vector fields searches the one that the stage names", ()
     expect(
       await nearestIds(things, { path: "image.bits", queryVector: bits(0), limit: 3 }),
     ).toEqual([2, 3, 1]);
-    await expect(nearestIds(things, ORIGIN)).rejects.toThrow("name one as path");
+    await expect(nearestIds(things, ORIGIN)).rejects.toThrow('choose one with "path"');
   }));
 
 test("a cursor passes over a result whose insert its transaction rolls back meanwhile", () =>

@@ -92,7 +92,9 @@ test("the stored bytes of entries and flags stay as they are", () => {
 test("a document with too many values, or with an array in an ordinary field, is refused", () => {
   const values = Array.from({ length: 100_001 }, (_, at) => at);
 
-  expect(() => entriesOf({ a: values })).toThrow(/INDEX_BAD_DOCUMENT.*more than 100000 keys/u);
+  expect(() => entriesOf({ a: values })).toThrow(
+    /INDEX_BAD_DOCUMENT.*more than 100000 index keys/u,
+  );
   expect(() => entriesOf({ t: [] }, { t: 1, "a.$**": 1 })).toThrow(
     expect.objectContaining({ details: expect.objectContaining({ mongoCode: 7_246_301 }) }),
   );
