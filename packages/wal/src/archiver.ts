@@ -123,7 +123,7 @@ export class Archiver {
       } catch (error) {
         this.#error = error;
         const fields = { base, archivedTo: this.#archivedTo };
-        environment.trace.event("warn", "wal", "the archive did not take a segment", fields);
+        environment.trace.event("warn", "wal", "could not archive a log segment", fields);
         return;
       }
       this.#error = undefined;

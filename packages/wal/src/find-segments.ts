@@ -268,7 +268,7 @@ async function renewName(environment: Environment, name: string): Promise<string
   } catch (error) {
     // A full disk must not keep a log from opening. Only a sync that failed before would matter.
     if (!isNoSpace(error)) throw error;
-    environment.trace.event("warn", "wal", "no space to renew the name of a segment");
+    environment.trace.event("warn", "wal", "not enough disk space to rename a log segment");
     return renewed;
   }
 }
@@ -288,5 +288,5 @@ function headDamaged(path: string): Error {
 
 function segmentMissing(path: string, expected: number, next: FoundSegment): Error {
   const details = { path, offset: 0, expected, found: next.base };
-  return damaged(`${path} is missing, but ${next.path} is there`, details);
+  return damaged(`${path} is missing, but the later segment ${next.path} exists`, details);
 }

@@ -194,10 +194,15 @@ export class GroupCommit extends ManyFields {
     const failure = syncFailed(cause, "unknown");
     this.#failure = failure;
     this.#buffer.refuse(() => syncFailed(cause, "none"));
-    this.#environment.trace.event("error", "wal", "the log failed and accepts nothing more", {
-      durableLsn: this.#durableLsn,
-      code: isKvsError(cause) ? cause.code : "unknown",
-    });
+    this.#environment.trace.event(
+      "error",
+      "wal",
+      "the write-ahead log failed and no longer accepts writes",
+      {
+        durableLsn: this.#durableLsn,
+        code: isKvsError(cause) ? cause.code : "unknown",
+      },
+    );
     this.#rejectAll(failure);
     for (const listener of this.#failureListeners) listener();
   }

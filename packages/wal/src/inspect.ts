@@ -69,7 +69,7 @@ export async function* dumpWal(
   dumpOptions("options", options);
   const segments = await SegmentSet.open(environment, path, true);
   if (segments === undefined) {
-    yield `${path} holds no log`;
+    yield `${path} does not contain a log`;
     return;
   }
   try {

@@ -95,7 +95,11 @@ export class LogSpace {
       await this.ensure(0, {});
     } catch (error) {
       if (!isKvsError(error, "WAL_DISK_FULL")) throw error;
-      this.#deps.environment.trace.event("warn", "wal", "no space for the log's reserve");
+      this.#deps.environment.trace.event(
+        "warn",
+        "wal",
+        "not enough disk space for the write-ahead log's reserve",
+      );
     }
   }
 

@@ -82,14 +82,14 @@ function checkReadFrom(segments: SegmentSet, tail: Tail, readFrom: number | unde
     throw tooShort(path, readFrom, tail);
   }
   if (readFrom < headBase) {
-    const what = `the log in ${path} begins at ${headBase}, after position ${readFrom}`;
+    const what = `the log in ${path} begins at position ${headBase}, but must be read from position ${readFrom}`;
     throw damaged(what, { path, expected: readFrom, found: headBase });
   }
 }
 
 function tooShort(path: string, readFrom: number, tail: Tail): KvsError {
   const { reason } = tail.rejection;
-  const what = `the log in ${path} is too short: it ends at ${tail.lsn} (${reason}) before ${readFrom}`;
+  const what = `the log in ${path} is too short: it ends at ${tail.lsn} (${reason}), but must reach ${readFrom}`;
   return damaged(what, { path, offset: tail.lsn, expected: readFrom, found: tail.lsn, reason });
 }
 
@@ -153,6 +153,8 @@ async function readRange(segments: SegmentSet, from: number, to: number): Promis
 function trace(environment: Environment, segments: SegmentSet, tail: Tail): void {
   const { reason } = tail.rejection;
   const fields = { endLsn: tail.lsn, headBase: segments.headBase, epoch: tail.epoch, reason };
-  const message = tail.isTorn ? "opened, a torn tail was cut" : "opened";
+  const message = tail.isTorn
+    ? "opened, and discarded an incomplete write at the end of the log"
+    : "opened";
   environment.trace.event("info", "wal", message, fields);
 }

@@ -76,7 +76,7 @@ export class RecordOpener {
     if (plain !== undefined) return plain;
     const { path, offset } = this.#place(start);
     const found = plainLengthOf(content) ?? content.length;
-    const what = `the compressed record in ${path} at offset ${offset} cannot be restored to ${found} bytes`;
+    const what = `the compressed record in ${path} at offset ${offset} cannot be decompressed to ${found} bytes`;
     const expected = `at most ${this.#maxRecordBytes} bytes`;
     throw damaged(what, { path, offset, position: start, reason: "compression", expected, found });
   }

@@ -108,7 +108,10 @@ export function damagedAt(
   const { base, position, reason, expected, found } = rejection;
   const path = source.pathOf(base);
   const offset = position - base;
-  const known = proof === undefined ? "" : `, though it was durable: position ${proof} proves it`;
+  const known =
+    proof === undefined
+      ? ""
+      : `, in a part that was already synced to disk according to position ${proof}`;
   const what = `the log is damaged in ${path} at offset ${offset} (${reason})${known}`;
   const details = { path, offset, position, reason, expected: expected ?? "a sound fragment" };
   return damaged(what, { ...details, found: found ?? reason });

@@ -118,10 +118,10 @@ export class Retentions {
    */
   add(name: string, position: number, head: number): WalRetention {
     if (typeof name !== "string" || this.#retentions.has(name)) {
-      throw badArgument("name", "a string that no other claim uses", name);
+      throw badArgument("name", "a string that no other retention uses", name);
     }
     if (this.#retentions.size >= RETENTIONS_MAX) {
-      throw badArgument("name", `one of at most ${RETENTIONS_MAX} claims`, name);
+      throw badArgument("name", `within the limit of ${RETENTIONS_MAX} retentions`, name);
     }
     requireInteger("position", position, 0);
     if (position < head) throw truncated(position, head);

@@ -14,11 +14,11 @@ import { KvsError, type ErrorDetails, isKvsError, withoutCode } from "@kvs/env";
  * - `WAL_KEY_UNKNOWN`: a record's encryption key is missing or destroyed; open the log with its keys.
  * - `WAL_NOT_AUTHENTIC`: an encrypted record has a valid checksum but fails authentication; it was tampered with, or
  *   the key is wrong.
- * - `WAL_POSITIONS_USED_UP`: the log has reached position 2^53; begin a new one.
+ * - `WAL_POSITIONS_USED_UP`: the log has reached position 2^53; start a new log.
  * - `WAL_RECORD_TOO_LARGE`: a record is longer than `maxRecordBytes`.
  * - `WAL_SYNC_FAILED`: the log could not be synced, and refuses writes; stop the process, check the disk, and restart.
  * - `WAL_TRUNCATED`: the requested records were removed by `truncateBefore`.
- * - `WAL_UNSUPPORTED`: a newer program wrote the log; use that program.
+ * - `WAL_UNSUPPORTED`: the log was written by a newer version of KVS; upgrade to read it.
  */
 export type WalErrorCode =
   | "WAL_BUSY"
@@ -42,7 +42,7 @@ export function closed(): KvsError<WalErrorCode> {
 
 /** @param call The unfinished call that is in the way. */
 export function busy(call: string): KvsError<WalErrorCode> {
-  const message = `an earlier call of ${call} has not finished; await it first`;
+  const message = `an earlier call to ${call} has not finished; await it first`;
   return new KvsError("WAL_BUSY", message, { outcome: "none", retryable: true });
 }
 
@@ -57,8 +57,8 @@ export function recordTooLarge(length: number, max: number): KvsError<WalErrorCo
  * are cut off, they may yet become durable.
  */
 export function diskFull(cause: unknown, outcome: "none" | "unknown"): KvsError<WalErrorCode> {
-  const advice = outcome === "none" ? "try again" : "sync again, or cut the records off";
-  const message = `no space for the next segment of the log; free some and ${advice}`;
+  const advice = outcome === "none" ? "retry" : "sync again, or truncate the unsynced records";
+  const message = `not enough disk space for the next log segment; free some space and ${advice}`;
   return new KvsError("WAL_DISK_FULL", message, { outcome, retryable: true, cause });
 }
 
@@ -66,15 +66,15 @@ export function diskFull(cause: unknown, outcome: "none" | "unknown"): KvsError<
 export function syncFailed(cause: unknown, outcome: "none" | "unknown"): KvsError<WalErrorCode> {
   const advice = isKvsError(cause, "DISK_LOCK_LOST")
     ? withoutCode(cause)
-    : "end the process, check the disk, and open the log again";
-  const message = `the log could not be made durable and accepts nothing more; ${advice}`;
+    : "stop the process, check the disk, and open the log again";
+  const message = `the log could not be synced to disk and no longer accepts writes; ${advice}`;
   const details = isKvsError(cause) ? { ...cause.details, reported: cause.code } : {};
   return new KvsError("WAL_SYNC_FAILED", message, { outcome, cause, details });
 }
 
 /** Bytes that were durable are not what was written. Never repaired in silence. */
 export function damaged(what: string, details: ErrorDetails): KvsError<WalErrorCode> {
-  const message = `${what}; restore the log from a backup or a replica, do not delete it`;
+  const message = `${what}; restore the log from a backup or a replica, and do not delete it`;
   return new KvsError("WAL_DAMAGED", message, { outcome: "none", details });
 }
 
@@ -90,44 +90,45 @@ export interface SealedPlace {
 export function keyUnknown(place: SealedPlace): KvsError<WalErrorCode> {
   const message =
     `the record in ${place.path} at offset ${place.offset} is encrypted with key ${place.keyId}, ` +
-    "which is not known; open the log with the keys that it was written with";
+    "which is not available; open the log with the keys that it was written with";
   return new KvsError("WAL_KEY_UNKNOWN", message, { outcome: "none", details: { ...place } });
 }
 
 /** The key for new records is not among the keys. */
 export function currentKeyUnknown(keyId: number): KvsError<WalErrorCode> {
-  const message = `records are to be encrypted with key ${keyId}, which is not known; nothing was appended`;
+  const message = `the current encryption key ${keyId} is not available; nothing was appended`;
   return new KvsError("WAL_KEY_UNKNOWN", message, { outcome: "none", details: { keyId } });
 }
 
 /** A sealed record with a sound checksum is not what was sealed in its place. */
 export function notAuthentic(place: SealedPlace): KvsError<WalErrorCode> {
   const message =
-    `the record in ${place.path} at offset ${place.offset} is not what was encrypted there with key ` +
-    `${place.keyId}; look for who may write to the disk, and restore the log from a backup or a replica`;
+    `the record in ${place.path} at offset ${place.offset} failed authentication with key ${place.keyId}; ` +
+    "check who has write access to the disk, and restore the log from a backup or a replica";
   return new KvsError("WAL_NOT_AUTHENTIC", message, { outcome: "none", details: { ...place } });
 }
 
 /** The records asked for were dropped by `truncateBefore`. */
 export function truncated(position: number, head: number): KvsError<WalErrorCode> {
-  const message = `position ${position} lies before the log's head ${head}: it was truncated`;
+  const message = `position ${position} is no longer in the log, which was truncated and now begins at ${head}`;
   return new KvsError("WAL_TRUNCATED", message, { outcome: "none", details: { position, head } });
 }
 
 /** The record waited for was cut off by `truncateAfter`, or never written before `close`. */
 export function discarded(lsn: number, position: number): KvsError<WalErrorCode> {
-  const message = `the record at ${lsn} was cut off: the log was truncated after ${position}`;
+  const message = `the record at ${lsn} was discarded, because the log was truncated after ${position}`;
   return new KvsError("WAL_DISCARDED", message, { outcome: "none", details: { lsn, position } });
 }
 
 export function positionsUsedUp(position: number): KvsError<WalErrorCode> {
-  const message = "positions end at 2^53: begin a new log from a checkpoint";
+  const message =
+    "the log has reached its maximum position, 2^53; start a new log from a checkpoint";
   const options = { outcome: "none", details: { position } } as const;
   return new KvsError("WAL_POSITIONS_USED_UP", message, options);
 }
 
 export function unsupported(path: string, version: number): KvsError<WalErrorCode> {
-  const message = `${path} has format ${version}, which this program does not know; use a newer one`;
+  const message = `${path} has the unsupported format ${version}; upgrade KVS to read it`;
   return new KvsError("WAL_UNSUPPORTED", message, { outcome: "none", details: { path, version } });
 }
 

@@ -125,7 +125,7 @@ test("damage in the last segment is refused at open, for a later record proves i
 
   await expect(openWal(storage)).rejects.toMatchObject({
     code: "WAL_DAMAGED",
-    message: expect.stringContaining(`position ${last.start} proves it`),
+    message: expect.stringContaining(`synced to disk according to position ${last.start}`),
     details: { path, offset: before.start - base },
   });
   // Nothing was repaired.

@@ -63,7 +63,7 @@ test("damage and absence are printed too", async () => {
   expect(await dump(storage)).toMatch(
     /576 {2}end of the log \(checksum: expected \d+, found \d+\)$/,
   );
-  expect(await dump(newStorage())).toBe("log holds no log");
+  expect(await dump(newStorage())).toBe("log does not contain a log");
 });
 
 test("sealed and compressed records are shown as such, and what is in them with keys only", async () => {
