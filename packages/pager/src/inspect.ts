@@ -64,7 +64,7 @@ export async function inspectPage(
 export function printPage(page: Uint8Array, id: PageId): string {
   assert(page.length <= PAGE_BYTES, "a page is no longer than a page");
   if (page.length < PAGE_BYTES) {
-    return `page ${id}: the file ends ${page.length} bytes into it`;
+    return `page ${id}: truncated, the file ends after ${page.length} bytes of this page`;
   }
   const view = new DataView(page.buffer, page.byteOffset, PAGE_BYTES);
   const fileId = view.getUint32(PAGE_FILE_ID_OFFSET, true);

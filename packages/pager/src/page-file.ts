@@ -293,7 +293,7 @@ export async function createPageFile(
 ): Promise<void> {
   const { disk } = environment;
   if ((await disk.stat(path)) !== undefined) {
-    const message = `${path} exists; remove it first, or open it`;
+    const message = `${path} already exists; remove it first, or open it`;
     throw new KvsError("DISK_EXISTS", message, { outcome: "none", details: { path } });
   }
   const newPath = `${path}.new`;

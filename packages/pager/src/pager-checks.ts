@@ -220,8 +220,8 @@ function hasHeaderOf(view: PageView, id: PageId): boolean {
 
 function wrongHeader(id: PageId): KvsError {
   const message =
-    `the header of page ${id} must be as formatPage leaves it, with this id and a type of content; ` +
-    `format a new page, and put your data behind its first ${PAGE_HEADER_BYTES} bytes`;
+    `the header of page ${id} must be as written by formatPage, with this page id and a content type; ` +
+    `format a new page, and put your data after its first ${PAGE_HEADER_BYTES} bytes`;
   return new KvsError("BAD_ARGUMENT", message, { outcome: "none", details: { argument: "frame" } });
 }
 
@@ -244,8 +244,10 @@ function spaceChecks(pager: Pager): CallChecks<FreeSpace> {
     throwing: {
       take: { countMax: integerFrom(1) },
       findBelow: { count: numberFrom(1), end: numberFrom(0) },
-      takeAt: { extent: anExtentThat("free pages of one region of the file", true) },
-      release: { extent: anExtentThat("taken pages of one region of the file", false) },
+      takeAt: { extent: anExtentThat("a range of free pages within one region of the file", true) },
+      release: {
+        extent: anExtentThat("a range of allocated pages within one region of the file", false),
+      },
       isFree: { id: aUint32 },
       needsBitmapPage: { extent: objectWith({ first: aUint32 }) },
       beginRegion: { region: theNextRegion },

@@ -9,7 +9,7 @@ import { PAGE_BYTES } from "./page-header.ts";
  * - `PAGER_KEY_UNKNOWN`: a page is encrypted with a key that is missing; open the store with its keys.
  * - `PAGER_LOST_WRITE`: the disk returned an outdated page; check the disk, and restore a backup.
  * - `PAGER_NO_HEADER`: both copies of the page file's header are damaged; restore a backup.
- * - `PAGER_UNKNOWN_VERSION`: a newer program wrote the page file; use that program.
+ * - `PAGER_UNKNOWN_VERSION`: the page file was written by a newer version of KVS; upgrade to read it.
  * - `PAGER_WRITE_FAILED`: a page could not be written or synced, so writes have stopped; check the disk, and reopen the
  *   store.
  * - `PAGER_FILE_FULL`: the page file has reached the highest page number.
@@ -58,21 +58,23 @@ export function corruptPage(
   fault: PageFault,
 ): KvsError<PagerErrorCode> {
   const { reason, expected, found } = fault;
-  const message = `page ${page} of ${path} is damaged (${reason}); restore it from a copy`;
+  const message = `page ${page} of ${path} is damaged (${reason}); restore a backup`;
   const details = { path, page, offset, expected, found, reason };
   return new KvsError("PAGER_CORRUPT_PAGE", message, { outcome: "none", details });
 }
 
 /** @param keyId 0 if the page is plain, and must not be. */
 export function notAuthentic(path: string, page: number, keyId: number): KvsError<PagerErrorCode> {
-  const what = keyId === 0 ? "is not encrypted" : `is not what was encrypted with key ${keyId}`;
-  const message = `page ${page} of ${path} ${what}; somebody may have changed it: restore a copy`;
+  const what = keyId === 0 ? "is not encrypted" : `failed authentication with key ${keyId}`;
+  const message = `page ${page} of ${path} ${what}; it may have been tampered with, so restore a backup`;
   const details = { path, page, offset: page * PAGE_BYTES, keyId };
   return new KvsError("PAGER_NOT_AUTHENTIC", message, { outcome: "none", details });
 }
 
 export function keyUnknown(path: string, page: number, keyId: number): KvsError<PagerErrorCode> {
-  const message = `page ${page} of ${path} needs key ${keyId}, which is not known; give its keys`;
+  const message =
+    `page ${page} of ${path} is encrypted with key ${keyId}, which is not available; ` +
+    "open the store with its keys";
   const details = { path, page, keyId };
   return new KvsError("PAGER_KEY_UNKNOWN", message, { outcome: "none", details });
 }
@@ -84,14 +86,14 @@ export function lostWrite(
   found: number,
 ): KvsError<PagerErrorCode> {
   const message =
-    `page ${page} of ${path} was written with LSN ${expected}, and the disk has LSN ${found}; ` +
-    "a write was lost: check the disk, and restore the page from a copy";
+    `page ${page} of ${path} was written with LSN ${expected}, but the disk returned LSN ${found}; ` +
+    "a write was lost, so check the disk and restore a backup";
   const details = { path, page, offset: page * PAGE_BYTES, expected, found };
   return new KvsError("PAGER_LOST_WRITE", message, { outcome: "none", details });
 }
 
 export function noHeader(path: string): KvsError<PagerErrorCode> {
-  const message = `neither header of ${path} is intact; restore the file from a copy`;
+  const message = `both copies of the header of ${path} are damaged; restore a backup`;
   return new KvsError("PAGER_NO_HEADER", message, { outcome: "none", details: { path } });
 }
 
@@ -100,7 +102,7 @@ export function unknownVersion(
   found: number,
   known: number,
 ): KvsError<PagerErrorCode> {
-  const message = `${path} has format ${found}, this program knows ${known}; use a newer program`;
+  const message = `${path} has format ${found}, but this version of KVS supports up to ${known}; upgrade to read it`;
   const details = { path, found, known };
   return new KvsError("PAGER_UNKNOWN_VERSION", message, { outcome: "none", details });
 }
@@ -108,14 +110,14 @@ export function unknownVersion(
 /** The end of a pager in this process. The log still has everything. */
 export function writeFailed(path: string, cause: unknown): KvsError<PagerErrorCode> {
   const message =
-    `a page of ${path} could not be written, and nothing more will be; ` +
-    "end the process, check the disk, and recover from the log";
+    `a page of ${path} could not be written, so all writes have stopped; ` +
+    "stop the process, check the disk, and reopen the store to recover from the log";
   const details: ErrorDetails = isKvsError(cause) ? { path, reported: cause.code } : { path };
   return new KvsError("PAGER_WRITE_FAILED", message, { outcome: "unknown", details, cause });
 }
 
 export function fileFull(path: string, pages: number): KvsError<PagerErrorCode> {
-  const message = `${path} has ${pages} pages, and page ids end there; move data to another store`;
+  const message = `${path} has reached the maximum of ${pages} pages; move data to another store`;
   return new KvsError("PAGER_FILE_FULL", message, { outcome: "none", details: { path, pages } });
 }
 
@@ -126,7 +128,7 @@ export function closed(path: string): KvsError<PagerErrorCode> {
 
 /** No room to grow, and nothing happened. */
 export function diskFull(path: string, cause: unknown): KvsError<"DISK_FULL"> {
-  const message = `${path} cannot grow, no space is left; free some and repeat`;
+  const message = `${path} cannot grow, because the disk is full; free some space and retry`;
   const details = { path };
   return new KvsError("DISK_FULL", message, { outcome: "none", retryable: true, details, cause });
 }

@@ -243,7 +243,12 @@ export class WriteBack extends ManyFields {
     const isClosed = isKvsError(error, "PAGER_CLOSED");
     const level = isClosed ? "debug" : "error";
     const fields = { code: error.code };
-    this.#environment.trace.event(level, "pager.write-back", "nothing is written any more", fields);
+    this.#environment.trace.event(
+      level,
+      "pager.write-back",
+      "stopped writing pages to disk",
+      fields,
+    );
     if (!isClosed) this.#deps.onFailure?.(error);
     this.#settle(error);
   }

@@ -46,7 +46,7 @@ test("a damaged page is printed, and said to be", () => {
   expect(printPage(page, toPageId(5))).toMatch(/^page 5 \(unknown type 99\), damaged/);
   expect(printPage(samplePage(), toPageId(6))).toMatch(/damaged: page-id, expected 6, found 5/);
   expect(printPage(page.subarray(0, 10), toPageId(5))).toBe(
-    "page 5: the file ends 10 bytes into it",
+    "page 5: truncated, the file ends after 10 bytes of this page",
   );
 });
 
@@ -58,7 +58,7 @@ test("a page is read from a file and printed as it is there", async () => {
     /^page 1 \(header\), intact/,
   );
   expect(await inspectPage(world.environment, PATH, toPageId(7))).toBe(
-    "page 7: the file ends 0 bytes into it",
+    "page 7: truncated, the file ends after 0 bytes of this page",
   );
   await expect(inspectPage(world.environment, "nothing", toPageId(0))).rejects.toThrow(
     "DISK_NOT_FOUND",
