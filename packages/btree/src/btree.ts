@@ -142,10 +142,10 @@ export class BTree {
   static async open(pager: Pager): Promise<BTree> {
     const { catalogRoot, isClean, regionCount } = pager.header;
     if (catalogRoot === NO_PAGE) {
-      throw btreeError("BTREE_NO_TREE", "the page file holds no tree; create one first");
+      throw btreeError("BTREE_NO_TREE", "the page file does not contain a tree; create one first");
     }
     if (!isClean) {
-      const message = "a process ended while it changed the tree; restore the file from a copy";
+      const message = "a process exited while modifying the tree; restore the file from a backup";
       throw btreeError("BTREE_NOT_CLEAN", message);
     }
     await pager.space.load(regionCount);
@@ -181,7 +181,7 @@ export class BTree {
     const own = copyOfKey(key);
     requireBytes("value", value);
     if (value.length > TREE_VALUE_BYTES_MAX) {
-      const message = `a value of ${value.length} bytes; the most is ${TREE_VALUE_BYTES_MAX}`;
+      const message = `a value of ${value.length} bytes exceeds the limit of ${TREE_VALUE_BYTES_MAX}`;
       throw btreeError("BTREE_VALUE_TOO_LARGE", message, { bytes: value.length });
     }
     const ownValue = new Uint8Array(value);
@@ -326,7 +326,10 @@ export class BTree {
   async #requireEmpty(): Promise<void> {
     const cursor = this.#cursorAt({});
     if (!(await this.#pager.attempt(() => cursor.next()))) return;
-    throw btreeError("BTREE_NOT_EMPTY", "only an empty map is loaded; put the entries instead");
+    throw btreeError(
+      "BTREE_NOT_EMPTY",
+      "a bulk load requires an empty map; use put() for each entry instead",
+    );
   }
 
   async #insert(key: Uint8Array, row: RowValue): Promise<void> {
@@ -419,6 +422,6 @@ function isBefore(key: Uint8Array, end: Uint8Array | undefined, reverse: boolean
 function copyOfKey(key: Uint8Array): Uint8Array {
   requireBytes("key", key);
   if (key.length <= TREE_KEY_BYTES_MAX) return new Uint8Array(key); // `slice` of a Buffer does not copy
-  const message = `a key of ${key.length} bytes; the most is ${TREE_KEY_BYTES_MAX}`;
+  const message = `a key of ${key.length} bytes exceeds the limit of ${TREE_KEY_BYTES_MAX}`;
   throw btreeError("BTREE_KEY_TOO_LARGE", message, { bytes: key.length });
 }

@@ -128,10 +128,11 @@ class TreeCheck {
       else this.#loseBelow(visit.level);
     }
     for (const { id, next } of this.#last.values()) {
-      if (next !== NO_PAGE) this.#find("next", id, `the last of its level links to ${next}`);
+      if (next !== NO_PAGE)
+        this.#find("next", id, `the page is the last of its level, but links to page ${next}`);
     }
     for (const [id, { left }] of this.#sharedPages) {
-      this.#find("value", id, `${left} of its pieces belong to no row`);
+      this.#find("value", id, `${left} value pieces in the page do not belong to any row`);
     }
     const isStill =
       structureVersion === this.#tree.structureVersion &&
@@ -182,13 +183,17 @@ class TreeCheck {
     for (const fault of faults) this.#find("page", id, fault);
     if (faults.length > 0) return false;
     if (treeIdOf(page) !== this.#tree.treeId) {
-      this.#find("place", id, `it is of tree ${treeIdOf(page)}`);
+      this.#find("place", id, `the page belongs to tree ${treeIdOf(page)}`);
       return false;
     }
     const level = pageLevel(page);
     if (visit.level < 0) this.#levels = level + 1;
     else if (visit.level !== level) {
-      this.#find("place", id, `its level is ${level}, its parent's ${visit.level + 1}`);
+      this.#find(
+        "place",
+        id,
+        `the page has level ${level}, but its parent has level ${visit.level + 1}`,
+      );
       return false;
     }
     this.#reached.push(id);
@@ -197,7 +202,7 @@ class TreeCheck {
 
   #reach(id: PageId): boolean {
     if (this.#seen.has(id)) {
-      this.#find("place", id, "it is reached twice");
+      this.#find("place", id, "the page is referenced more than once");
       return false;
     }
     this.#seen.add(id);
@@ -228,7 +233,11 @@ class TreeCheck {
     const level = pageLevel(page);
     const last = this.#last.get(level);
     if (last !== undefined && last.next !== id) {
-      this.#find("next", last.id, `it links to ${last.next}, but ${id} follows`);
+      this.#find(
+        "next",
+        last.id,
+        `the page links to page ${last.next}, but the next page is ${id}`,
+      );
     }
     this.#last.set(level, { id, next: nextPage(page) });
   }
@@ -238,11 +247,15 @@ class TreeCheck {
     const length = prefixLength(page);
     const common = commonPrefix(low, high);
     if (length !== common) {
-      this.#find("prefix", id, `its prefix has ${length} bytes, its fences share ${common}`);
+      this.#find(
+        "prefix",
+        id,
+        `the page's key prefix has ${length} bytes, but its fence keys share ${common}`,
+      );
     }
     for (let at = 0; at < Math.min(length, common); at++) {
       if (page.u8[PREFIX_OFFSET + at] === low.bytes[at]) continue;
-      this.#find("prefix", id, `byte ${at} of its prefix is not that of its fences`);
+      this.#find("prefix", id, `byte ${at} of the page's key prefix does not match its fence keys`);
       return;
     }
   }
@@ -253,10 +266,10 @@ class TreeCheck {
     if (first === undefined || last === undefined) return;
     const { id, low, high } = visit;
     if (low.isFinite && comparePositions(first, positionOf(low)) < 0) {
-      this.#find("fence", id, "its first entry is before the separator on its left");
+      this.#find("fence", id, "the page's first entry sorts before its left separator key");
     }
     if (high.isFinite && comparePositions(last, positionOf(high)) >= 0) {
-      this.#find("fence", id, "its last entry is not before the separator on its right");
+      this.#find("fence", id, "the page's last entry does not sort before its right separator key");
     }
   }
 
@@ -287,13 +300,22 @@ class TreeCheck {
   async #reachPiece(owner: PageId, { page: id, pieceId }: ValueTail): Promise<void> {
     const pieces = this.#sharedPages.get(id) ?? { left: 0, named: [] };
     if (pieces.named.length === 0) {
-      if (this.#seen.has(id)) return this.#find("value", owner, `it shares a piece of page ${id}`);
+      if (this.#seen.has(id))
+        return this.#find(
+          "value",
+          owner,
+          `a value refers to a piece of page ${id} that is already in use`,
+        );
       this.#reachExtents(owner, [{ first: id, count: 1 }]);
       pieces.left = await this.#countPieces(id);
       this.#sharedPages.set(id, pieces);
     }
     if (pieces.named.includes(pieceId)) {
-      return this.#find("value", owner, `it shares a piece of page ${id}`);
+      return this.#find(
+        "value",
+        owner,
+        `a value refers to a piece of page ${id} that is already in use`,
+      );
     }
     pieces.named.push(pieceId);
     if (--pieces.left <= 0) this.#sharedPages.delete(id);
@@ -303,7 +325,9 @@ class TreeCheck {
   async #countPieces(id: PageId): Promise<number> {
     const page = await this.#read(id);
     if (page === undefined) return 0;
-    const faults = isSharedPage(page) ? checkPage(page) : ["it is not a shared page"];
+    const faults = isSharedPage(page)
+      ? checkPage(page)
+      : ["a value refers to a piece of this page, but it is not a shared page"];
     for (const fault of faults) this.#find("page", id, fault);
     return faults.length === 0 ? entryCount(page) : 0;
   }
@@ -313,7 +337,11 @@ class TreeCheck {
       this.#extents.push(extent);
       for (let page = 0; page < extent.count; page++) {
         if (this.#reach((extent.first + page) as PageId)) continue;
-        this.#find("value", owner, `it shares page ${extent.first + page} with another`);
+        this.#find(
+          "value",
+          owner,
+          `a value refers to page ${extent.first + page}, which is already in use`,
+        );
       }
     }
   }

@@ -116,8 +116,8 @@ export class Descent {
         this.#path[level] = id;
         this.#level = level;
       }
-      if (level !== this.#level) throw damagedPage(id, `its level is ${level}`);
-      if (treeIdOf(view) !== this.tree.treeId) throw damagedPage(id, "it is of another tree");
+      if (level !== this.#level) throw damagedPage(id, `it has the unexpected level ${level}`);
+      if (treeIdOf(view) !== this.tree.treeId) throw damagedPage(id, "it belongs to another tree");
       if (level === target) return frame;
       assert(level > target, "a way goes down");
       this.#path[level - 1] = withFences

@@ -144,7 +144,7 @@ function valueText(page: PageView, slot: number): string {
   if ((info & INFO_OVERFLOW) !== 0) {
     const { length, plainLength, runs, listedRuns, tail } = readOverflow(page.u8, from, to);
     const places = runs.map(({ first, count }) => `${first}+${count}`).join(" ");
-    const state = (info & INFO_TOMBSTONE) === 0 ? "" : ", being given back";
+    const state = (info & INFO_TOMBSTONE) === 0 ? "" : ", being freed";
     const list = listedRuns === 0 ? "" : `, a list of ${listedRuns} runs`;
     const value = plainLength === 0 ? "" : `, compressed from ${plainLength}`;
     const parts = runs.length === 0 ? [] : [`pages ${places}`];

@@ -15,7 +15,7 @@ export class LeafLinks {
 
   /** @throws {KvsError} `BTREE_DAMAGED_PAGE`. */
   follow(next: PageId): void {
-    if (next === this.#marked) throw damagedPage(next, "the links between leaves lead back to it");
+    if (next === this.#marked) throw damagedPage(next, "the links between leaf pages form a cycle");
     const count = ++this.#count;
     if ((count & (count - 1)) === 0) this.#marked = next;
   }

@@ -97,7 +97,7 @@ class RowFeed {
 
   async #addLong(key: Uint8Array, value: Uint8Array): Promise<void> {
     if (value.length > TREE_VALUE_BYTES_MAX) {
-      const message = `a value of ${value.length} bytes; the most is ${TREE_VALUE_BYTES_MAX}`;
+      const message = `a value of ${value.length} bytes exceeds the limit of ${TREE_VALUE_BYTES_MAX}`;
       throw btreeError("BTREE_VALUE_TOO_LARGE", message, { bytes: value.length });
     }
     const { bulk, overflow, run } = this.#options;
@@ -124,13 +124,13 @@ class RowFeed {
   #noteKey(key: Uint8Array): void {
     const { length } = key;
     if (length > TREE_KEY_BYTES_MAX) {
-      const message = `a key of ${length} bytes; the most is ${TREE_KEY_BYTES_MAX}`;
+      const message = `a key of ${length} bytes exceeds the limit of ${TREE_KEY_BYTES_MAX}`;
       throw btreeError("BTREE_KEY_TOO_LARGE", message, { bytes: length });
     }
     if (this.#count > 0 && !this.#options.bulk.isBehindLast(key, length)) {
       const message =
-        `entry ${this.#count + 1} of a load has a key that is not greater than the one before; ` +
-        "sort the entries by their keys' bytes, each key once";
+        `the key of entry ${this.#count + 1} in the bulk load is not greater than the previous key; ` +
+        "sort the entries by key in byte order, and remove duplicates";
       throw btreeError("BTREE_NOT_SORTED", message, { entry: this.#count + 1 });
     }
     this.#count++;

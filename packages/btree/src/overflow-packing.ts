@@ -94,7 +94,8 @@ export function unpackValue(
   plainLength: number,
   packing: ValuePacking | undefined,
 ): Uint8Array {
-  if (packing === undefined) throw damagedValue("it is compressed, and nothing here compresses");
+  if (packing === undefined)
+    throw damagedValue("it is compressed, but no compressor is configured");
   const { compressor } = packing;
   checkPlainLength(packed, plainLength);
   const plain = new Uint8Array(plainLength);
@@ -104,7 +105,7 @@ export function unpackValue(
     const head = getUint32(packed, read);
     const length = head & LENGTH_MASK;
     const content = packed.subarray(read + BLOCK_HEAD_BYTES, read + BLOCK_HEAD_BYTES + length);
-    if (content.length < length) throw damagedValue("a compressed block that is cut off");
+    if (content.length < length) throw damagedValue("a compressed block is truncated");
     block.set(head >= AS_IT_IS ? content : decompress(compressor, content, block.length));
     read += BLOCK_HEAD_BYTES + length;
   }
@@ -133,12 +134,12 @@ function decompress(compressor: Compressor, packed: Uint8Array, length: number):
     return compressor.decompress(packed, length);
   } catch (error) {
     if (!isKvsError(error, "CODEC_COMPRESSED")) throw error;
-    throw damagedValue("a compressed block that does not restore");
+    throw damagedValue("a block cannot be decompressed");
   }
 }
 
 function wrongLength(plainLength: number): Error {
-  return damagedValue("a plain length that its blocks do not have", { plainLength });
+  return damagedValue("its blocks do not add up to its uncompressed length", { plainLength });
 }
 
 function putUint32(bytes: Uint8Array, at: number, value: number): void {

@@ -79,7 +79,7 @@ export class OverflowReader {
     const bytes = this.#bytes.read();
     if (this.#value.tail !== undefined) this.#copyTail(this.#value.tail, bytes);
     if (crc32(bytes) !== this.#value.checksum) {
-      throw damagedValue("a checksum that does not match", { length: bytes.length });
+      throw damagedValue("checksum mismatch", { length: bytes.length });
     }
     return bytes;
   }
@@ -92,7 +92,7 @@ export class OverflowReader {
     const slot = requirePiece(view, tail);
     const length = pieceLengthOf(this.#value);
     if (cellValueLength(view, slot) !== length) {
-      throw damagedValue("a piece of the wrong length", { page: tail.page });
+      throw damagedValue("one of its pieces has the wrong length", { page: tail.page });
     }
     copyBytes(target, target.length - length, view.u8, cellValueAt(view, slot), length);
   }
@@ -131,11 +131,11 @@ export class RunList {
 function decodeList(bytes: Uint8Array, value: OverflowValue): readonly Extent<PageId>[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (view.getUint32(0, true) !== crc32(bytes.subarray(LIST_HEAD_BYTES))) {
-    throw damagedValue("a list of pages whose checksum does not match");
+    throw damagedValue("checksum mismatch in its page list");
   }
   const extents = readExtents(bytes, LIST_HEAD_BYTES, value.listedRuns);
   if (countPages(extents) !== overflowPages(value.length)) {
-    throw damagedValue("a list of the wrong pages", { length: value.length });
+    throw damagedValue("its page list is invalid", { length: value.length });
   }
   return extents;
 }
@@ -177,7 +177,7 @@ class ExtentBytes {
   #copy(id: PageId, runPages: number): void {
     this.#pages.fetch(id, this.#view, runPages);
     if (pageType(this.#view) !== PAGE_OVERFLOW) {
-      throw damagedValue(`page ${id} is of another type`, { page: id });
+      throw damagedValue(`page ${id} has the wrong type`, { page: id });
     }
     const from = this.#view.base + PAGE_HEADER_BYTES;
     const count = Math.min(OVERFLOW_PAGE_BYTES, this.#length - this.#done);

@@ -145,13 +145,13 @@ export function readOverflow(bytes: Uint8Array, from: number, to: number): Overf
 
 /** As `readOverflow`, but the inline bytes of a tail are a view of `bytes`. */
 export function viewOverflow(bytes: Uint8Array, from: number, to: number): OverflowValue {
-  if (to - from < FIXED_BYTES + EXTENT_BYTES) throw damagedValue("a bad descriptor");
+  if (to - from < FIXED_BYTES + EXTENT_BYTES) throw damagedValue("its descriptor is invalid");
   const flagged = readU32(bytes, from);
   const isPacked = flagged >= PACKED_FLAG;
   const fixedEnd = from + (isPacked ? FIXED_PACKED_BYTES : FIXED_BYTES);
   const tail = (flagged & TAIL_FLAG) === 0 ? undefined : readTail(bytes, fixedEnd, to);
   const extentsAt = tail === undefined ? fixedEnd : fixedEnd + TAIL_HEAD_BYTES + tail.inline.length;
-  if ((to - extentsAt) % EXTENT_BYTES !== 0) throw damagedValue("a bad descriptor");
+  if ((to - extentsAt) % EXTENT_BYTES !== 0) throw damagedValue("its descriptor is invalid");
   const value: OverflowValue = {
     length: flagged % TAIL_FLAG,
     plainLength: isPacked ? readU32(bytes, from + FIXED_BYTES) : 0,
@@ -169,7 +169,7 @@ export function viewOverflow(bytes: Uint8Array, from: number, to: number): Overf
 function readTail(bytes: Uint8Array, from: number, to: number): ValueTail {
   const inlineAt = from + TAIL_HEAD_BYTES;
   const inlineBytes = inlineAt > to ? 0 : readU16(bytes, from + 5);
-  if (inlineAt + inlineBytes > to) throw damagedValue("a descriptor whose tail is cut off");
+  if (inlineAt + inlineBytes > to) throw damagedValue("the tail of its descriptor is truncated");
   const inline = bytes.subarray(inlineAt, inlineAt + inlineBytes);
   return { page: readU32(bytes, from) as PageId, pieceId: bytes[from + 4]!, inline };
 }
@@ -178,7 +178,7 @@ function checkTail(value: OverflowValue, { page }: ValueTail): void {
   const pieceBytes = pieceLengthOf(value);
   const isPossible = page === NO_PAGE ? pieceBytes === 0 : pieceBytes > 0;
   if (!isPossible || pieceBytes > HALF_PIECE_BYTES || value.listedRuns + value.freedRuns > 0) {
-    throw damagedValue("a descriptor with the wrong tail", { length: value.length });
+    throw damagedValue("its descriptor has an invalid tail", { length: value.length });
   }
 }
 
@@ -206,11 +206,13 @@ function checkOverflow(value: OverflowValue, isPacked: boolean): void {
   const { length, listedRuns } = value;
   const pages = overflowPages(listedRuns === 0 ? bytesInPages(value) : listBytes(listedRuns));
   if (length === 0 || length > TREE_VALUE_BYTES_MAX || countPages(value.runs) !== pages) {
-    throw damagedValue("a descriptor with the wrong pages", { length, pages });
+    throw damagedValue("its descriptor has an invalid length or page count", { length, pages });
   }
   const valueExtents = listedRuns === 0 ? value.runs.length : listedRuns;
-  if (isPacked && value.plainLength === 0) throw damagedValue("a descriptor of no value");
-  if (value.freedRuns > valueExtents) throw damagedValue("a descriptor that freed too much");
+  if (isPacked && value.plainLength === 0)
+    throw damagedValue("its descriptor has an uncompressed length of 0");
+  if (value.freedRuns > valueExtents)
+    throw damagedValue("its descriptor marks more extents as freed than the value has");
 }
 
 /** Writes a descriptor. */
@@ -241,7 +243,8 @@ export function readExtents(bytes: Uint8Array, from: number, count: number): Ext
   const extents: Extent<PageId>[] = [];
   for (let at = from; at < from + count * EXTENT_BYTES; at += EXTENT_BYTES) {
     const extent = { first: readU32(bytes, at) as PageId, count: readU16(bytes, at + 4) };
-    if (extent.first === 0 || extent.count === 0) throw damagedValue("an empty run of pages");
+    if (extent.first === 0 || extent.count === 0)
+      throw damagedValue("one of its extents has no pages");
     extents.push(extent);
   }
   return extents;

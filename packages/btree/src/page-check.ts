@@ -62,7 +62,7 @@ export function layoutFault(page: PageView): string | undefined {
     cells += cellLength(page, slot);
   }
   if (cells + garbageBytes(page) !== PAGE_BYTES - heapStart(page)) {
-    return `cells (${cells}) and garbage (${garbageBytes(page)}) do not fill the heap`;
+    return `cells (${cells} bytes) and garbage (${garbageBytes(page)} bytes) do not add up to the page's heap size`;
   }
   return undefined;
 }
@@ -70,10 +70,12 @@ export function layoutFault(page: PageView): string | undefined {
 function headFault(page: PageView): string | undefined {
   const type = pageType(page);
   const level = pageLevel(page);
-  if (type !== PAGE_LEAF && type !== PAGE_INTERIOR) return `type ${type} is of no tree`;
-  if ((type === PAGE_LEAF) !== (level === 0)) return `level ${level} is not of type ${type}`;
+  if (type !== PAGE_LEAF && type !== PAGE_INTERIOR) return `type ${type} is not a tree page type`;
+  if ((type === PAGE_LEAF) !== (level === 0))
+    return `level ${level} is invalid for page type ${type}`;
   if (level > LEVEL_MAX) return `level ${level} is too high`;
-  if ((level === 0) !== (firstChild(page) === NO_PAGE)) return "a leaf has no child, others have";
+  if ((level === 0) !== (firstChild(page) === NO_PAGE))
+    return "a leaf page has a child, or an interior page has none";
   const at = page.base + LEVEL_OFFSET;
   const reserved = page.u8[at + 1]! | page.u8[at + 10]! | page.u8[at + 11]!;
   return reserved === 0 ? gapFault(page) : "a reserved byte is not zero";
@@ -81,12 +83,13 @@ function headFault(page: PageView): string | undefined {
 
 function gapFault(page: PageView): string | undefined {
   const prefix = prefixLength(page);
-  if (prefix > TREE_KEY_BYTES_MAX) return `a prefix of ${prefix} bytes`;
+  if (prefix > TREE_KEY_BYTES_MAX) return `the key prefix is too long (${prefix} bytes)`;
   const end = entriesOffset(prefix) + ENTRY_BYTES * entryCount(page);
   const heap = heapStart(page);
-  if (heap > PAGE_BYTES || end > heap) return `entries end at ${end}, cells begin at ${heap}`;
+  if (heap > PAGE_BYTES || end > heap)
+    return `invalid page layout: entries end at offset ${end}, and cells begin at ${heap}`;
   for (let free = page.base + end; free < page.base + heap; free++) {
-    if (page.u8[free] !== 0) return `the free byte ${free - page.base} is not zero`;
+    if (page.u8[free] !== 0) return `the unused byte at offset ${free - page.base} is not zero`;
   }
   return undefined;
 }
@@ -98,11 +101,13 @@ function entryFault(page: PageView, slot: number): string | undefined {
   const fault = infoFault(info, page.u32[word]!, isLeaf);
   if (fault !== undefined) return fault;
   const key = prefixLength(page) + (info & INFO_LENGTH_MASK);
-  if (key > TREE_KEY_BYTES_MAX) return `a key of ${key} bytes`;
+  if (key > TREE_KEY_BYTES_MAX) return `its key is too long (${key} bytes)`;
   const cell = page.u16[2 * word + 2]!;
   const fixed = (isLeaf ? LEAF_REST_OFFSET : INTERIOR_REST_OFFSET) + restLength(info);
-  if (cell < heapStart(page) || cell + fixed > PAGE_BYTES) return `its cell is at ${cell}`;
-  if (cell + cellLength(page, slot) > PAGE_BYTES) return "its cell goes beyond the page";
+  if (cell < heapStart(page) || cell + fixed > PAGE_BYTES)
+    return `its cell has the invalid offset ${cell}`;
+  if (cell + cellLength(page, slot) > PAGE_BYTES)
+    return "its cell extends past the end of the page";
   return undefined;
 }
 
@@ -112,7 +117,7 @@ export function infoFault(info: number, head: number, isLeaf: boolean): string |
   const length = info & INFO_LENGTH_MASK;
   if (length >= HEAD_BYTES) return undefined;
   const padding = length === 0 ? head : (head << (8 * length)) >>> 0;
-  return padding === 0 ? undefined : "its head goes on behind the key";
+  return padding === 0 ? undefined : "the padding after its key is not zero";
 }
 
 function overlapFaults(page: PageView): string[] {
@@ -121,7 +126,7 @@ function overlapFaults(page: PageView): string[] {
     return { slot, from, to: from + cellLength(page, slot) };
   }).toSorted((a, b) => a.from - b.from);
   const second = cells.find((cell, at) => at > 0 && cell.from < cells[at - 1]!.to);
-  return second === undefined ? [] : [`entry ${second.slot}: its cell overlaps another`];
+  return second === undefined ? [] : [`entry ${second.slot}: its cell overlaps another cell`];
 }
 
 function orderFaults(page: PageView): string[] {
@@ -129,7 +134,7 @@ function orderFaults(page: PageView): string[] {
   let before: Position | undefined;
   for (const [slot, position] of positionsOf(page).entries()) {
     if (before !== undefined && comparePositions(before, position) >= 0) {
-      faults.push(`entry ${slot} is not behind the one before`);
+      faults.push(`entry ${slot} does not sort after the previous entry`);
     }
     before = position;
   }
@@ -169,13 +174,13 @@ function valueFaults(page: PageView): string[] {
     const length = cellValueLength(page, slot);
     if ((info & INFO_OVERFLOW) === 0) {
       if ((info & INFO_TOMBSTONE) !== 0 && length > 0)
-        faults.push(`entry ${slot}: a tombstone with a value`);
+        faults.push(`entry ${slot}: it is a tombstone, but has a value`);
       continue;
     }
     try {
       const value = readOverflow(page.u8, from, from + length);
       if (value.freedRuns > 0 && (info & INFO_TOMBSTONE) === 0) {
-        faults.push(`entry ${slot}: a value that is gone in part, but can be read`);
+        faults.push(`entry ${slot}: its value is partly freed, but not marked as deleted`);
       }
     } catch (error) {
       faults.push(`entry ${slot}: ${String(error)}`);

@@ -138,7 +138,7 @@ export class PageOps {
    */
   static endOf(bytes: Uint8Array, at: number, to: number = bytes.length): number {
     const end = at + OP_HEADER_BYTES + bodyLength(bytes, at);
-    if (end > to) throw damagedOp(at, "longer than its record");
+    if (end > to) throw damagedOp(at, "it is longer than its record");
     return end;
   }
 
@@ -152,10 +152,11 @@ export class PageOps {
     PageOps.endOf(bytes, at);
     const opcode = bytes[at]!;
     if (opcode === OP_IMAGE) return this.#applyImage(page, bytes, at);
-    if (PageOps.pageOf(bytes, at) !== pageIdOf(page)) throw damagedOp(at, "it is of another page");
+    if (PageOps.pageOf(bytes, at) !== pageIdOf(page))
+      throw damagedOp(at, "it belongs to another page");
     const body = at + OP_HEADER_BYTES;
     if (opcode === OP_BITS) return applyBits(page, bytes, body);
-    if (!isTreePage(page)) throw damagedOp(at, "its page is of another type");
+    if (!isTreePage(page)) throw damagedOp(at, "its page has the wrong type");
     if (opcode === OP_INSERT) this.#insert(page, bytes, body);
     else if (opcode === OP_REPLACE) this.#replace(page, bytes, body);
     else if (opcode === OP_REMOVE) this.#remove(page, bytes, body);
@@ -165,9 +166,9 @@ export class PageOps {
   #insert(page: PageView, bytes: Uint8Array, body: number): void {
     const slot = readU16(bytes, body);
     const entry = this.#readEntry(bytes, body);
-    if (slot > entryCount(page)) throw damagedOp(body, "insert behind the end");
+    if (slot > entryCount(page)) throw damagedOp(body, "it inserts past the last entry");
     if (freeBytes(page) < entry.to - entry.from + ENTRY_BYTES) {
-      throw damagedOp(body, "insert into a full page");
+      throw damagedOp(body, "it inserts into a full page");
     }
     checkCell(page, entry, bytes);
     this.#editor.insert(page, slot, entry, bytes);
@@ -178,9 +179,10 @@ export class PageOps {
     const slot = readU16(bytes, body + 2);
     const entry = this.#readEntry(bytes, body + 2);
     const count = entryCount(page);
-    if (gone >= count || slot >= count) throw damagedOp(body, "replace behind the end");
+    if (gone >= count || slot >= count)
+      throw damagedOp(body, "it replaces an entry that does not exist");
     if (freeBytes(page) + cellLength(page, gone) < entry.to - entry.from) {
-      throw damagedOp(body, "replace in a full page");
+      throw damagedOp(body, "the replacement does not fit in the page");
     }
     checkCell(page, entry, bytes);
     this.#editor.replace(page, { gone, slot }, entry, bytes);
@@ -199,16 +201,18 @@ export class PageOps {
   #remove(page: PageView, bytes: Uint8Array, body: number): void {
     const slot = readU16(bytes, body);
     const count = readU16(bytes, body + 2);
-    if (slot + count > entryCount(page)) throw damagedOp(body, "remove behind the end");
+    if (slot + count > entryCount(page))
+      throw damagedOp(body, "it removes an entry that does not exist");
     this.#editor.remove(page, slot, count);
   }
 
   #keepFirst(page: PageView, bytes: Uint8Array, body: number): void {
     const count = readU16(bytes, body);
     const prefix = readU16(bytes, body + 2);
-    if (count < 1 || count > entryCount(page)) throw damagedOp(body, "keep more than there is");
+    if (count < 1 || count > entryCount(page))
+      throw damagedOp(body, "it keeps an invalid number of entries");
     if (!this.#editor.canKeepFirst(page, count, prefix)) {
-      throw damagedOp(body, "a prefix that the keys do not have");
+      throw damagedOp(body, "it sets a prefix that the keys do not share");
     }
     this.#editor.keepFirst(page, count, prefix, readU32(bytes, body + 4) as PageId);
   }
@@ -225,7 +229,7 @@ export class PageOps {
     image.u8.set(bytes.subarray(body + IMAGE_HEAD_BYTES, middle), IMAGE_FROM);
     image.u8.set(bytes.subarray(middle, middle + PAGE_BYTES - gapTo), gapTo);
     const fault = imageFault(image);
-    if (fault !== undefined) throw damagedOp(at, `an image of no page: ${fault}`);
+    if (fault !== undefined) throw damagedOp(at, `invalid page image: ${fault}`);
     setPageLsn(image, pageLsn(page)); // the caller moves it on
     page.u8.set(image.u8, page.base);
   }
@@ -244,7 +248,7 @@ function checkCell(page: PageView, entry: NewEntry, bytes: Uint8Array): void {
   const fault = infoFault(info, entry.head, isLeaf);
   if (fault !== undefined) throw damagedOp(from, fault);
   if (prefixLength(page) + (info & INFO_LENGTH_MASK) > TREE_KEY_BYTES_MAX) {
-    throw damagedOp(from, "a key that is too long");
+    throw damagedOp(from, "its key is too long");
   }
   const length = entry.to - from;
   const rest = restLength(info);
@@ -253,16 +257,18 @@ function checkCell(page: PageView, entry: NewEntry, bytes: Uint8Array): void {
     const value = length < LEAF_REST_OFFSET ? 0 : readU16(bytes, from + VERSION_BYTES);
     expected = LEAF_REST_OFFSET + rest + value;
   }
-  if (length !== expected) throw damagedOp(from, `a cell of ${length} bytes for ${expected}`);
+  if (length !== expected)
+    throw damagedOp(from, `its cell has ${length} bytes instead of ${expected}`);
 }
 
 function applyBits(page: PageView, bytes: Uint8Array, body: number): void {
   const first = readU16(bytes, body);
   const count = readU16(bytes, body + 2);
   const value = bytes[body + 4]!;
-  if (pageType(page) !== PAGE_BITMAP) throw damagedOp(body, "bits of a page that has none");
-  if (first + count > BITMAP_BITS) throw damagedOp(body, "bits behind the end");
-  if (value > 1) throw damagedOp(body, "a bit is 0 or 1");
+  if (pageType(page) !== PAGE_BITMAP)
+    throw damagedOp(body, "it sets bits in a page that is not a bitmap");
+  if (first + count > BITMAP_BITS) throw damagedOp(body, "it sets bits past the end of the bitmap");
+  if (value > 1) throw damagedOp(body, "it sets bits to a value other than 0 or 1");
   setBits(page, { first, count }, value === 1);
 }
 
@@ -296,7 +302,7 @@ function imageLength(bytes: Uint8Array, body: number): number {
   const gapFrom = readU16(bytes, body);
   const gapTo = readU16(bytes, body + 2);
   if (gapFrom < IMAGE_FROM || gapFrom > gapTo || gapTo > PAGE_BYTES) {
-    throw damagedOp(body, `an image with the gap ${gapFrom} to ${gapTo}`);
+    throw damagedOp(body, `its page image has an invalid gap from ${gapFrom} to ${gapTo}`);
   }
   return IMAGE_HEAD_BYTES + (gapFrom - IMAGE_FROM) + (PAGE_BYTES - gapTo);
 }

@@ -40,9 +40,10 @@ export class RowFinder {
       id = childAt(view, findChild(view, probe));
       pages.fetch(id, view);
       level--;
-      if (pageLevel(view) !== level) throw damagedPage(id, "its level is wrong");
+      if (pageLevel(view) !== level) throw damagedPage(id, "it has the wrong level");
     }
-    if (treeIdOf(view) !== tree.treeId) throw damagedPage(tree.rootId, "a leaf of another tree");
+    if (treeIdOf(view) !== tree.treeId)
+      throw damagedPage(tree.rootId, "it is a leaf of another tree");
     this.slot = findRow(view, probe);
     return this.slot >= 0 || this.#findBehind(probe);
   }

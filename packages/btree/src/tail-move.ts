@@ -141,7 +141,7 @@ export class TailMove {
     const page = this.#lastPage;
     this.#writer.need(id, page);
     if (pageType(page) !== PAGE_OVERFLOW) {
-      throw damagedValue(`page ${id} is of another type`, { page: id });
+      throw damagedValue(`page ${id} has the wrong type`, { page: id });
     }
     const from = page.base + PAGE_HEADER_BYTES;
     return page.u8.subarray(from, from + length);
@@ -194,7 +194,8 @@ export class TailMove {
     const source = shared.needPiece(tail);
     const from = cellValueAt(source.view, source.slot);
     const length = cellValueLength(source.view, source.slot);
-    if (length !== pieceLengthOf(value)) throw damagedValue("a piece of the wrong length");
+    if (length !== pieceLengthOf(value))
+      throw damagedValue("one of its pieces has the wrong length");
     const { freedPage } = shared;
     if (freedPage !== undefined) writer.needBits(freedPage);
 

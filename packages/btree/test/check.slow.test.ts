@@ -60,21 +60,21 @@ test.each<[name: string, level: number, change: (view: PageView) => void, findin
         (view.base + TREE_ID_OFFSET) >>> 2,
         ((view.base + TREE_ID_OFFSET) >>> 2) + 1,
       ),
-    "place: it is of tree 8",
+    "place: the page belongs to tree 8",
   ],
   [
     "a wrong link",
     0,
     (view) =>
       view.u32.fill(5, (view.base + NEXT_OFFSET) >>> 2, ((view.base + NEXT_OFFSET) >>> 2) + 1),
-    "next: it links to 5",
+    "next: the page links to page 5",
   ],
   [
     "a wrong link above",
     1,
     (view) =>
       view.u32.fill(0, (view.base + NEXT_OFFSET) >>> 2, ((view.base + NEXT_OFFSET) >>> 2) + 1),
-    "next: it links to 0",
+    "next: the page links to page 0",
   ],
   [
     "a byte of the prefix",
@@ -86,7 +86,7 @@ test.each<[name: string, level: number, change: (view: PageView) => void, findin
     "a key before its fence",
     0,
     (view) => view.u32.fill(0, entryWord(view, 0), entryWord(view, 0) + 1),
-    "fence: its first entry",
+    "fence: the page's first entry",
   ],
   [
     "a key behind its fence",
@@ -94,7 +94,7 @@ test.each<[name: string, level: number, change: (view: PageView) => void, findin
     (view) => {
       view.u32[entryWord(view, entryCount(view) - 1)]! |= 0xff00_0000;
     },
-    "fence: its last entry",
+    "fence: the page's last entry",
   ],
   [
     "a reserved byte",
@@ -106,7 +106,7 @@ test.each<[name: string, level: number, change: (view: PageView) => void, findin
     "a child of another level",
     2,
     (view) => view.u8.copyWithin(cellAt(view, 0), view.base + 80, view.base + 84),
-    "place: it is reached twice",
+    "place: the page is referenced more than once",
   ],
 ])("%s is found", async (_name, level, change, finding) => {
   const tree = highTree();
@@ -157,7 +157,7 @@ test("two rows that own the same pages are found, and a value that changed", asy
 
   const messages = (await run(tree)).findings.map(({ type, message }) => `${type}: ${message}`);
 
-  expect(messages.filter((text) => text.includes("value: it shares page"))).toHaveLength(2);
+  expect(messages.filter((text) => text.includes("value: a value refers to page"))).toHaveLength(2);
   expect(messages.at(-1)).toContain("value: entry 1: BTREE_DAMAGED_VALUE");
 });
 

@@ -33,12 +33,12 @@ test.each([0, 300, ROWS - 1])(
       for (let rows = 0; rows < 4 * ROWS; rows++) cursor.next();
     };
 
-    expect(walk).toThrow("lead back to it");
+    expect(walk).toThrow("form a cycle");
   },
 );
 
 test("a search ends with an error at an empty leaf that links to itself", () => {
   const tree = treeWithCircle(ROWS - 1, true);
 
-  expect(() => tree.findFast(keyAt(ROWS - 1), NEWEST_VERSION)).toThrow("lead back to it");
+  expect(() => tree.findFast(keyAt(ROWS - 1), NEWEST_VERSION)).toThrow("form a cycle");
 });
