@@ -89,13 +89,13 @@ export class Forest {
     if (recent?.state.treeId === treeId) return recent;
     const handle = this.#trees.get(treeId);
     if (handle !== undefined) return (this.#recent = handle);
-    throw txnError("TXN_UNKNOWN_TREE", `there is no tree ${treeId}; open it by name first`);
+    throw txnError("TXN_UNKNOWN_TREE", `tree ${treeId} does not exist; open it by name first`);
   }
 
   /** A tree that is not the engine's own. @throws {KvsError} `TXN_UNKNOWN_TREE`. */
   treeOfUsers(treeId: number): TreeHandle {
     if (treeId !== CATALOG_TREE) return this.tree(treeId);
-    throw txnError("TXN_UNKNOWN_TREE", "tree 1 is the store's own list of trees");
+    throw txnError("TXN_UNKNOWN_TREE", "tree 1 is reserved for the store's internal list of trees");
   }
 
   has(treeId: number): boolean {
@@ -173,7 +173,7 @@ async function readCatalog(pager: Pager, catalog: TreeState): Promise<TreeEntry[
 
 function decodeTreeEntry(cursor: Cursor): TreeEntry {
   if (cursor.isTombstone || cursor.isLong) {
-    throw txnError("TXN_DAMAGED_CATALOG", "the list of trees has a strange row");
+    throw txnError("TXN_DAMAGED_CATALOG", "the list of trees has an invalid row");
   }
   try {
     const reader = new ByteReader(cursor.valueView());
@@ -182,7 +182,7 @@ function decodeTreeEntry(cursor: Cursor): TreeEntry {
     reader.expectEnd();
     return { name: decodeUtf8(cursor.key.slice(0, cursor.keyBytes)), treeId, rootId };
   } catch (error) {
-    const message = "the list of trees is damaged; restore the store from a copy";
+    const message = "the list of trees is damaged; restore the store from a backup";
     throw txnError("TXN_DAMAGED_CATALOG", message, { cause: error });
   }
 }

@@ -132,7 +132,7 @@ export async function requireStore(environment: Environment, path: string): Prom
   const { pages } = storePaths(path);
   if ((await environment.disk.stat(pages)) !== undefined) return;
   if (await isRestoring(environment, path)) return;
-  const message = `${path} holds no store; name the directory of one`;
+  const message = `${path} does not contain a KVS store; check the path`;
   throw txnError("TXN_NO_STORE", message, { details: { path } });
 }
 
@@ -249,7 +249,7 @@ async function openKeys(
     throw txnError(
       "TXN_KEYS_REQUIRED",
       `the store in ${directory} is encrypted; open it with the provider of its master key ` +
-        "(encryption.provider, or the server's settings of storage.encryption)",
+        "(encryption.provider, or the server's storage.encryption settings)",
       { details: { path } },
     );
   }
@@ -272,7 +272,7 @@ async function requireFreeNames(
   if (!isLogTaken && (await disk.stat(keys))?.type !== "directory") return;
   const path = isLogTaken ? log : keys;
   const message =
-    `${directory} holds no database, and a new one needs the name ${path}, which is in use; ` +
+    `cannot create a database in ${directory}, because ${path} already exists; ` +
     `give the database a folder of its own, such as ${directory}/data`;
   throw new KvsError("DISK_EXISTS", message, { outcome: "none", details: { path } });
 }
@@ -290,7 +290,7 @@ async function createFiles(
   if (found === undefined && leftovers.length > 0) {
     throw txnError(
       "TXN_DAMAGED_STORE",
-      `${pages} is missing, but there is a log beside it; restore the store from a copy`,
+      `${pages} is missing, but the store's write-ahead log exists; restore the store from a backup`,
       { details: { path: pages } },
     );
   }
@@ -343,5 +343,5 @@ function newHeader(random: Random, format: number): PageFileHeader {
 
 function poisonOf(cause: unknown): KvsError {
   if (cause instanceof KvsError) return cause;
-  return txnError("TXN_POISONED", "a change failed half way", { cause });
+  return txnError("TXN_POISONED", "a write failed partway through", { cause });
 }

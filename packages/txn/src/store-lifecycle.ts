@@ -350,7 +350,7 @@ async function removeSpares(
     await remove(engine.wal);
   } catch (error) {
     if (!isKvsError(error)) throw error;
-    const message = "spare segments of the log were not removed";
+    const message = "could not remove spare log segments";
     environment.trace.event("warn", "txn.store", message, { code: error.code });
   }
 }

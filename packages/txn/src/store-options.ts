@@ -159,9 +159,13 @@ export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions
   requireInteger("initialFormat", resolved.initialFormat, FIRST_FORMAT, SHARED_PAGES.format);
   if (!(historyBytes > 0)) throw badArgument("historyBytes", "a positive number", historyBytes);
   if (resolved.isReplicated && commitStream !== undefined)
-    throw badArgument("commitStream", "absent with `isReplicated`", commitStream);
+    throw badArgument("commitStream", "omitted when `isReplicated` is set", commitStream);
   const passesCommits = resolved.isReplicated || (options.archive ?? commitStream) !== undefined;
   if (resolved.readOnly && passesCommits)
-    throw badArgument("readOnly", "false with `archive`, `commitStream` or `isReplicated`", true);
+    throw badArgument(
+      "readOnly",
+      "false when `archive`, `commitStream` or `isReplicated` is set",
+      true,
+    );
   return resolved;
 }

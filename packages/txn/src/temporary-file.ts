@@ -88,8 +88,8 @@ export class TemporaryFile {
     } catch (error) {
       if (!isKvsError(error, "DISK_READ_ONLY", "DISK_DENIED", "DISK_NOT_FOUND")) throw error;
       const message =
-        `a sort has no room in memory, and no temporary file can be made in "${directory}": ` +
-        "set TMPDIR to a folder that can be written, set a limit, or add an index";
+        `a sort does not fit in memory, and a temporary file cannot be created in "${directory}": ` +
+        "set TMPDIR to a writable folder, set a limit on the query, or add an index";
       throw new KvsError(error.code, message, {
         outcome: "none",
         details: { path: directory },
@@ -206,8 +206,9 @@ export class TemporaryFile {
 
 function noSpace(directory: string, keptBytes: number): KvsError {
   const message =
-    `a sort has no room in memory and too little on the disk with "${directory}", which keeps ${keptBytes} bytes for writes: ` +
-    "free space there, set a limit, or filter more";
+    `a sort does not fit in memory, and the disk with "${directory}" has too little free space ` +
+    `(${keptBytes} bytes are reserved for writes): ` +
+    "free some disk space, set a limit on the query, or use a narrower filter";
   const details = { path: directory, keptBytes };
   return new KvsError("DISK_FULL", message, { outcome: "none", retryable: true, details });
 }
@@ -272,8 +273,6 @@ function messageOf(block: number, stored: Uint8Array): CipherMessage {
 }
 
 function damaged(block: number): Error {
-  const message =
-    `block ${block} of a temporary file was not read as it was written; ` +
-    "repeat the query, and check the disk";
+  const message = `block ${block} of a temporary file is corrupt; retry the query, and check the disk`;
   return txnError("TXN_DAMAGED_TEMPORARY", message, { details: { block } });
 }

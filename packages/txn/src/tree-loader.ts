@@ -216,7 +216,7 @@ function withinFile<Result>(step: () => Result): { readonly result: Result } | u
 
 function notEmpty(): Error {
   const message =
-    "only a tree without rows is loaded, and this one has some, or had some a moment ago; " +
+    "a bulk load requires an empty tree, but this tree has rows, or had rows until recently; " +
     "write in batches, or load into another tree";
   return txnError("TXN_TREE_NOT_EMPTY", message);
 }

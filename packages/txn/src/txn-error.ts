@@ -5,11 +5,11 @@ import { type ErrorDetails, KvsError, type Outcome, isKvsError, withoutCode } fr
  *
  * - `TXN_POISONED`: the store refuses writes after an earlier failure; close and reopen it to recover.
  * - `TXN_CLOSED`: the store is closed.
- * - `TXN_KEY_TOO_LARGE`: a key is longer than the limit; nothing happened.
- * - `TXN_VALUE_TOO_LARGE`: a value is longer than the limit; nothing happened.
- * - `TXN_BATCH_TOO_LARGE`: the batch exceeds the limit, and nothing happened; split it.
+ * - `TXN_KEY_TOO_LARGE`: a key is longer than the limit; nothing was written.
+ * - `TXN_VALUE_TOO_LARGE`: a value is longer than the limit; nothing was written.
+ * - `TXN_BATCH_TOO_LARGE`: the batch exceeds the limit, and nothing was written; split it.
  * - `TXN_OVERLOADED` (retryable): too many writes are waiting, or open transactions have used up their memory; retry
- *   later. Nothing happened, and an open transaction stays open.
+ *   later. Nothing was written, and an open transaction stays open.
  * - `TXN_DAMAGED_BATCH`: the bytes are not a valid batch.
  * - `TXN_UNKNOWN_TREE`: there is no tree with this number.
  * - `TXN_TREE_NOT_EMPTY`: a bulk load needs an empty tree; write batches instead.
@@ -23,13 +23,13 @@ import { type ErrorDetails, KvsError, type Outcome, isKvsError, withoutCode } fr
  *   store; restore a backup.
  * - `TXN_KEYS_REQUIRED`: the store is encrypted; open it with a provider of its master key.
  * - `TXN_NOT_ENCRYPTED`: the store is not encrypted; open it with a key provider first.
- * - `TXN_TOO_MANY_KEYS` (retryable): earlier key rotations are not complete; repeat this one later.
- * - `TXN_UNKNOWN_VERSION`: a newer program wrote the file; use that program.
+ * - `TXN_TOO_MANY_KEYS` (retryable): earlier key rotations are not complete; retry later.
+ * - `TXN_UNKNOWN_VERSION`: the file was written by a newer version of KVS; upgrade to read it.
  * - `TXN_DAMAGED_COPY`: the file is damaged, incomplete or not a backup; use another.
- * - `TXN_COPY_OUTDATED` (retryable): the data format changed during the backup; repeat the backup.
+ * - `TXN_COPY_OUTDATED` (retryable): the data format changed during the backup; retry the backup.
  * - `TXN_STORE_EXISTS`: the directory already has a store; restore into an empty one.
- * - `TXN_DAMAGED_TEMPORARY`: a query's temporary file is corrupt; check the disk, and repeat the query.
- * - `TXN_RESTORE_INCOMPLETE`: a restore into this directory was interrupted; repeat it.
+ * - `TXN_DAMAGED_TEMPORARY`: a query's temporary file is corrupt; check the disk, and retry the query.
+ * - `TXN_RESTORE_INCOMPLETE`: a restore into this directory was interrupted; run the restore again.
  */
 export type TxnErrorCode =
   | "TXN_POISONED"
@@ -94,13 +94,13 @@ export function readOnlyStore(path: string): KvsError {
 
 /** The header that a copy began with does not fit what came after it. */
 export function outdatedCopy(): KvsError<TxnErrorCode> {
-  const message = "the store's data came to a newer format while they were copied; copy them again";
+  const message = "the store's data format was upgraded during the backup; retry the backup";
   return txnError("TXN_COPY_OUTDATED", message, { retryable: true });
 }
 
 /** What a plain store answers to questions about keys. */
 export function notEncrypted(): KvsError<TxnErrorCode> {
-  const message = "the store is not encrypted; open it with a provider of master keys first";
+  const message = "the store is not encrypted; open it with a key provider first";
   return txnError("TXN_NOT_ENCRYPTED", message);
 }
 

@@ -69,7 +69,7 @@ test("it leaves the store a quarter of a small disk, and says so", async () => {
       await expect(filling()).rejects.toMatchObject({
         code: "DISK_FULL",
         retryable: true,
-        message: expect.stringMatching(/sort.*keeps 4194304 bytes.*set a limit/),
+        message: expect.stringMatching(/sort.*4194304 bytes are reserved.*set a limit/),
       });
       expect((await disk.space(DIRECTORY)).freeBytes).toBeGreaterThanOrEqual(4 << 20);
       await file.close();

@@ -321,14 +321,18 @@ export function checkBatch(bytes: Uint8Array, isTree: (tree: number) => boolean)
   while (stepBatch(reader)) {
     checkSizes(reader.keyTo - reader.keyFrom, reader.valueTo - reader.valueFrom);
     if (reader.tree !== tree && !isTree(reader.tree)) {
-      throw txnError("TXN_UNKNOWN_TREE", `there is no tree ${reader.tree} to write to`);
+      throw txnError(
+        "TXN_UNKNOWN_TREE",
+        `cannot write to tree ${reader.tree}, which does not exist`,
+      );
     }
     const isKnown = reader.type === MUTATION_PUT || reader.type === MUTATION_DELETE;
-    if (!isKnown) throw damagedBatch(`mutation type ${reader.type}`);
+    if (!isKnown) throw damagedBatch(`unknown mutation type ${reader.type}`);
     isInOrder &&= reader.tree === tree ? isBehind(reader, keyFrom, keyTo) : reader.tree > tree;
     ({ tree, keyFrom, keyTo } = reader);
   }
-  if (reader.position !== bytes.length) throw damagedBatch("bytes behind its end");
+  if (reader.position !== bytes.length)
+    throw damagedBatch("unexpected bytes after the last mutation");
   if (!isInOrder) requireDistinct(reader.reset(bytes));
 }
 
@@ -347,7 +351,7 @@ function requireDistinct(reader: BatchReader): void {
   const seen = new Set<string>();
   while (reader.next()) {
     const name = nameOf(reader.tree, reader.bytes.subarray(reader.keyFrom, reader.keyTo));
-    if (seen.has(name)) throw damagedBatch("two mutations of one key");
+    if (seen.has(name)) throw damagedBatch("two mutations have the same key");
     seen.add(name);
   }
 }
@@ -356,7 +360,7 @@ function openBatch(bytes: Uint8Array): BatchReader {
   try {
     return new BatchReader().reset(bytes);
   } catch (error) {
-    throw damagedBatch("no count", error);
+    throw damagedBatch("the mutation count is missing", error);
   }
 }
 
@@ -364,7 +368,7 @@ function stepBatch(reader: BatchReader): boolean {
   try {
     return reader.next();
   } catch (error) {
-    throw damagedBatch("a mutation that does not end", error);
+    throw damagedBatch("a mutation is truncated", error);
   }
 }
 
@@ -375,14 +379,14 @@ function damagedBatch(what: string, cause?: unknown): Error {
 /** @throws {KvsError} `TXN_KEY_TOO_LARGE`. */
 export function checkKeySize(bytes: number): void {
   if (bytes <= KEY_BYTES_MAX) return;
-  const message = `a key of ${bytes} bytes; the most is ${KEY_BYTES_MAX}`;
+  const message = `a key of ${bytes} bytes exceeds the limit of ${KEY_BYTES_MAX}`;
   throw txnError("TXN_KEY_TOO_LARGE", message, { details: { bytes } });
 }
 
 export function checkSizes(keyBytes: number, valueBytes: number): void {
   checkKeySize(keyBytes);
   if (valueBytes > VALUE_BYTES_MAX) {
-    const message = `a value of ${valueBytes} bytes; the most is ${VALUE_BYTES_MAX}`;
+    const message = `a value of ${valueBytes} bytes exceeds the limit of ${VALUE_BYTES_MAX}`;
     throw txnError("TXN_VALUE_TOO_LARGE", message, { details: { bytes: valueBytes } });
   }
 }
@@ -449,7 +453,7 @@ function nameOf(tree: number, key: Uint8Array): string {
 }
 
 function batchTooLarge(): Error {
-  const message = `a batch of more than ${BATCH_BYTES_MAX} bytes; split it`;
+  const message = `the batch exceeds the limit of ${BATCH_BYTES_MAX} bytes; split it`;
   return txnError("TXN_BATCH_TOO_LARGE", message);
 }
 

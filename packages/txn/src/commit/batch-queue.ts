@@ -316,7 +316,7 @@ export class BatchQueue {
 }
 
 export function overloaded(): Error {
-  const message = "too many batches wait for their turn; repeat this one later";
+  const message = "too many batches are waiting to be written; retry later";
   return txnError("TXN_OVERLOADED", message, { retryable: true });
 }
 

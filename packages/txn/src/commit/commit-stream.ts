@@ -208,7 +208,7 @@ export class CommitStream {
     this.#deps.environment.trace.event(
       "warn",
       "txn.stream",
-      "commits are dropped before they were read",
+      "dropping commits that have not yet been read from the commit stream",
       fields,
     );
     this.#letGo();

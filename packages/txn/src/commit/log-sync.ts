@@ -112,7 +112,12 @@ export class LogSync {
     if (this.#stall === undefined) {
       environment.hooks.probe("txn.log-stalled");
       const fields = { code: error.code };
-      environment.trace.event("warn", "txn.log", "no space for the log, batches wait", fields);
+      environment.trace.event(
+        "warn",
+        "txn.log",
+        "writes are waiting for disk space for the write-ahead log",
+        fields,
+      );
     }
     this.#stall = error;
     if (this.#tries === PATIENCE_TRIES) publisher.reportInDoubt(error);

@@ -70,7 +70,7 @@ export class MutationGuard {
   error(outcome: "none" | "unknown" = "none"): Error {
     const advice =
       lostLockIn(this.#cause) ?? "close it and open it again, so that it recovers from its log";
-    const message = `the store refuses writes after a failure that left it in doubt; ${advice}`;
+    const message = `the store no longer accepts writes, because an earlier failure left its state uncertain; ${advice}`;
     return txnError("TXN_POISONED", message, { outcome, cause: this.#cause });
   }
 }

@@ -178,7 +178,7 @@ export class SpaceReservation {
 function noSpaceToOverwrite(path: string): KvsError {
   const message =
     `the disk with "${path}" is nearly full, and its file system needs free space to overwrite anything: ` +
-    "writes are refused, reads go on; free space there, or delete what is not needed";
+    "writes are rejected, but reads still work; free some disk space, or delete data that you do not need";
   return new KvsError("DISK_FULL", message, {
     outcome: "none",
     retryable: true,

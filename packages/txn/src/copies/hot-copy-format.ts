@@ -128,7 +128,7 @@ export async function* readFrames(source: AsyncIterable<Uint8Array>): AsyncGener
       sequence++;
     }
   }
-  if (gathered.length > 0) throw damagedCopy(`it is cut off in frame ${sequence}`);
+  if (gathered.length > 0) throw damagedCopy(`it is truncated in frame ${sequence}`);
 }
 
 /**
@@ -163,7 +163,7 @@ export function encodeBegin(begin: CopyBegin): Uint8Array {
 
 /** @throws {KvsError} `TXN_DAMAGED_COPY`, `TXN_UNKNOWN_VERSION`. */
 export function decodeBegin(payload: Uint8Array): CopyBegin {
-  if (MAGIC.some((byte, at) => payload[at] !== byte)) throw damagedCopy("it is no copy of a store");
+  if (MAGIC.some((byte, at) => payload[at] !== byte)) throw damagedCopy("it is not a KVS backup");
   return decoding(payload, MAGIC.length, (reader) => {
     const version = reader.u32();
     if (version !== VERSION) throw unknownVersion(version);
@@ -198,12 +198,12 @@ export function decodeEnd(payload: Uint8Array): CopyEnd {
 
 /** Says that a copy cannot be used. */
 export function damagedCopy(what: string): Error {
-  const message = `the copy of the store is damaged: ${what}; use another copy`;
+  const message = `the backup is damaged: ${what}; use another backup`;
   return txnError("TXN_DAMAGED_COPY", message);
 }
 
 function unknownVersion(version: number): Error {
-  const message = `the copy has version ${version}, and this program knows ${VERSION}; use a newer one`;
+  const message = `the backup has format ${version}, but this version of KVS supports ${VERSION}; upgrade to read it`;
   return txnError("TXN_UNKNOWN_VERSION", message, { details: { version } });
 }
 
@@ -215,7 +215,7 @@ function decoding<T>(payload: Uint8Array, from: number, decode: (reader: ByteRea
     return decoded;
   } catch (error) {
     if (!isKvsError(error) || !error.code.startsWith("CODEC_")) throw error;
-    throw damagedCopy("a frame of it makes no sense");
+    throw damagedCopy("one of its frames is invalid");
   }
 }
 
@@ -232,8 +232,8 @@ function headerOf(
   if (isSane && view.getUint32(12, true) === sequence) {
     return { length, kind: kind as FrameKind, position };
   }
-  if (sequence === 0) throw damagedCopy("it is no copy of a store");
-  throw damagedCopy(`frame ${sequence} has a bad header`);
+  if (sequence === 0) throw damagedCopy("it is not a KVS backup");
+  throw damagedCopy(`frame ${sequence} has an invalid header`);
 }
 
 /** Bytes that arrived and are not used yet: less than a frame, and a chunk. */

@@ -413,7 +413,7 @@ export async function writeCopy(
 ): Promise<number> {
   const { disk } = environment;
   if ((await disk.stat(path)) !== undefined) {
-    const message = `${path} exists; choose another name for the copy, or remove it first`;
+    const message = `${path} already exists; choose another name for the backup, or remove the file first`;
     throw new KvsError("DISK_EXISTS", message, { outcome: "none", details: { path } });
   }
   const partPath = `${path}.part`;

@@ -90,7 +90,7 @@ export async function isRestoring(environment: Environment, path: string): Promi
 
 /** What opening a directory meets in which a restore stopped half way. */
 export function restoreIncomplete(path: string): KvsError<TxnErrorCode> {
-  const message = `a copy was being restored into ${path}, and that did not end; restore it again`;
+  const message = `an earlier restore into ${path} did not finish; restore the backup again`;
   return txnError("TXN_RESTORE_INCOMPLETE", message, { details: { path } });
 }
 
@@ -108,7 +108,7 @@ async function clear(environment: Environment, path: string): Promise<void> {
   const hasRing = (await disk.stat(keyRingPath(path))) !== undefined;
   const isOurs = await isRestoring(environment, path);
   if (hasStore || (!isOurs && (names.length > 0 || hasRing))) {
-    const message = `${path} holds a store already; restore into another directory`;
+    const message = `${path} already contains a store; restore into another directory`;
     throw txnError("TXN_STORE_EXISTS", message, { details: { path } });
   }
   for (const name of names) await disk.unlink(`${log}/${name}`);
@@ -188,7 +188,7 @@ class Restore {
     const begin = decodeBegin(payload);
     const { segmentBytes } = begin;
     const isLength = segmentBytes >= SEGMENT_BYTES_MIN && segmentBytes <= SEGMENT_BYTES_MAX;
-    if (!isLength) throw damagedCopy("its log has segments of an impossible length");
+    if (!isLength) throw damagedCopy("its log has an invalid segment length");
     const { disk } = this.#environment;
     this.#pages = await disk.open(restoringPath(this.#path), { create: true });
     await this.#pages.truncate(0);
@@ -209,7 +209,7 @@ class Restore {
       const id = (position + page) as PageId;
       const bytes = payload.subarray(page * PAGE_BYTES, (page + 1) * PAGE_BYTES);
       const fault = findPageFault(bytes, { id, fileId });
-      if (fault !== undefined) throw damagedCopy(`page ${id} of it is bad (${fault.reason})`);
+      if (fault !== undefined) throw damagedCopy(`page ${id} is invalid (${fault.reason})`);
     }
     await writeFullyAt(this.#pages!, payload, position * PAGE_BYTES);
     this.#nextPage = position + count;
@@ -251,7 +251,8 @@ class Restore {
     try {
       decodeRing(payload, path);
     } catch (error) {
-      if (isKvsError(error, "TXN_DAMAGED_KEYS")) throw damagedCopy("its keys are damaged");
+      if (isKvsError(error, "TXN_DAMAGED_KEYS"))
+        throw damagedCopy("its encryption keys are damaged");
       throw error;
     }
     await replaceFile(this.#environment, this.#path, path, payload);

@@ -110,7 +110,8 @@ export function decodeRing(
 ): { readonly content: RingContent; readonly seal: RingSeal } {
   const end = bytes.length - CHECKSUM_BYTES;
   const covered = bytes.subarray(0, Math.max(0, end - SEAL_BYTES));
-  if (MAGIC.some((byte, at) => bytes[at] !== byte)) throw damagedKeys(path, "it is no key ring");
+  if (MAGIC.some((byte, at) => bytes[at] !== byte))
+    throw damagedKeys(path, "it is not a key ring file");
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (end < SEAL_BYTES || view.getUint32(end, true) !== crc32(bytes.subarray(0, end))) {
     throw damagedKeys(path, "its checksum does not match");
@@ -120,26 +121,26 @@ export function decodeRing(
     const version = reader.u32();
     if (version !== VERSION) throw unknownVersion(path, version);
     const content = readContent(reader);
-    if (content === undefined) throw damagedKeys(path, "its entries make no sense");
+    if (content === undefined) throw damagedKeys(path, "its entries are invalid");
     const nonce = bytes.slice(covered.length, covered.length + NONCE_BYTES);
     const tag = bytes.slice(covered.length + NONCE_BYTES, end);
     return { content, seal: { covered, nonce, tag } };
   } catch (error) {
     if (!isKvsError(error) || !error.code.startsWith("CODEC_")) throw error;
-    throw damagedKeys(path, "its entries make no sense");
+    throw damagedKeys(path, "its entries are invalid");
   }
 }
 
 /** Says that the file of keys cannot be trusted, and what to do. */
 export function damagedKeys(path: string, what: string): Error {
   const message =
-    `the keys of the store in ${path} cannot be used (${what}); ` +
-    "put that file back from a copy of the store";
+    `the store's encryption key file ${path} cannot be used (${what}); ` +
+    "restore that file from a copy of the store";
   return txnError("TXN_DAMAGED_KEYS", message, { details: { path } });
 }
 
 function unknownVersion(path: string, version: number): Error {
-  const message = `${path} has version ${version}, and this program knows ${VERSION}; use a newer one`;
+  const message = `${path} has format ${version}, but this version of KVS supports ${VERSION}; upgrade to read it`;
   return txnError("TXN_UNKNOWN_VERSION", message, { details: { path, version } });
 }
 

@@ -95,7 +95,7 @@ export class KeyRotation {
         return; // the next open goes on
       }
       const fields = { error: String(error) };
-      environment.trace.event("warn", "txn.keys", "a rotation of keys could not go on", fields);
+      environment.trace.event("warn", "txn.keys", "a key rotation could not continue", fields);
     });
   }
 

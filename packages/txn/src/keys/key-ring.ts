@@ -115,7 +115,7 @@ export class KeyRing implements DataKeys {
     if (bytes === undefined) return undefined;
     const { content, seal } = decodeRing(bytes, path);
     if (!isSameStore(content.storeId, options.storeId)) {
-      throw damagedKeys(path, "they belong to another store");
+      throw damagedKeys(path, "it belongs to another store");
     }
     const ring = new KeyRing(environment, options);
     await ring.#take(content, seal);
@@ -264,7 +264,10 @@ export class KeyRing implements DataKeys {
     const cipher = this.#ciphers.get(this.#currentId);
     assert(cipher !== undefined, "a ring has a current key");
     if (!cipher.open({ associated, nonce, tag }, NOTHING, NOTHING)) {
-      throw damagedKeys(keyRingPath(directory), "they were changed by somebody without the key");
+      throw damagedKeys(
+        keyRingPath(directory),
+        "it was modified by someone who does not have the key",
+      );
     }
     this.#content = content;
   }
@@ -367,8 +370,8 @@ function isSameStore(one: RingContent["storeId"], other: RingContent["storeId"])
 
 function tooManyKeys(count: number): Error {
   const message =
-    `the store has ${count} keys that something may still need; ` +
-    "let the rotations before come to their end, then repeat this one";
+    `the store has too many encryption keys (${count}) that may still be in use; ` +
+    "wait for the earlier key rotations to finish, then retry";
   return txnError("TXN_TOO_MANY_KEYS", message, { retryable: true });
 }
 

@@ -71,9 +71,14 @@ class StoreCheck {
   own(extent: Extent<PageId>, tree: string): void {
     for (let page: number = extent.first; page < extent.first + extent.count; page++) {
       if (page >= this.#owned.length) {
-        this.find({ type: "unmarked", tree, page, message: "the page is behind the file's end" });
+        this.find({
+          type: "unmarked",
+          tree,
+          page,
+          message: "the page is past the end of the file",
+        });
       } else if (this.#owned[page] === 1) {
-        this.find({ type: "shared", tree, page, message: "the page has another owner" });
+        this.find({ type: "shared", tree, page, message: "the page has more than one owner" });
       }
       this.#owned[page] = 1;
     }
@@ -105,13 +110,14 @@ class StoreCheck {
       const isOwned = this.#owned[page] === 1;
       const isTaken = !this.#pager.space.isFree(page as PageId);
       if (isMarked && !isOwned) {
-        this.find({ type: "leaked", tree: "", page, message: "the page is used by nothing" });
+        this.find({ type: "leaked", tree: "", page, message: "the page is allocated but unused" });
       }
       if (!isMarked && isOwned) {
         this.find({ type: "unmarked", tree: "", page, message: "a used page is marked as free" });
       }
       if (isMarked !== isTaken) {
-        const message = "memory and bitmap differ on whether the page is in use";
+        const message =
+          "the allocation bitmap and its copy in memory disagree on whether the page is in use";
         this.find({ type: "unmarked", tree: "", page, message });
       }
     }

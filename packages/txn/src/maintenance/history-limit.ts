@@ -109,7 +109,7 @@ export class HistoryLimit {
     if (ages.totalBytes <= maxBytes) return true;
     const { cutTs, keptBytes } = ages.cutTo(maxBytes * KEPT_SHARE);
     if (!history.kept!.isShortened) {
-      const message = "history exceeds its limit in bytes, so its window is shortened";
+      const message = "history exceeds its size limit, so its time window is shortened";
       environment.trace.event("warn", "txn.history", message, { bytes: ages.totalBytes, maxBytes });
     }
     history.shorten(cutTs);

@@ -105,7 +105,7 @@ export class SpaceReclaimer {
     } catch (error) {
       if (!isKvsError(error)) throw error;
       const fields = { error: String(error) };
-      environment.trace.event("warn", "txn.compactor", "space could not be given back", fields);
+      environment.trace.event("warn", "txn.compactor", "could not reclaim disk space", fields);
     }
     this.start();
   }

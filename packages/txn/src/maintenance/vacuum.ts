@@ -168,7 +168,7 @@ export class Vacuum {
         .then(() => this.#schedule(this.#nextDelayMs()))
         .catch((error: unknown) => {
           const fields = { error: String(error) };
-          trace.event("warn", "txn.vacuum", "space could not be given back", fields);
+          trace.event("warn", "txn.vacuum", "could not reclaim disk space", fields);
           // A damaged place is forgotten; its readers are told what is wrong.
           this.#schedule(isKvsError(error) && error.retryable ? RETRY_MS : DELAY_MS);
         });

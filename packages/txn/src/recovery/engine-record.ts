@@ -99,7 +99,8 @@ export function readMiniHead(payload: Uint8Array): MiniHead {
     const isInBatch = (flags & MINI_IN_BATCH) !== 0;
     const timestamp = isInBatch ? reader.u64() : 0;
     const previousStart = isInBatch ? reader.u64() : NO_START;
-    if (undo > UNDO_ROWS || flags > 3) throw txnError("TXN_DAMAGED_LOG", "an unknown record");
+    if (undo > UNDO_ROWS || flags > 3)
+      throw txnError("TXN_DAMAGED_LOG", "the write-ahead log has a record of an unknown type");
     const count = undo === UNDO_ROWS ? reader.varint() : Number(undo === UNDO_ROW);
     const rows = count > 0 ? readRows(reader, count) : NO_ROWS;
     const extents = undo === UNDO_PAGES ? readExtents(reader) : NO_EXTENTS;
@@ -181,7 +182,7 @@ function guarded<T>(read: () => T): T {
 }
 
 function damagedRecord(cause?: unknown): Error {
-  const message = "a record of the engine's log is damaged; restore the store from a copy";
+  const message = "a record in the write-ahead log is damaged; restore the store from a backup";
   return txnError("TXN_DAMAGED_LOG", message, { cause });
 }
 

@@ -134,7 +134,7 @@ class Analyzer {
         throw txnError(
           "TXN_DAMAGED_LOG",
           `the log has a record of the unknown kind ${kind} at ${start}; ` +
-            "a newer version of the program may have written it",
+            "it may have been written by a newer version of KVS",
           { details: { kind, start } },
         );
     }

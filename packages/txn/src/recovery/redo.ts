@@ -331,7 +331,7 @@ export class Redo extends ManyFields {
 /** The file grows durably before its new pages come into the log. */
 function tooShort(page: PageId, pageCount: number): Error {
   const message =
-    `the log has page ${page}, but the page file has only ${pageCount} pages; ` +
-    "restore the store from a copy";
+    `the log refers to page ${page}, but the page file has only ${pageCount} pages; ` +
+    "restore the store from a backup";
   return txnError("TXN_DAMAGED_STORE", message, { details: { page, pageCount } });
 }

@@ -57,7 +57,8 @@ export async function undoBatch(deps: UndoDependencies, batch: ActiveBatch): Pro
     const record = await wal.read(start);
     const head = readMiniHead(record.payload);
     const isOwn = head.timestamp === timestamp && head.previousStart < start;
-    if (!isOwn) throw txnError("TXN_DAMAGED_LOG", `batch ${timestamp} has a broken chain`);
+    if (!isOwn)
+      throw txnError("TXN_DAMAGED_LOG", `the chain of log records of batch ${timestamp} is broken`);
     if (record.kind === RECORD_COMPENSATION) environment.hooks.probe("txn.undo-resumed");
     else {
       const next = head.previousStart;
@@ -151,7 +152,7 @@ export class LiveUndo {
         const mayPass = isKvsError(error) && error.retryable;
         if (guard.isPoisoned || !mayPass || tries === TRIES_MAX || this.#isStopped) {
           const fields = { error: String(error), tries };
-          trace.event("error", "txn.undo", "a failed batch could not be taken back", fields);
+          trace.event("error", "txn.undo", "a failed batch could not be rolled back", fields);
           guard.poison(error);
           mini.endBatch();
           return;

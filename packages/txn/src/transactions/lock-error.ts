@@ -24,12 +24,12 @@ export function deadlockError(
   cycle: readonly DeadlockStep[],
 ): KvsError<LockErrorCode> {
   const steps = cycle.map(({ transaction, key, waitsFor, site }) => {
-    const where = site === undefined ? "" : ` (asked for at ${site})`;
-    return `${transaction} waits for ${key}${where}, which ${waitsFor} has or gets first`;
+    const where = site === undefined ? "" : ` (requested at ${site})`;
+    return `${transaction} waits for ${key}${where}, blocked by ${waitsFor}`;
   });
   const message =
-    `transaction ${victim} is rolled back to end a deadlock, as the youngest of ${cycle.length}: ` +
-    `${steps.join("; ")}. Begin it again`;
+    `transaction ${victim} was rolled back because it is the youngest of ${cycle.length} transactions in a deadlock: ` +
+    `${steps.join("; ")}. Retry the transaction`;
   const details = { transaction: victim, cycle: cycle.map((step) => step.transaction).join(" > ") };
   return new KvsError("TXN_DEADLOCK", message, { outcome: "none", retryable: true, details });
 }
@@ -42,8 +42,8 @@ export function lockTimeoutError(wait: {
 }): KvsError<LockErrorCode> {
   const { transaction, key, holder, timeoutMs } = wait;
   const message =
-    `transaction ${transaction} waited ${timeoutMs} ms for ${key}, which ${holder} still has; ` +
-    "begin it again, or give it more time";
+    `transaction ${transaction} timed out after ${timeoutMs} ms waiting for a lock on ${key}, held by ${holder}; ` +
+    "retry the transaction, or increase its lock timeout";
   const details = { transaction, key, holder, timeoutMs };
   return new KvsError("TXN_LOCK_TIMEOUT", message, { outcome: "none", retryable: true, details });
 }
@@ -56,9 +56,9 @@ export function tooManyWaits(
 ): KvsError<LockErrorCode> {
   const { isShare, limit } = waits.reachedLimit(owner);
   const problem = isShare
-    ? `${owner} has its share of ${limit} waits for locks`
-    : `${limit} transactions wait for locks already`;
-  const message = `${problem}; begin ${transaction} again later`;
+    ? `${owner} has reached its limit of ${limit} transactions waiting for locks`
+    : `too many transactions are waiting for locks (the limit is ${limit})`;
+  const message = `${problem}; retry transaction ${transaction} later`;
   const details = { transaction, limit };
   return new KvsError("TXN_TOO_MANY_WAITS", message, { outcome: "none", retryable: true, details });
 }

@@ -78,7 +78,7 @@ export function decodePreparedRow(bytes: Uint8Array): PreparedRow {
     throw new RangeError(`state ${state}`);
   } catch (cause) {
     const message =
-      "the record of a prepared transaction is damaged; restore the store from a copy";
+      "the record of a prepared transaction is damaged; restore the store from a backup";
     throw txnError("TXN_DAMAGED_PREPARED", message, { cause });
   }
 }

@@ -396,7 +396,7 @@ async function decide(
 
 function existsError(globalId: string): KvsError {
   const message =
-    `there is a transaction, prepared or decided, under the id ${JSON.stringify(globalId)}; ` +
+    `a prepared or finished transaction with the id ${JSON.stringify(globalId)} already exists; ` +
     "choose an id that was never used";
   return transactionError("TXN_PREPARED_EXISTS", message, { globalId });
 }
@@ -409,9 +409,9 @@ function countedBytesOf({ row, shareOwner }: Held): number {
 function tooManyError(places: MemoryBudget, owner: string | undefined): KvsError {
   const { isShare, limit: count } = places.reachedLimit(owner);
   const problem = isShare
-    ? `${owner} has its share of ${count} transactions that wait for a decision`
-    : `${count} transactions wait for a decision`;
-  const message = `${problem}; decide some of them first`;
+    ? `${owner} has reached its limit of ${count} prepared transactions`
+    : `too many transactions are prepared (the limit is ${count})`;
+  const message = `${problem}; commit or roll back some of them first`;
   return transactionError("TXN_TOO_MANY_PREPARED", message, { count });
 }
 
@@ -508,14 +508,14 @@ export class DecisionMemory {
 
 function unknownError(globalId: string): KvsError {
   const message =
-    `nothing is known here of the id ${JSON.stringify(globalId)}: it was never prepared, ` +
-    "or forgotten after its decision; ask its coordinator";
+    `unknown prepared transaction ${JSON.stringify(globalId)}: it was never prepared, ` +
+    "or it has ended and been forgotten; ask its coordinator for the outcome";
   return transactionError("TXN_UNKNOWN_PREPARED", message, { globalId });
 }
 
 function decidedError(globalId: string, state: "committed" | "rolled-back"): KvsError {
   const how = state === "committed" ? "committed" : "rolled back";
-  const message = `the transaction ${JSON.stringify(globalId)} was ${how}; that stays so`;
+  const message = `the transaction ${JSON.stringify(globalId)} was already ${how}, which cannot be changed`;
   return transactionError("TXN_PREPARED_DECIDED", message, { globalId, state });
 }
 

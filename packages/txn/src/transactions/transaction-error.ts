@@ -7,7 +7,7 @@ import { keyOfLockKey, treeOfLockKey } from "./lock-key.ts";
  *
  * - `TXN_CONFLICT` (retryable): another transaction changed data that this one read or wrote. This transaction had no
  *   effect, so retry it.
- * - `TXN_ENDED`: the transaction is already committed or rolled back; begin another.
+ * - `TXN_ENDED`: the transaction is already committed or rolled back; begin a new one.
  * - `TXN_READ_ONLY`: the transaction or the database is read-only; the message says why.
  * - `TXN_TOO_LARGE`: the writes are too large for one commit; split them. An open transaction stays open. Outside a
  *   transaction, `updateMany` and `deleteMany` can commit in parts with `{ atomic: false }`.
@@ -60,15 +60,15 @@ export function conflictError(
   key: string,
   isOfRead = false,
 ): KvsError<TransactionErrorCode> {
-  const message = `${key} was changed by another while transaction ${id} was open; begin it again`;
+  const message = `${key} was changed by another writer while transaction ${id} was open; retry the transaction`;
   const details = { transaction: id, key, ...(isOfRead && { conflictOf: "read" }) };
   return transactionError("TXN_CONFLICT", message, details);
 }
 
 export function tooOldToValidate(id: string): KvsError<TransactionErrorCode> {
   const message =
-    `transaction ${id} has been open during so many writes of others ` +
-    "that conflicts can no longer be detected; begin it again";
+    `transaction ${id} has been open during so many other writes ` +
+    "that conflicts can no longer be detected; retry the transaction";
   return transactionError("TXN_CONFLICT", message, { transaction: id });
 }
 
@@ -84,7 +84,7 @@ export function describeLockKey(lockKey: string): string {
 
 /** The transaction is over, or about to be. */
 export function endedError(id: string, how: string): KvsError<TransactionErrorCode> {
-  return transactionError("TXN_ENDED", `transaction ${id} ${how}; begin another`, {
+  return transactionError("TXN_ENDED", `transaction ${id} ${how}; start a new transaction`, {
     transaction: id,
   });
 }
@@ -92,12 +92,14 @@ export function endedError(id: string, how: string): KvsError<TransactionErrorCo
 /** It was prepared: there is nothing left to do with it here. `runTransaction` looks for `preparedAs`. */
 export function preparedError(id: string, globalId: string): KvsError<TransactionErrorCode> {
   const name = JSON.stringify(globalId);
-  const message = `transaction ${id} is prepared as ${name}; commitPrepared or rollbackPrepared decides it`;
+  const message = `transaction ${id} is prepared as ${name}; finish it with commitPrepared or rollbackPrepared`;
   return transactionError("TXN_ENDED", message, { transaction: id, preparedAs: globalId });
 }
 
 export function readOnlyError(id: string): KvsError<TransactionErrorCode> {
-  const message = `transaction ${id} only reads; to write, begin one without readOnly, in a database that was not opened with readOnly`;
+  const message =
+    `transaction ${id} is read-only; ` +
+    "to write, neither the transaction nor the database may have the option readOnly";
   return transactionError("TXN_READ_ONLY", message, { transaction: id });
 }
 
@@ -109,9 +111,9 @@ export function noMemoryError(
 ): KvsError {
   const problem =
     owner === undefined
-      ? `open transactions hold the ${memory.limitBytes} bytes that their writes may take together`
-      : `the writes of the open transactions of ${owner} need more than its share of ${memory.shareOf(owner)} bytes`;
-  const message = `${problem}; try again later: transaction ${id} is still open`;
+      ? `the writes of all open transactions have reached the memory limit of ${memory.limitBytes} bytes`
+      : `the open transactions of ${owner} need more memory for writes than its limit of ${memory.shareOf(owner)} bytes`;
+  const message = `${problem}; retry later (transaction ${id} is still open)`;
   return txnError("TXN_OVERLOADED", message, { retryable: true, details: { transaction: id } });
 }
 
@@ -120,6 +122,6 @@ export function tooLargeError(
   bytes: number,
   limit: number,
 ): KvsError<TransactionErrorCode> {
-  const message = `transaction ${id} would write ${bytes} bytes; the most is ${limit}: split it`;
+  const message = `transaction ${id} would write ${bytes} bytes, but the limit is ${limit}; split it`;
   return transactionError("TXN_TOO_LARGE", message, { transaction: id });
 }

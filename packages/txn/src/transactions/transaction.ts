@@ -483,7 +483,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   rollbackTo(savepoint: Savepoint): void {
     this.#use();
     if (savepoint.transaction !== this.id || savepoint.mark > this.#writes.mark()) {
-      throw endedError(this.id, "has no such savepoint, or left it before");
+      throw endedError(this.id, "has no such savepoint, or has already rolled back past it");
     }
     this.#writes.rollbackTo(savepoint.mark);
     this.rollbackCount++;
@@ -809,7 +809,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     if (this.#state === "ended") return;
     this.#state = "ended";
     this.#letGo();
-    const told = (): KvsError => error ?? endedError(this.id, "ended while this call waited");
+    const told = (): KvsError => error ?? endedError(this.id, "ended while this call was waiting");
     if (this.#joint !== undefined && this.#joint.missing > 0) this.#joint.reject(told());
     this.#context.releaseLocks(this, told);
     this.#context.ended(this, isCommitted);

@@ -218,7 +218,7 @@ export class Transactions extends ManyFields {
   /** Prepared transactions. @throws {KvsError} `TXN_PREPARE_UNSUPPORTED`. */
   get prepared(): PreparedTransactions {
     if (this.#prepared !== undefined) return this.#prepared;
-    const message = "this store has no place for prepared transactions; commit at once";
+    const message = "this store does not support prepared transactions; commit directly instead";
     throw transactionError("TXN_PREPARE_UNSUPPORTED", message);
   }
 
@@ -245,9 +245,9 @@ export class Transactions extends ManyFields {
     if (!this.#places.tryTake(1, owner)) {
       const problem =
         owner === undefined || !this.#places.fits(1)
-          ? `${this.#places.limitBytes} transactions are open already`
-          : `${owner} has its share of ${this.#places.shareOf(owner)} open transactions`;
-      const message = `${problem}; begin this one again later`;
+          ? `too many transactions are open (the limit is ${this.#places.limitBytes})`
+          : `${owner} has reached its limit of ${this.#places.shareOf(owner)} open transactions`;
+      const message = `${problem}; retry later`;
       throw transactionError("TXN_TOO_MANY", message, { open: this.#open.size });
     }
     this.#pipeline.lockBlindWrites();
@@ -569,7 +569,7 @@ export class Transactions extends ManyFields {
   close(reason?: KvsError): void {
     this.#isClosed = true;
     this.#sweep?.cancel();
-    const message = "the store is closed; what was not committed is rolled back";
+    const message = "the store is closed; uncommitted changes were rolled back";
     for (const transaction of this.#open.values()) {
       const error = reason ?? transactionError("TXN_ENDED", message);
       if (!transaction.isCommitting && !transaction.isCommitDue) transaction.abort(error);
@@ -721,10 +721,12 @@ export class Transactions extends ManyFields {
       if (transaction.isCommitting) continue;
       const { id, options, lastUseMs, beganMs, readTimestamp } = transaction;
       if (nowMs - lastUseMs > options.timeoutMs) {
-        const message = `transaction ${id} was idle for ${options.timeoutMs} ms; it is rolled back`;
+        const message = `transaction ${id} was idle for ${options.timeoutMs} ms and was rolled back`;
         this.#expire(transaction, transactionError("TXN_TIMEOUT", message, { transaction: id }));
       } else if (readTimestamp !== undefined && nowMs - beganMs > ageMsMax) {
-        const message = `transaction ${id} is open for more than ${ageMsMax} ms; it is aborted, because its snapshot keeps too many old versions`;
+        const message =
+          `transaction ${id} was aborted after being open for more than ${ageMsMax} ms, ` +
+          "because its snapshot retains too many old versions";
         this.#expire(
           transaction,
           transactionError("TXN_SNAPSHOT_TOO_OLD", message, { transaction: id }),

@@ -235,8 +235,9 @@ export class TwoPhaseCommit {
 
 function decidedByHand(globalId: string, participant: string, what: string): KvsError {
   const message =
-    `transaction ${JSON.stringify(globalId)}: ${what} is decided, and somebody decided the opposite ` +
-    `at ${participant}, by hand; inspect and repair its changes there`;
+    `transaction ${JSON.stringify(globalId)}: the coordinator's decision was ${what}, ` +
+    `but someone manually did the opposite at ${participant}; ` +
+    "inspect and repair the transaction's changes there";
   const details = { globalId, participant };
   return new KvsError("TXN_PREPARED_DECIDED", message, { outcome: "unknown", details });
 }

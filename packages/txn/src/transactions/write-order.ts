@@ -189,7 +189,7 @@ export class WriteOrder {
     if (proposing === undefined || this.#proposing.isFirst(proposing)) return undefined;
     const held = batchBytes + WAITING_BATCH_BYTES;
     if (this.#waitingBytes + held > WAITING_BYTES_MAX) {
-      const message = "too many writes wait for those before them; repeat this one later";
+      const message = "too many writes are waiting for earlier writes; retry later";
       throw txnError("TXN_OVERLOADED", message, { retryable: true });
     }
     this.#waitingBytes += held;

@@ -108,7 +108,7 @@ test("the writes and transactions of an owner have only its share of the waits f
     for (const name of "abcdefgh") await holder.getForUpdate(bytes(name));
 
     const loud = write("loud", "abcd");
-    const refusal = "loud has its share of 4 waits for locks";
+    const refusal = "loud has reached its limit of 4 transactions waiting for locks";
     await expect(write("loud", "efgh")).rejects.toThrow(refusal);
     const locking = transactions.begin({ shareOwner: "loud" }).getForUpdate(bytes("e"));
     await expect(locking).rejects.toThrow(refusal);

@@ -148,7 +148,7 @@ for (let size = 2; size <= 10; size++) {
     const { rolledBackBy } = all.at(-1)!;
     expect(rolledBackBy).toMatchObject({ code: "TXN_DEADLOCK", retryable: true, outcome: "none" });
     for (const { id } of all) expect(rolledBackBy!.message).toContain(`"key ${id}"`);
-    expect(rolledBackBy!.message).toContain("asked for at T1.ts:1");
+    expect(rolledBackBy!.message).toContain("requested at T1.ts:1");
     for (const owner of all.slice(0, -1).toReversed()) {
       expect(await answers[owner.age - 1]).toBe("held");
       owner.end();

@@ -422,7 +422,9 @@ test("an owner has only its share of the prepared transactions, and of the memor
 
     await expect(prepareAs("loud", "b", 100_000)).rejects.toEqual(codeIs("TXN_OVERLOADED"));
     await prepareAs("loud", "b");
-    await expect(prepareAs("loud", "c")).rejects.toThrow("loud has its share of 2 transactions");
+    await expect(prepareAs("loud", "c")).rejects.toThrow(
+      "loud has reached its limit of 2 prepared transactions",
+    );
     await prepareAs("quiet", "q");
 
     for (const id of ["a", "q"]) await transactions.prepared.commit(id);

@@ -108,7 +108,7 @@ test("a savepoint takes back what came after it, and nothing else", () =>
     expect(await scanOf(tx)).toEqual(["a=2", "b=2"]);
     tx.rollbackTo(first);
     expect(await scanOf(tx)).toEqual(["a=1"]);
-    expect(() => tx.rollbackTo(second)).toThrow(/left it before/u);
+    expect(() => tx.rollbackTo(second)).toThrow(/already rolled back past it/u);
     const other = transactions.begin();
     expect(() => other.rollbackTo(first)).toThrow(/has no such savepoint/u);
     await other.rollback();
@@ -227,7 +227,7 @@ test("an owner has only its share of the open transactions", () =>
     const begin = (shareOwner: string) => transactions.begin({ shareOwner });
     const open = [begin("loud"), begin("loud")];
 
-    expect(() => begin("loud")).toThrow("loud has its share of 2 open transactions");
+    expect(() => begin("loud")).toThrow("loud has reached its limit of 2 open transactions");
     await begin("quiet").commit();
     await open[0]!.rollback();
     expect(begin("loud").isOpen).toBe(true);
