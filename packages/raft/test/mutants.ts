@@ -217,7 +217,7 @@ export const mutants = [
     id: "raft.change-before-own-term",
     breaks: "members change before an entry of the leader's term is committed",
     file: "packages/raft/src/core/membership.ts",
-    find: '  if (currentIndex > state.commitIndex) {\n    return "the last change is not committed";\n  }\n  if (!hasCommittedOwnTerm(state)) {\n    return "this leader has not committed an entry of its term";\n  }\n',
+    find: '  if (currentIndex > state.commitIndex) {\n    return "the previous membership change is not committed yet";\n  }\n  if (!hasCommittedOwnTerm(state)) {\n    return "the new leader has not yet committed an entry in its term";\n  }\n',
     replace: "",
     tests: {
       "packages/raft/test/rules.test.ts":

@@ -517,10 +517,10 @@ test("a bad compressed piece closes the connection, before a hello or after it",
 });
 
 test.each<[string, Partial<NetworkTransportOptions>]>([
-  ["addressOf returns no address", { addressOf: () => undefined }],
+  ["addressOf() returned no address", { addressOf: () => undefined }],
   ["NET_REFUSED", { addressOf: () => "ws://n2:1/" }],
-  ["isPeer refuses", { isPeer: () => false }],
-  ["self 2 and cluster 7", {}],
+  ["isPeer() rejected", { isPeer: () => false }],
+  ["self: 2 and cluster: 7", {}],
 ])("the problem with an unreachable peer says: %s", async (problem, options) => {
   await listenAsPeer();
   const transport = await listen({ addressOf: () => "ws://n2:7000/", ...options });

@@ -45,13 +45,13 @@ export function decodeEntries(reader: ByteReader, firstIndex: number): EntryBatc
   const batchCount = reader.varint();
   // The shortest batch has a kind, a term, a count and a length.
   if (batchCount > ENTRY_BATCHES_MAX || batchCount * 4 > reader.remaining) {
-    throw frameMalformed(`a message cannot have ${batchCount} batches of entries`);
+    throw frameMalformed(`a message has an invalid number of entry batches (${batchCount})`);
   }
   const batches: EntryBatch[] = [];
   let index = firstIndex;
   for (let at = 0; at < batchCount; at++) {
     const kind = KINDS[reader.u8()];
-    if (kind === undefined) throw frameMalformed("an entry is of no kind that is known");
+    if (kind === undefined) throw frameMalformed("an entry has an unknown kind");
     const term = reader.varint();
     const { data, offsets } = decodePayloads(reader);
     batches.push({ kind, term, firstIndex: index, data, offsets });
@@ -86,18 +86,19 @@ export function decodePayloads(reader: ByteReader): Payloads {
   // Before anything is allocated: the payloads, or their lengths, must be there.
   const least = uniform > 1 ? (uniform - 1) * count : count;
   if (least > reader.remaining)
-    throw frameMalformed("a batch has fewer bytes than its lengths tell");
+    throw frameMalformed("a batch is shorter than its declared lengths");
   const offsets = new Uint32Array(count + 1);
   if (uniform > 1) {
     const length = uniform - 1;
     for (let at = 1; at <= count; at++) offsets[at] = at * length;
     return { data: reader.bytes(count * length), offsets };
   }
-  if (uniform === 1) throw frameMalformed("entries without bytes have single lengths");
+  if (uniform === 1) throw frameMalformed("a batch declares an invalid uniform entry length of 0");
   let end = 0;
   for (let at = 1; at <= count; at++) {
     end += reader.varint();
-    if (end > reader.remaining) throw frameMalformed("a payload ends behind its message");
+    if (end > reader.remaining)
+      throw frameMalformed("a payload extends past the end of its message");
     offsets[at] = end;
   }
   return { data: reader.bytes(end), offsets };

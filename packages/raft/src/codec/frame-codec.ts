@@ -67,7 +67,7 @@ export function decodeFrame(bytes: Uint8Array, options: DecodeOptions): DecodedF
     return decode(bytes, options);
   } catch (error) {
     if (!isKvsError(error) || error.code.startsWith("RAFT_")) throw error;
-    throw frameMalformed("a frame breaks the format", error);
+    throw frameMalformed("a frame is malformed", error);
   }
 }
 

@@ -66,7 +66,7 @@ export function decodeMessage(
     return decode(bytes, from, to);
   } catch (error) {
     if (isKvsError(error, "RAFT_FRAME_MALFORMED") || !isKvsError(error)) throw error;
-    throw frameMalformed("a message breaks the format", error);
+    throw frameMalformed("a message is malformed", error);
   }
 }
 
@@ -74,7 +74,7 @@ function decode(bytes: Uint8Array, from: number, to: number): Message | undefine
   const header = new ByteReader(bytes, from, to);
   const kind = KIND_OF[header.u8()];
   const fieldsEnd = from + HEADER_BYTES + header.u16();
-  if (fieldsEnd > to) throw frameMalformed("the fields end behind their message");
+  if (fieldsEnd > to) throw frameMalformed("the fields of a message extend past its end");
   if (kind === undefined) return undefined;
   const fields = new ByteReader(bytes, from + HEADER_BYTES, fieldsEnd);
   const bulk = new ByteReader(bytes, fieldsEnd, to);

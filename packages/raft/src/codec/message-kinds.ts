@@ -245,6 +245,6 @@ function readSnapshot(fields: ByteReader): SnapshotMetadata {
   const [index, term, sizeBytes] = [fields.varint(), fields.varint(), fields.varint()];
   const checksum = fields.u32();
   const configuration = decodeConfiguration(fields.varBytes());
-  if (configuration === undefined) throw frameMalformed("a snapshot's members can be no group");
+  if (configuration === undefined) throw frameMalformed("a snapshot has an invalid membership");
   return { index, term, configuration, sizeBytes, checksum };
 }

@@ -65,7 +65,7 @@ export class PieceJoiner {
     if (length > FRAME_MAX_BYTES) throw frameMalformed("a message is too long");
     const bytes = (this.#message ??= new Uint8Array(length));
     if (length !== bytes.length || offset !== this.#filled || offset + reader.remaining > length) {
-      throw frameMalformed("a piece does not continue its message");
+      throw frameMalformed("a piece of a split message does not match the previous pieces");
     }
     bytes.set(piece.subarray(reader.position), offset);
     this.#filled += reader.remaining;

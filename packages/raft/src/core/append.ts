@@ -298,7 +298,7 @@ export function truncateLog(state: RaftState, index: LogIndex): void {
 function checkCommitted(state: RaftState, difference: LogIndex | undefined): void {
   if (difference === undefined || difference > Math.min(state.commitIndex, state.log.lastIndex))
     return;
-  throw logDiffers(difference, "this replica and its leader hold different committed entries");
+  throw logDiffers(difference, "this replica and the leader have different committed entries");
 }
 
 /** Notes how far the log is the leader's, and says so as far as it is durable and sound. */

@@ -128,7 +128,8 @@ export function changeConfiguration<Id = NodeId>(
 ): Configuration<Id> {
   const before = toConfiguration(configuration);
   if (operations.length === 0) return leaveJoint(before);
-  if (isJoint(before)) throw invalidChange("a change of voters is under way; wait for its end");
+  if (isJoint(before))
+    throw invalidChange("another change of voters is in progress and must finish first");
   const after = apply(before, operations);
   checkConfiguration(after);
   return after;
@@ -144,7 +145,7 @@ function apply<Id>(
   const named = new Set<Id>();
   for (const { type, node } of operations) {
     requireOneOf("type", type, OPERATION_TYPES);
-    if (named.has(node)) throw invalidChange(`node ${String(node)} is named twice`);
+    if (named.has(node)) throw invalidChange(`node ${String(node)} is listed more than once`);
     named.add(node);
     refuseTurningWitness(before, type, node);
     for (const list of [voters, learners, witnesses]) list.delete(node);
@@ -167,7 +168,7 @@ function apply<Id>(
 
 /** The configuration after a joint one: the outgoing voters are gone. */
 function leaveJoint<Id>(before: Configuration<Id>): Configuration<Id> {
-  if (!isJoint(before)) throw invalidChange("no change of voters is under way that could end");
+  if (!isJoint(before)) throw invalidChange("there is no change of voters in progress to finish");
   const witnesses = before.witnesses.filter((id) => before.incoming.includes(id));
   return { incoming: before.incoming, outgoing: [], learners: before.learners, witnesses };
 }
@@ -179,12 +180,12 @@ function refuseTurningWitness<Id>(
   node: Id,
 ): void {
   if (type === "remove") {
-    if (!isMember(before, node)) throw invalidChange(`node ${String(node)} is no member`);
+    if (!isMember(before, node)) throw invalidChange(`node ${String(node)} is not a member`);
     return;
   }
   if (!isMember(before, node)) return;
   if (isWitness(before, node) !== (type === "add-witness")) {
-    const message = `node ${String(node)} cannot begin or cease to be a witness; give it a new id`;
+    const message = `node ${String(node)} needs a new id to become a witness or to stop being one`;
     throw invalidChange(message);
   }
 }
@@ -198,14 +199,18 @@ export function checkConfiguration<Id>(configuration: Configuration<Id>): void {
 /** What is wrong with a configuration, if anything. */
 export function findProblem<Id>(configuration: Configuration<Id>): string | undefined {
   const { incoming, outgoing, learners, witnesses } = configuration;
-  if (incoming.every((id) => witnesses.includes(id))) return "no voter with data would remain";
+  if (incoming.every((id) => witnesses.includes(id)))
+    return "at least one voter must not be a witness";
   if (isJoint(configuration) && outgoing.every((id) => witnesses.includes(id))) {
-    return "the outgoing voters include none with data";
+    return "at least one outgoing voter must not be a witness";
   }
-  if (membersOf(configuration).length > MEMBERS_MAX) return `more than ${MEMBERS_MAX} members`;
-  if (learners.some((id) => incoming.includes(id))) return "a learner is also an incoming voter";
-  if (witnesses.some((id) => !isVoter(configuration, id))) return "a witness is no voter";
-  if (witnesses.some((id) => learners.includes(id))) return "a witness is also a learner";
+  if (membersOf(configuration).length > MEMBERS_MAX)
+    return `a group can have at most ${MEMBERS_MAX} members`;
+  if (learners.some((id) => incoming.includes(id)))
+    return "a node cannot be both a learner and an incoming voter";
+  if (witnesses.some((id) => !isVoter(configuration, id))) return "every witness must be a voter";
+  if (witnesses.some((id) => learners.includes(id)))
+    return "a node cannot be both a witness and a learner";
   return undefined;
 }
 

@@ -449,11 +449,11 @@ export function beginLeadershipTransfer(state: RaftState, to: NodeId): void {
   const { leading } = state;
   if (leading === undefined) throw notLeader(state.leader);
   const { current } = state.membership;
-  if (to === state.self) throw invalidTransfer(to, "it leads already");
-  if (!current.incoming.includes(to)) throw invalidTransfer(to, "it is no voter");
-  if (isWitness(current, to)) throw invalidTransfer(to, "it holds no data");
+  if (to === state.self) throw invalidTransfer(to, "it is already the leader");
+  if (!current.incoming.includes(to)) throw invalidTransfer(to, "it is not a voter");
+  if (isWitness(current, to)) throw invalidTransfer(to, "it is a witness, which holds no data");
   if (leading.peers.get(to)?.isWithdrawn === true)
-    throw invalidTransfer(to, "it is withdrawn until its data are repaired");
+    throw invalidTransfer(to, "it is out of service until its data is repaired");
   leading.transfer = { to, isSent: false, ticks: 0 };
   continueTransfer(state);
 }

@@ -70,7 +70,10 @@ export function stepHeartbeatRequest(state: RaftState, request: HeartbeatRequest
   if (state.installing === undefined) {
     // The leader names no index that this replica has not acknowledged.
     if (request.commitIndex > state.log.lastIndex) {
-      throw logDiffers(request.commitIndex, "this replica lacks entries that it had acknowledged");
+      throw logDiffers(
+        request.commitIndex,
+        "this replica is missing entries that it had acknowledged",
+      );
     }
     commitTo(state, request.commitIndex);
   }

@@ -79,12 +79,12 @@ export function proposeChange(
 function findPending(state: RaftState): string | undefined {
   const { membership } = state;
   const { current, currentIndex } = membership;
-  if (isJoint(current)) return "a change of voters is under way";
+  if (isJoint(current)) return "another change of voters is in progress";
   if (currentIndex > state.commitIndex) {
-    return "the last change is not committed";
+    return "the previous membership change is not committed yet";
   }
   if (!hasCommittedOwnTerm(state)) {
-    return "this leader has not committed an entry of its term";
+    return "the new leader has not yet committed an entry in its term";
   }
   return undefined;
 }

@@ -12,8 +12,8 @@ import { type LogIndex, NOBODY, type NodeId } from "./ids.ts";
  * - `RAFT_INVALID_CHANGE`: the requested membership is invalid; correct the operations.
  * - `RAFT_LEARNER_BEHIND` (retryable): the node is too far behind to become a voter; let it catch up.
  * - `RAFT_VOTERS_SILENT` (retryable): the requested membership would lack a reachable majority; start or remove the
- *   silent nodes.
- * - `RAFT_INVALID_TRANSFER`: the target already leads, or is not a voter with data; choose another node.
+ *   unreachable nodes.
+ * - `RAFT_INVALID_TRANSFER`: the target is already the leader, or is not a voter with data; choose another node.
  * - `RAFT_BATCH_TOO_LARGE`: a proposal is empty or larger than the limit; split it.
  * - `RAFT_INVALID_OPTIONS`: the settings of a node contradict each other or its log.
  * - `RAFT_LOG_DIFFERS`: this replica's committed or acknowledged entries differ from the leader's, because a disk was
@@ -33,25 +33,26 @@ export type RaftErrorCode =
   | "RAFT_LOG_DIFFERS";
 
 export function notLeader(leader: NodeId): KvsError<RaftErrorCode> {
-  const hint = leader === NOBODY ? "no leader is known; wait and retry" : `ask node ${leader}`;
-  return refusal("RAFT_NOT_LEADER", `this node does not lead; ${hint}`, {
+  const hint =
+    leader === NOBODY ? "no leader is known; wait and retry" : `send the request to node ${leader}`;
+  return refusal("RAFT_NOT_LEADER", `this node is not the leader; ${hint}`, {
     retryable: true,
     details: leader === NOBODY ? {} : { leader },
   });
 }
 
 export function overloaded(bytes: number, max: number): KvsError<RaftErrorCode> {
-  const message = `${bytes} bytes wait to be committed, ${max} are allowed; retry when some are`;
+  const message = `too much data is waiting to be committed (${bytes} bytes, and the limit is ${max}); retry later`;
   return refusal("RAFT_OVERLOADED", message, { retryable: true, details: { bytes, max } });
 }
 
 export function tooManyReads(count: number): KvsError<RaftErrorCode> {
-  const message = `${count} reads wait to be confirmed; retry when some are`;
+  const message = `too many reads (${count}) are waiting to be confirmed; retry later`;
   return refusal("RAFT_OVERLOADED", message, { retryable: true, details: { count } });
 }
 
 export function transferring(to: NodeId): KvsError<RaftErrorCode> {
-  const message = `leadership is passing to node ${to}; ask it`;
+  const message = `leadership is being transferred to node ${to}; retry on that node`;
   return refusal("RAFT_TRANSFERRING", message, { retryable: true, details: { to } });
 }
 
@@ -60,36 +61,42 @@ export function changePending(why: string): KvsError<RaftErrorCode> {
 }
 
 export function invalidChange(why: string): KvsError<RaftErrorCode> {
-  return refusal("RAFT_INVALID_CHANGE", `${why}; correct the change`, {});
+  return refusal("RAFT_INVALID_CHANGE", `invalid membership change: ${why}`, {});
 }
 
 export function learnerBehind(node: NodeId, match: LogIndex): KvsError<RaftErrorCode> {
-  const message = `node ${node} lacks entries after ${match}; add it as a learner first`;
+  const message =
+    `node ${node} is missing the log entries after ${match}; ` +
+    "add it as a learner first, and let it catch up";
   return refusal("RAFT_LEARNER_BEHIND", message, { retryable: true, details: { node, match } });
 }
 
 export function votersSilent(node: NodeId): KvsError<RaftErrorCode> {
-  const message = `without node ${node}, which does not answer, the voters to be have no majority; start it, or remove it too`;
+  const message =
+    `node ${node} is unreachable, and without it the new voters would have no majority; ` +
+    "start that node, or remove it too";
   return refusal("RAFT_VOTERS_SILENT", message, { retryable: true, details: { node } });
 }
 
 export function invalidTransfer(to: NodeId, why: string): KvsError<RaftErrorCode> {
-  const message = `leadership cannot pass to node ${to}: ${why}`;
+  const message = `cannot transfer leadership to node ${to}: ${why}`;
   return refusal("RAFT_INVALID_TRANSFER", message, { details: { to } });
 }
 
 export function batchTooLarge(bytes: number, max: number): KvsError<RaftErrorCode> {
-  const message = `a proposal has 1 to ${max} bytes, not ${bytes}; split it`;
+  const message = `a proposal must have 1 to ${max} bytes, but got ${bytes}${bytes > max ? "; split it" : ""}`;
   return refusal("RAFT_BATCH_TOO_LARGE", message, { details: { bytes, max } });
 }
 
 export function invalidOptions(why: string): KvsError<RaftErrorCode> {
-  return refusal("RAFT_INVALID_OPTIONS", `${why}; correct the settings`, {});
+  return refusal("RAFT_INVALID_OPTIONS", why, {});
 }
 
 /** The replica cannot go on: Raft rules this out as long as disks keep what they have confirmed. */
 export function logDiffers(index: LogIndex, what: string): KvsError<RaftErrorCode> {
-  const message = `${what} (entry ${index}): a disk was lost, or replaced by an older copy; let this node join again under a new id, with an empty disk`;
+  const message =
+    `${what} (entry ${index}): a disk was lost, or replaced by an older copy; ` +
+    "rejoin this node with an empty disk and a new id";
   return refusal("RAFT_LOG_DIFFERS", message, { details: { index } });
 }
 

@@ -129,8 +129,8 @@ export interface RaftOptions {
  */
 export function checkOptions(options: RaftOptions): RaftSettings {
   const settings = completeSettings(options.settings);
-  if (!isId(options.self)) throw invalidOptions("a node id is an integer in [1, 2^53)");
-  if (!isId(options.group)) throw invalidOptions("a group id is an integer in [1, 2^53)");
+  if (!isId(options.self)) throw invalidOptions("the node id must be an integer in [1, 2^53)");
+  if (!isId(options.group)) throw invalidOptions("the group id must be an integer in [1, 2^53)");
   checkTicks(settings);
   checkBounds(settings);
   checkLease(settings);
@@ -147,16 +147,20 @@ export function completeSettings(settings: Partial<RaftSettings> = {}): RaftSett
 function checkTicks(settings: RaftSettings): void {
   const { electionTicksMin, electionTicksMax, heartbeatTicks } = settings;
   if (!isCount(heartbeatTicks) || !isCount(electionTicksMin) || !isCount(electionTicksMax)) {
-    throw invalidOptions("timeouts are whole numbers of ticks");
+    throw invalidOptions(
+      "heartbeatTicks, electionTicksMin and electionTicksMax must be positive integers",
+    );
   }
   if (electionTicksMin < 2 * heartbeatTicks) {
-    throw invalidOptions("an election timeout lasts two heartbeats or more");
+    throw invalidOptions("electionTicksMin must be at least twice heartbeatTicks");
   }
   if (electionTicksMax <= electionTicksMin) {
-    throw invalidOptions("election timeouts are drawn from a range, so that votes do not split");
+    throw invalidOptions(
+      "electionTicksMax must be greater than electionTicksMin, to avoid split votes",
+    );
   }
   if (settings.quietAfterTicks !== 0 && settings.quietAfterTicks < heartbeatTicks) {
-    throw invalidOptions("a group is idle for a heartbeat or more before it hibernates");
+    throw invalidOptions("quietAfterTicks must be 0, or at least heartbeatTicks");
   }
 }
 
@@ -172,33 +176,38 @@ function checkBounds(settings: RaftSettings): void {
     settings.snapshotRetryTicks,
     settings.diskStallTicks,
   ];
-  if (!bounds.every(isCount)) throw invalidOptions("limits are whole numbers above 0");
+  if (!bounds.every(isCount))
+    throw invalidOptions(
+      "the limits on bytes, messages and ticks in the settings must be positive integers",
+    );
   const { followerLagEntries: lag = 0 } = settings;
   if (lag !== 0 && !isCount(lag))
-    throw invalidOptions("a follower lags by a whole number of entries");
-  if (settings.cacheMaxBytes < 0) throw invalidOptions("a cache has no negative size");
+    throw invalidOptions("followerLagEntries must be a non-negative integer");
+  if (settings.cacheMaxBytes < 0) throw invalidOptions("cacheMaxBytes must not be negative");
 }
 
 function checkLease({ lease, checkQuorum }: RaftSettings): void {
   if (lease === undefined) return;
-  if (!checkQuorum) throw invalidOptions("leases rest on followers that protect their leader");
-  if (!(lease.tickMs > 0)) throw invalidOptions("a tick has a length");
+  if (!checkQuorum) throw invalidOptions("checkQuorum must be true when `lease` is set");
+  if (!(lease.tickMs > 0)) throw invalidOptions("lease.tickMs must be a positive number");
   if (!(lease.driftBound >= 0 && lease.driftBound < 1)) {
-    throw invalidOptions("the drift of clocks is bounded by a fraction in [0, 1)");
+    throw invalidOptions("lease.driftBound must be a number in [0, 1)");
   }
 }
 
 function checkLoadedLog(log: LoadedLog, applied: LogPoint | undefined): void {
   const { hardState, base, lastIndex } = log;
   if (!isPosition(hardState.term) || !isPosition(lastIndex) || lastIndex < base.index) {
-    throw invalidOptions("what the log store found is malformed");
+    throw invalidOptions("the log store returned a log with an invalid term or last index");
   }
   const lastTerm = log.runs.at(-1)?.term ?? base.term;
   if (hardState.term < Math.max(lastTerm, applied?.term ?? 0)) {
-    throw invalidOptions("the log has entries of a term that the hard state does not know");
+    throw invalidOptions("the log has entries with a later term than the stored current term");
   }
   if (applied !== undefined && applied.index < base.index) {
-    throw invalidOptions("the log no longer reaches back to the state: restore the node");
+    throw invalidOptions(
+      "entries are missing between the state machine's state and the start of the log; restore the node",
+    );
   }
   checkFounders(base.index, base.configuration);
 }

@@ -30,7 +30,7 @@ const aNumber = satisfying(
 
 /** The body of a generator would never run, and every entry would count as applied. */
 const anApplyFunction = satisfying(
-  "a function that is no generator",
+  "a function that is not a generator",
   (value) =>
     typeof value === "function" &&
     !String(Reflect.get(value, Symbol.toStringTag)).endsWith("GeneratorFunction"),

@@ -73,7 +73,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     for await (const chunk of chunksOf(found)) await draft.append(chunk);
     if (draft.checksum === found.checksum) return await draft.save(found.point);
     await draft.discard();
-    throw logDamaged("the snapshot of the state is damaged");
+    throw logDamaged("the state machine's snapshot is damaged");
   }
 
   /** Starts writing a new snapshot, which replaces the stored one when it is saved. */
@@ -216,7 +216,7 @@ class DiskSnapshot implements StoredSnapshot {
       this.#reads.delete(reading);
     }
     if (this.isReplaced) return undefined;
-    if (bytes.length !== length) throw logDamaged("the snapshot of the state is cut short");
+    if (bytes.length !== length) throw logDamaged("the state machine's snapshot is truncated");
     return bytes;
   }
 }
@@ -250,7 +250,7 @@ async function openSnapshot(
   const end = await readChunk(environment, path, { offset: fileBytes - length, length });
   const footer = decodeFooter(end);
   const isWhole = footer.sizeBytes + footer.footerBytes === fileBytes;
-  if (!isWhole) throw logDamaged("the snapshot of the state is cut short");
+  if (!isWhole) throw logDamaged("the state machine's snapshot is truncated");
   return new DiskSnapshot(environment, path, footer, reads);
 }
 
@@ -275,19 +275,21 @@ function decodeFooter(end: Uint8Array): Footer & { readonly footerBytes: number 
     const checksum = tail.u32();
     const bytes = end.subarray(end.length - footerBytes);
     const isSound = footerBytes <= end.length && crc32(bytes.subarray(0, -4)) === checksum;
-    if (!isSound) throw logDamaged("the snapshot of the state is damaged");
+    if (!isSound) throw logDamaged("the state machine's snapshot is damaged");
     return { ...decodeFacts(new ByteReader(bytes.subarray(0, -TAIL_BYTES))), footerBytes };
   } catch (error) {
     if (!isKvsError(error) || error.code === "RAFT_LOG_DAMAGED") throw error;
-    throw logDamaged("the snapshot of the state breaks its format", error);
+    throw logDamaged("the state machine's snapshot is malformed", error);
   }
 }
 
 function decodeFacts(reader: ByteReader): Footer {
-  if (reader.u8() !== VERSION) throw logDamaged("the snapshot of the state has another format");
+  if (reader.u8() !== VERSION)
+    throw logDamaged("the state machine's snapshot has an unsupported format");
   const checksum = reader.u32();
   const [index, term, sizeBytes] = [reader.varint(), reader.varint(), reader.varint()];
   const configuration = decodeConfiguration(reader.bytes(reader.remaining));
-  if (configuration === undefined) throw logDamaged("the snapshot of the state has no members");
+  if (configuration === undefined)
+    throw logDamaged("the state machine's snapshot has an invalid membership");
   return { point: { index, term, configuration }, sizeBytes, checksum };
 }

@@ -6,14 +6,14 @@ import { type LogIndex, type NodeId } from "../core/ids.ts";
  * Codes of the driver, besides those of the core.
  *
  * - `RAFT_DROPPED` (retryable): a new leader overwrote the proposal; propose it again. If `outcome` is `unknown`, the start
- *   of the batch may be committed, so read first.
- * - `RAFT_UNDECIDED`: the proposal may or may not be committed; read before you repeat it.
- * - `RAFT_READ_ABORTED` (retryable): the leader changed before it confirmed the read; read again.
+ *   of the batch may be committed, so check that first.
+ * - `RAFT_UNDECIDED`: the proposal may or may not be committed; check whether it took effect before you retry.
+ * - `RAFT_READ_ABORTED` (retryable): the leader changed before it confirmed the read; retry the read.
  * - `RAFT_CHANGE_FAILED` (retryable): a new leader undid the membership change; check the members, and retry.
  * - `RAFT_TRANSFER_FAILED` (retryable): the target did not become the leader; retry.
  * - `RAFT_STOPPED`: the replica was closed, or its disk or state machine failed; open it again.
- * - `RAFT_STATE_MISSING`: the log is truncated, and the state machine's own data or the snapshot is gone; put it back, or
- *   rejoin the node with an empty folder and a new id.
+ * - `RAFT_STATE_MISSING`: the log is truncated, and the state machine's own data or the snapshot is missing; restore it,
+ *   or rejoin the node with an empty folder and a new id.
  * - `RAFT_BROKEN`: a bug violated an invariant, and this replica stopped. Report it with its `cause`. If it recurs,
  *   rejoin the node under a new id.
  */
@@ -31,30 +31,32 @@ type DriverError = KvsError<RaftDriverErrorCode>;
 
 export function dropped(index: LogIndex, isPartial: boolean): DriverError {
   const message = isPartial
-    ? `the end of the batch, from ${index} on, was replaced by another leader; read before you repeat`
-    : `another leader's entry took the place of entry ${index}; propose again`;
+    ? `a new leader overwrote the batch from entry ${index} on; check what was committed before you retry`
+    : `a new leader overwrote entry ${index}; retry the proposal`;
   const outcome = isPartial ? "unknown" : "none";
   return new KvsError("RAFT_DROPPED", message, { outcome, retryable: true, details: { index } });
 }
 
 export function undecided(index: LogIndex, why: string): DriverError {
-  const message = `${why} before it was known whether entry ${index} is committed; read before you repeat`;
+  const message =
+    `${why} before it was known whether entry ${index} was committed; ` +
+    "check whether it took effect before you retry";
   return new KvsError("RAFT_UNDECIDED", message, { outcome: "unknown", details: { index } });
 }
 
 export function readAborted(): DriverError {
-  const message = "the leader changed before it confirmed the read; read again";
+  const message = "the leader changed before it confirmed the read; retry the read";
   return new KvsError("RAFT_READ_ABORTED", message, { outcome: "none", retryable: true });
 }
 
 export function changeFailed(index: LogIndex): DriverError {
-  const message = `the change of members at entry ${index} was undone by another leader; ask again`;
+  const message = `a new leader undid the membership change at entry ${index}; retry the change`;
   const options = { outcome: "none", retryable: true, details: { index } } as const;
   return new KvsError("RAFT_CHANGE_FAILED", message, options);
 }
 
 export function transferFailed(to: NodeId): DriverError {
-  const message = `leadership did not pass to node ${to}; ask again`;
+  const message = `node ${to} did not become the leader; retry the transfer`;
   const options = { outcome: "none", retryable: true, details: { to } } as const;
   return new KvsError("RAFT_TRANSFER_FAILED", message, options);
 }
@@ -62,14 +64,14 @@ export function transferFailed(to: NodeId): DriverError {
 /** What a bug becomes, so that it stops one replica instead of the process. */
 export function broken(cause: unknown): DriverError {
   const what = cause instanceof Error ? cause.message : String(cause);
-  const message = `an invariant of the replica does not hold (${what}); report it`;
+  const message = `the replica stopped because of an internal error (${what}); please report this bug`;
   return new KvsError("RAFT_BROKEN", message, { outcome: "unknown", cause });
 }
 
 export function stateMissing(baseIndex: LogIndex, what: string): DriverError {
   const message =
     `the log no longer has the entries up to ${baseIndex}, and ${what}; ` +
-    "put the missing files back, or rejoin this node with an empty folder and a new id";
+    "restore the missing files, or rejoin this node with an empty folder and a new id";
   return new KvsError("RAFT_STATE_MISSING", message, { outcome: "none", details: { baseIndex } });
 }
 

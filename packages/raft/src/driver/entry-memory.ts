@@ -78,7 +78,9 @@ export class EntryMemory {
   /** The refusal of a proposal while memory is full. Nothing was appended. */
   refusal(): KvsError {
     const max = this.#maxBytes;
-    const message = `entries of all groups take ${this.bytes} bytes of memory, ${max} are allowed; retry when some are applied`;
+    const message =
+      `the log entries of all groups use too much memory (${this.bytes} bytes, and the limit is ${max}); ` +
+      "retry after some have been applied";
     const details = { bytes: this.bytes, max };
     return new KvsError("RAFT_OVERLOADED", message, { outcome: "none", retryable: true, details });
   }

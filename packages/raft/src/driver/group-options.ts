@@ -90,7 +90,7 @@ export async function findStartPoint(options: GroupOptions): Promise<StartPoint>
     return { log, point: log.base };
   };
   if (machine.durablePoint !== undefined) {
-    const point = machine.durablePoint() ?? withoutState("durablePoint() returns nothing").point;
+    const point = machine.durablePoint() ?? withoutState("durablePoint() returned nothing").point;
     // A point beyond the end of the log becomes its base, and must name the members.
     const lacksMembers = point.index > log.lastIndex && point.configuration === undefined;
     if (!isPosition(point.index) || !isPosition(point.term) || lacksMembers)

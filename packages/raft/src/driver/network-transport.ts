@@ -174,7 +174,9 @@ export class NetworkTransport implements RaftTransport {
   /** The port that the transport listens on. */
   get port(): number {
     if (this.#listener === undefined)
-      throw invalidOptions("a transport must come from NetworkTransport.open to have a port");
+      throw invalidOptions(
+        "this transport has no port, because it was not created by NetworkTransport.open",
+      );
     return this.#listener.port;
   }
 
@@ -205,7 +207,10 @@ export class NetworkTransport implements RaftTransport {
     const link = this.#links.get(peer);
     if (link === undefined || link.problem !== undefined) return link?.problem;
     if (this.#heard.has(peer)) return undefined;
-    return `${NO_RESPONSE}; check that it runs with self ${peer} and cluster ${this.#options.cluster}, and can reach this node`;
+    return (
+      `${NO_RESPONSE}; check that it is running with the options self: ${peer} and ` +
+      `cluster: ${this.#options.cluster}, and can reach this node`
+    );
   }
 
   async close(): Promise<void> {
@@ -331,7 +336,7 @@ export class NetworkTransport implements RaftTransport {
   #refuse(connection: Connection, { code }: KvsError): void {
     this.#counts.framesRefused++;
     const fields = { code, address: connection.remote.host };
-    this.#environment.trace.event("warn", "raft", "a frame of a peer is refused", fields);
+    this.#environment.trace.event("warn", "raft", "rejected a frame from a peer", fields);
     connection.close("discard"); // what follows may be damaged, too
   }
 

@@ -223,7 +223,7 @@ export class PeerLink extends ManyFields {
     if (this.#attempts > 0 || this.#isClosed || this.#timer !== undefined) return;
     const address = this.#options.address();
     if (address === undefined) {
-      this.problem = "addressOf returns no address for it";
+      this.problem = "addressOf() returned no address for it";
       this.#forget();
       return;
     }
@@ -265,7 +265,7 @@ export class PeerLink extends ManyFields {
       return;
     }
     if (!this.#options.isPeer(connection)) {
-      this.problem = "isPeer refuses the server at its address";
+      this.problem = "isPeer() rejected the server at its address";
       connection.close("discard");
       this.#retryLater();
       return;

@@ -337,7 +337,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     for (const peer of state.leading?.others ?? []) lines.push(`  ${describeProgress(peer)}`);
     lines.push(...this.#describeUnreachable());
     const waiting = this.#waiters?.proposalCount ?? 0;
-    if (waiting > 0) lines.push(`  ${waiting} proposals wait`);
+    if (waiting > 0) lines.push(`  ${waiting} proposals are waiting`);
     const drops = [...state.drops].map(([reason, count]) => `${reason}=${count}`);
     if (drops.length > 0) lines.push(`  dropped ${drops.join(" ")}`);
     if (this.isStopped) {

@@ -190,7 +190,7 @@ export class Waiters {
   /** A snapshot took the place of the entries up to `index`. */
   replaced(index: LogIndex): void {
     this.#proposals.skipped(index);
-    this.#changes.abort("a snapshot of the state arrived");
+    this.#changes.abort("this node installed a snapshot");
     this.#reads.applied(this.#core.appliedIndex);
   }
 
@@ -369,7 +369,7 @@ export class Proposals {
 
   /** A snapshot took the place of the entries up to `index`: nobody can tell whose they were. */
   skipped(index: LogIndex): void {
-    this.#rejectWhile((next) => next.firstIndex <= index, "a snapshot of the state arrived");
+    this.#rejectWhile((next) => next.firstIndex <= index, "this node installed a snapshot");
   }
 
   /** This replica leads `term` no more: what it proposed then has to be decided by `deadlineTick`. */
@@ -383,7 +383,7 @@ export class Proposals {
    * @param commitIndex What is committed will be applied, whoever leads: it only has its own deadline.
    */
   expire(tick: number, commitIndex: LogIndex): void {
-    this.#rejectWhile((next) => next.deadlineTick <= tick, "the time allowed passed");
+    this.#rejectWhile((next) => next.deadlineTick <= tick, "the proposal timed out");
     const { term, deadlineTick } = this.#orphaned;
     if (deadlineTick > tick) return;
     const isOrphan = (next: Proposal): boolean => next.term <= term && next.lastIndex > commitIndex;
@@ -434,7 +434,7 @@ function answerTo(
 
 /** Refused before anything was appended. */
 function tooManyProposals(): KvsError {
-  const message = `${PROPOSALS_MAX} proposals wait to be applied; retry when some are`;
+  const message = `too many proposals (${PROPOSALS_MAX}) are waiting to be applied; retry later`;
   return new KvsError("RAFT_OVERLOADED", message, { outcome: "none", retryable: true });
 }
 

@@ -126,7 +126,9 @@ export class AdminClient {
         ...(tls && { tls }),
       });
       if (status === 200 && body !== undefined) return decodeValue(body) as AdminResponse;
-      const message = `the response has HTTP status ${status}; check the address, and that all nodes or none use tls`;
+      const message =
+        `unexpected HTTP status ${status}; ` +
+        "check the address, and that either all nodes use TLS or none do";
       return errorResponse(
         new KvsError("NET_REJECTED", message, { outcome: "none", retryable: true }),
       );

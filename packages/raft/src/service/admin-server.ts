@@ -80,7 +80,7 @@ export class AdminServer {
     );
     if (other !== undefined)
       throw invalidChange(
-        `node ${other} has the address ${address}, so call removeMember(${other}) first`,
+        `node ${other} already has the address ${address}; call removeMember(${other}) first`,
       );
     await this.#node.propose(encodeEntry({ type: "admit", node, folder, address }));
     this.#check(node, folder);
@@ -105,7 +105,7 @@ export class AdminServer {
   async #change(operation: MembershipOperation): Promise<void> {
     const { core } = this.#node;
     if (core.state.membership.currentIndex > core.appliedIndex)
-      throw changePending("the last change is not applied");
+      throw changePending("the previous membership change is not applied yet");
     await this.#node.changeMembership([operation]);
   }
 

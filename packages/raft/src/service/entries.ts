@@ -90,5 +90,5 @@ export function decodeEntry(bytes: Uint8Array): ServiceEntry {
   if (type === TYPE_NUMBERS["open-session"])
     return { ...(readValue(reader) as OpenSessionEntry), type: "open-session" };
   if (type === TYPE_NUMBERS.admit) return { ...(readValue(reader) as AdmitEntry), type: "admit" };
-  throw logDamaged(`an entry has the type ${type}, which only a newer version knows`);
+  throw logDamaged(`an entry has the unknown type ${type}, so it was written by a newer version`);
 }

@@ -40,7 +40,7 @@ export async function identify(
   if (hardState.term > 0) {
     if (stored === undefined)
       throw invalidOptions(
-        `${folder.path} has a log but no file "service": it is a folder of openReplica, or that file was lost`,
+        `${folder.path} has a log but no "service" file: either openReplica created the folder, or the file was lost`,
       );
     const file = folder.own(new NodeFile(environment, folder.path, stored));
     await file.update({ addresses: withChangedAddresses(stored, founders), configured: founders });

@@ -72,7 +72,7 @@ export class MachineAdapter {
       requireBytes("the result of loadCheckpoint()", bytes);
       const { folder, point, table } = decodeRecord("the checkpoint", bytes) as Checkpoint;
       if (folder !== this.#folder)
-        throw invalidOptions("the machine's state on disk was saved with another Raft folder");
+        throw invalidOptions("the state machine's data on disk belongs to a different Raft folder");
       this.table.content = table;
       this.#savedPoint = point;
     }

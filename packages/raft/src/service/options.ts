@@ -167,7 +167,9 @@ function checkPeers(
 ): Pick<ServiceSettings, "founders" | "seeds" | "address"> {
   const { self, members, join } = options;
   if ((members === undefined) === (join === undefined))
-    throw invalidOptions("give either `members`, to found a group, or `join`, to join one");
+    throw invalidOptions(
+      "exactly one of `members` (to create a group) and `join` (to join a group) must be set",
+    );
   const founders = members === undefined ? new Map<NodeId, string>() : checkFounders(self, members);
   const seeds = join === undefined ? [] : [join].flat();
   if (join !== undefined && seeds.length === 0)
@@ -176,7 +178,11 @@ function checkPeers(
   const address = options.address ?? founders.get(self);
   const { host } = parseAddress("address", address);
   if (host === "0.0.0.0" || host === "::")
-    throw badArgument("address", "one that other nodes can connect to (see `listen`)", address);
+    throw badArgument(
+      "address",
+      "an address that other nodes can connect to (see `listen`)",
+      address,
+    );
   return { founders, seeds, address: address! };
 }
 
@@ -197,7 +203,9 @@ function checkFounders(
     founders.set(Number(key), address);
   }
   if (founders.size > MEMBERS_MAX)
-    throw invalidOptions(`a group has at most ${MEMBERS_MAX} members`);
+    throw invalidOptions(
+      `a group can have at most ${MEMBERS_MAX} members, but got ${founders.size}`,
+    );
   if (!founders.has(self))
     throw badArgument("self", "an id in `members`, unless the node uses `join`", self);
   return founders;
@@ -250,6 +258,6 @@ export function requireKnown(name: string, value: object, known: readonly string
   if (unknown === undefined) return;
   const closest = closestName(unknown, known);
   const expected =
-    closest === undefined ? `one of ${known.join(", ")}` : `known, such as "${closest}"`;
+    closest === undefined ? `one of ${known.join(", ")}` : `a known option, such as "${closest}"`;
   throw badArgument(`each name in ${name}`, expected, unknown);
 }

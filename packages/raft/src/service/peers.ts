@@ -71,11 +71,12 @@ export class Peers {
     const problem = this.transport.problemWith(node);
     if (problem === undefined) return undefined;
     const isForeign = (this.#greetings.get(node)?.cluster ?? this.cluster) !== this.cluster;
-    if (isForeign) return "it belongs to another group; all founders must get the same `members`";
+    if (isForeign)
+      return "it belongs to another group; all founders must be started with the same `members`";
     if (problem.startsWith("NET_REJECTED"))
-      return "its port refuses Raft connections; check the address, and that all nodes or none use tls";
+      return "its port refuses Raft connections; check the address, and that either all nodes use TLS or none do";
     if (!problem.startsWith(NO_RESPONSE)) return problem;
-    return `${NO_RESPONSE}; check that it runs with self ${node}, and can reach ${this.ownAddress}`;
+    return `${NO_RESPONSE}; check that it is running with the option self: ${node}, and can reach ${this.ownAddress}`;
   }
 
   /**

@@ -22,19 +22,20 @@ export async function recoverFolder(
 ): Promise<ServiceRecovery> {
   requirePath(path);
   const found = await NodeFile.read(environment, path);
-  if (found === undefined) throw invalidOptions(`${path} is not the folder of a service`);
+  if (found === undefined)
+    throw invalidOptions(`${path} is not the data folder of a replicated service`);
   const { self } = found;
   return await ReplicaFolder.open(environment, { path, self }, async (folder) => {
     const log = await folder.logs.group(GROUP);
     const image = log.image();
     if (image.lastIndex === 0)
-      throw invalidOptions(`the log in ${path} is empty, so recover another node`);
+      throw invalidOptions(`the log in ${path} is empty; recover another node instead`);
     if (image.damaged.length > 0) throw logDamaged(`the log in ${path} has damaged entries`);
     const snapshot = await folder.snapshots.load();
     // The next start would reset the log to that snapshot, and drop the new configuration with it.
     if (snapshot !== undefined && !reaches(image, snapshot.point))
       throw invalidOptions(
-        `node ${self} stopped while it installed a snapshot, so open and close it once first`,
+        `node ${self} stopped while installing a snapshot; open and close it once, then retry`,
       );
     // The number changes first: the old members may be alive, and must not be heard from now on.
     const file = new NodeFile(environment, path, (await NodeFile.read(environment, path))!);

@@ -215,7 +215,7 @@ export class RunningService implements Service {
     const { term } = this.#parts.node.core;
     this.#log(
       "info",
-      leader === undefined ? "no leader is known" : `node ${leader} leads term ${term}`,
+      leader === undefined ? "no leader is known" : `node ${leader} is the leader in term ${term}`,
     );
     this.#emit("leader", leader);
   }
@@ -282,7 +282,7 @@ export class RunningService implements Service {
       );
     if (leader === undefined) reasons.unshift("no leader is known");
     else if (!this.#isSessionOpen) reasons.unshift("this node is still catching up");
-    else reasons.unshift(`node ${leader} leads, but the group is slow`);
+    else reasons.unshift(`node ${leader} is the leader, but the group is slow`);
     return reasons.join("; ");
   }
 

@@ -11,7 +11,7 @@ import { type NodeId } from "../core/ids.ts";
  *   stopped. Fix the cause and open the node again.
  * - `RAFT_ID_IN_USE`: the node's id belongs to another folder; join with an empty folder and a new id.
  * - `RAFT_REMOVED`: the node was removed from its group; join with an empty folder and a new id.
- * - `RAFT_OTHER_HISTORY`: a majority of the founders have lost their folders and founded the group again; keep the nodes of
+ * - `RAFT_OTHER_HISTORY`: a majority of the founders lost their folders and created the group again; keep the nodes of
  *   one history, and see the guide on recovery.
  * - `RAFT_OTHER_GROUP`: the node at an address belongs to another group; check the options `members` and `join`.
  */
@@ -29,7 +29,7 @@ type ServiceError = KvsError<RaftServiceErrorCode>;
 const REJOIN = "start it with an empty folder, a new id and the option `join`";
 
 export function timedOut(what: string, timeoutMs: number, why: string): ServiceError {
-  const message = `${what} timed out after ${timeoutMs} ms, without effect: ${why}`;
+  const message = `${what} timed out after ${timeoutMs} ms and had no effect: ${why}`;
   return new KvsError("RAFT_TIMEOUT", message, { outcome: "none", retryable: true });
 }
 
@@ -53,7 +53,9 @@ export function machineFailed(method: string, cause: unknown): ServiceError {
 }
 
 export function idInUse(node: NodeId): ServiceError {
-  const message = `the group knows node ${node} with another folder, or another copy of it; to replace it, call removeMember(${node}) on another node, and then ${REJOIN}`;
+  const message =
+    `node ${node} is already in the group with a different folder, or a different copy of this folder; ` +
+    `to replace the node, call removeMember(${node}) on another node, and then ${REJOIN}`;
   return new KvsError("RAFT_ID_IN_USE", message, { outcome: "none", details: { node } });
 }
 
@@ -65,14 +67,15 @@ export function removed(node: NodeId): ServiceError {
 export function otherGroup(address: string): ServiceError {
   const message =
     `the node at ${address} belongs to another group; ` +
-    "give all founders the same `members`, and later nodes the option `join`";
+    "start all founders with the same `members`, and later nodes with the option `join`";
   return new KvsError("RAFT_OTHER_GROUP", message, { outcome: "none" });
 }
 
 export function otherHistory(address: string): ServiceError {
   const message =
-    `the node at ${address} has another history than this one, because the group was founded again with empty folders; ` +
-    "to continue with the old data, stop all nodes, and call recoverService on a folder that has them";
+    `the node at ${address} has a different history from this node, ` +
+    "because the group was created again with empty folders; " +
+    "to continue with the old data, stop all nodes, and call recoverService on a folder that has that data";
   return new KvsError("RAFT_OTHER_HISTORY", message, { outcome: "none" });
 }
 

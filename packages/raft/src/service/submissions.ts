@@ -140,7 +140,9 @@ export class Submissions {
   skipped(sequence: number): void {
     for (const batch of this.#batches.values()) {
       if (batch.sequence > sequence) return;
-      const error = resultLost("this node was so far behind that it got the effect in a snapshot");
+      const error = resultLost(
+        "its result is not available, because this node caught up from a snapshot",
+      );
       for (const call of batch.calls) if (this.#settle(call)) call.reject(error);
     }
   }
@@ -281,6 +283,6 @@ export class Submissions {
 }
 
 function tooManyCommands({ count, bytes }: { count: number; bytes: number }): KvsError {
-  const message = `${count} commands with ${bytes} bytes are waiting on this node; retry when some are done`;
+  const message = `too many commands are waiting on this node (${count}, with ${bytes} bytes); retry later`;
   return new KvsError("RAFT_OVERLOADED", message, { outcome: "none", retryable: true });
 }

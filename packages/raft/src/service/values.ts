@@ -178,7 +178,7 @@ export function readValue(reader: ByteReader): unknown {
 
 function readBigInt(reader: ByteReader): bigint {
   const digits = reader.varString();
-  if (!/^-?\d+$/u.test(digits)) throw malformed("a bigint has other characters than digits");
+  if (!/^-?\d+$/u.test(digits)) throw malformed("a bigint contains characters that are not digits");
   return BigInt(digits);
 }
 

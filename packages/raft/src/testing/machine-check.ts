@@ -23,12 +23,12 @@ const CAUSES = {
     "apply() is nondeterministic. It must not use the clock, random numbers, or anything else " +
     "outside of its own machine; put such values into the command.",
   shared:
-    "the machines share their state, for example in a variable of a module. Each call of " +
-    "createMachine() must make a state of its own.",
+    "the machines share their state, for example in a module-level variable. Each call of " +
+    "createMachine() must create its own state.",
   initial: "createMachine() must give every node the same initial state.",
   incomplete:
     "the snapshot is incomplete. snapshot() must return the whole state, and restore() must " +
-    "put all of it back.",
+    "load all of it.",
   merged: "restore() merges the snapshot into the old state. It must replace the state.",
   live:
     "the function that snapshot() returns reads the live state. It must read a copy that " +
@@ -145,8 +145,8 @@ export class MachineCheck {
       saved === undefined
         ? `loadCheckpoint() on node ${node} returned a checkpoint before one was saved. ` +
             "createMachine() must use a new file for each `node` and `seed`."
-        : `after a crash, loadCheckpoint() on node ${node} did not return the bytes that ` +
-            `saveCheckpoint() got last, but ${excerptOf(describeValue(checkpoint))}.`,
+        : `after a crash, loadCheckpoint() on node ${node} did not return the bytes ` +
+            `last passed to saveCheckpoint(); it returned ${excerptOf(describeValue(checkpoint))}.`,
     );
   }
 

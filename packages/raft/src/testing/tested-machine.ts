@@ -66,7 +66,8 @@ export class TestedMachine {
       // Without a pause, a generator still starts within `withLaterDate`.
       const state = isStream(returned) ? returned : await returned;
       if (typeof state !== "function") return await capture(state);
-      return () => this.#guard("the function of snapshot()", async () => capture(await state()));
+      return () =>
+        this.#guard("the function returned by snapshot()", async () => capture(await state()));
     });
   }
 
@@ -109,7 +110,9 @@ export class TestedMachine {
       ];
       if (this.suspects.size > 0) lines.push(describeCauses(this.suspects));
       else if (what.startsWith("apply"))
-        lines.push("To refuse a command, return a result that says so: an exception stops a node.");
+        lines.push(
+          "To reject a command, return an error result instead of throwing: an exception stops the node.",
+        );
       throw new Error(lines.join("\n"), { cause });
     }
   }

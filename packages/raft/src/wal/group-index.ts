@@ -93,11 +93,13 @@ export class GroupIndex {
   append(placement: Placement): void {
     const { firstIndex, lastIndex } = placement;
     if (firstIndex <= this.#lastIndex) {
-      throw logDamaged(`entries from ${firstIndex} on follow entry ${this.#lastIndex}`);
+      throw logDamaged(
+        `the Raft log is out of order: entry ${firstIndex} follows entry ${this.#lastIndex}`,
+      );
     }
     const before = this.#placements.at(-1);
     if (before !== undefined && placement.term < before.term) {
-      throw logDamaged("terms descend along the log");
+      throw logDamaged("an entry in the Raft log has a lower term than the previous entry");
     }
     this.#isFresh = false;
     this.#placements.push(placement);
@@ -119,7 +121,7 @@ export class GroupIndex {
     for (; to < placements.length && placements[to]!.firstIndex <= lastIndex; to++) {
       const old = placements[to]!;
       if (old.term !== placement.term)
-        throw logDamaged("other entries are in the place of a batch");
+        throw logDamaged("the Raft log has entries with different terms at the same index");
       if (old.firstIndex < firstIndex) parts.unshift({ ...old, lastIndex: firstIndex - 1 });
       if (old.lastIndex > lastIndex) parts.push({ ...old, firstIndex: lastIndex + 1 });
     }
@@ -210,11 +212,12 @@ export class GroupIndex {
   image(): LoadedLog {
     const hardState = this.#hardState;
     if (hardState === undefined || !this.#hasBase) {
-      throw logDamaged("a group's vote, or the beginning of its log, is missing");
+      throw logDamaged("a group's vote or the start of its Raft log is missing");
     }
     let next = this.#base.index + 1;
     for (const { firstIndex, lastIndex } of this.#placements) {
-      if (firstIndex !== next) throw logDamaged(`entries from ${next} on are missing`);
+      if (firstIndex !== next)
+        throw logDamaged(`the Raft log is missing entries, starting at ${next}`);
       next = lastIndex + 1;
     }
     const spans: TermSpan[] = [];
@@ -228,7 +231,8 @@ export class GroupIndex {
       assert(inline !== undefined, "configurations stand in their identity");
       const payload = payloadAt({ kind, term, firstIndex, ...inline }, firstIndex);
       const configuration = decodeConfiguration(payload);
-      if (configuration === undefined) throw logDamaged("members in the log can be no group");
+      if (configuration === undefined)
+        throw logDamaged("the Raft log contains an invalid membership");
       configurations.push({ index: firstIndex, configuration });
     }
     const base = this.#base;

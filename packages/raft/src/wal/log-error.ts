@@ -3,14 +3,14 @@ import { KvsError } from "@kvs/env";
 /**
  * Codes of the log store. Errors of the log below (`WAL_…`) pass through.
  *
- * - `RAFT_LOG_DAMAGED`: the log is inconsistent or from a newer program, and was left unchanged; rejoin the node under
- *   a new id.
+ * - `RAFT_LOG_DAMAGED`: the log is inconsistent or was written by a newer version of KVS, and was left unchanged;
+ *   rejoin the node with a new id.
  * - `RAFT_LOG_CLOSED`: the log store is closed.
  */
 export type RaftLogErrorCode = "RAFT_LOG_DAMAGED" | "RAFT_LOG_CLOSED";
 
 export function logDamaged(what: string, cause?: unknown): KvsError<RaftLogErrorCode> {
-  const message = `${what}; remove the node and bring it back under a new id`;
+  const message = `${what}; remove the node and add it again with a new id`;
   const options = { outcome: "none" } as const;
   return new KvsError(
     "RAFT_LOG_DAMAGED",

@@ -142,7 +142,7 @@ export function decodeRecord(kind: number, bytes: Uint8Array): LogRecord {
     return record;
   } catch (error) {
     if (!isKvsError(error) || error.code === "RAFT_LOG_DAMAGED") throw error;
-    throw logDamaged(`a record of kind ${kind} breaks the format`, error);
+    throw logDamaged(`a Raft log record of kind ${kind} is malformed`, error);
   }
 }
 
@@ -157,13 +157,13 @@ export function decodePayloadsRecord(bytes: Uint8Array): Payloads {
     return payloads;
   } catch (error) {
     if (!isKvsError(error)) throw error;
-    throw logDamaged("payloads break the format", error);
+    throw logDamaged("the payloads of a Raft log record are malformed", error);
   }
 }
 
 function readRecord(kind: number, reader: ByteReader): LogRecord {
   const group = reader.varint();
-  if (!isId(group)) throw logDamaged("a record is of no group");
+  if (!isId(group)) throw logDamaged("a Raft log record has an invalid group id");
   switch (kind) {
     case RECORD_KINDS.entries:
       return readIdentity(reader, group);
@@ -178,18 +178,19 @@ function readRecord(kind: number, reader: ByteReader): LogRecord {
     case RECORD_KINDS.dropped:
       return { type: "dropped", group };
     default:
-      throw logDamaged(`a record is of kind ${kind}, which this program does not know`);
+      throw logDamaged(`a Raft log record has the unknown kind ${kind}`);
   }
 }
 
 function readIdentity(reader: ByteReader, group: GroupId): EntriesIdentity {
   const isReplacement = (reader.u8() & REPLACEMENT) !== 0;
   const kind = ENTRY_KINDS[reader.u8()];
-  if (kind === undefined) throw logDamaged("an entry is of no kind that is known");
+  if (kind === undefined) throw logDamaged("a Raft log entry has an unknown kind");
   const [term, firstIndex] = [readPosition(reader), readPosition(reader)];
   const [count, payloadsBytes] = [reader.varint(), reader.varint()];
   const isPlausible = term > 0 && firstIndex > 0 && count > 0 && isPosition(firstIndex + count);
-  if (!isPlausible) throw logDamaged("a batch of entries has no place in a log");
+  if (!isPlausible)
+    throw logDamaged("a batch of Raft log entries has an invalid term, index or count");
   const identity = {
     type: "entries",
     group,
@@ -200,7 +201,8 @@ function readIdentity(reader: ByteReader, group: GroupId): EntriesIdentity {
     isReplacement,
   } as const;
   if (payloadsBytes > 0) return { ...identity, payloadsBytes, inline: undefined };
-  if (count !== 1) throw logDamaged("several entries have one payload");
+  if (count !== 1)
+    throw logDamaged("a Raft log record has one inline payload, but several entries");
   const data = reader.copy(reader.remaining);
   return { ...identity, payloadsBytes, inline: { data, offsets: Uint32Array.of(0, data.length) } };
 }
@@ -219,12 +221,14 @@ function readBase(reader: ByteReader): NewBase {
     members.length === 0
       ? { incoming: [], outgoing: [], learners: [], witnesses: [] }
       : decodeConfiguration(members);
-  if (configuration === undefined) throw logDamaged("the members at a base can be no group");
+  if (configuration === undefined)
+    throw logDamaged("the membership at the start of the Raft log is invalid");
   return { point: { index, term, configuration }, keepsSuffix };
 }
 
 function readPosition(reader: ByteReader): number {
   const position = reader.varint();
-  if (!isPosition(position)) throw logDamaged("a position is beyond what a log can hold");
+  if (!isPosition(position))
+    throw logDamaged("a Raft log record has an index or term that is out of range");
   return position;
 }

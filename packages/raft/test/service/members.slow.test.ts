@@ -179,7 +179,7 @@ test("a recovered node leads alone, ignores its old peers, and takes new members
   expect(await world.listOf(joined)).toEqual(["kept", "new"]);
   expect(await world.listOf(other)).toEqual(["kept", "of the old group"]);
   await expect(world.settle(recoverFolder(environment, "other"))).rejects.toThrow(
-    "not the folder of a service",
+    "not the data folder of a replicated service",
   );
 });
 

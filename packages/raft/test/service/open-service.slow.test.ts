@@ -122,7 +122,7 @@ test("a port in use, and a folder of openReplica, are refused and leave the fold
   await expect.poll(() => replica.node.role, { timeout: TIMEOUT_MS }).toBe("leader");
   await replica.close();
 
-  await expect(openService(path, options)).rejects.toThrow("a folder of openReplica");
+  await expect(openService(path, options)).rejects.toThrow("openReplica created the folder");
 });
 
 test.runIf(hasOpenssl)("a node refuses its own certificate if its peers would", async () => {

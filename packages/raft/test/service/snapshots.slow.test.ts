@@ -168,7 +168,7 @@ test("a state on disk is refused with another folder, or with a damaged checkpoi
   await world.settle(node.close());
 
   await expect(world.open(1, { ...ALONE, machine, path: "other" })).rejects.toThrow(
-    "another Raft folder",
+    "a different Raft folder",
   );
   machine.store.checkpoint![20]! ^= 1;
   await expect(world.open(1, { ...ALONE, machine })).rejects.toThrow("the checkpoint is damaged");

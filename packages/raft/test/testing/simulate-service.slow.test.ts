@@ -220,7 +220,7 @@ describe("simulateService reports a machine", () => {
     const failure = await failureOf(simulate(() => ({ apply })));
 
     expect(failure.message).toMatch(
-      /apply\(.*"delete"\}\) failed on node 4.*no such key\nTo refuse/,
+      /apply\(.*"delete"\}\) failed on node 4.*no such key\nTo reject/,
     );
     expect(failure.cause).toBe(cause);
   });
@@ -297,7 +297,7 @@ describe("simulateService, with a machine in SQLite,", () => {
 
   test.for<[Bug, RegExp]>([
     ["autocommit", /Likely cause: saveCheckpoint\(\) is not atomic/],
-    ["lost checkpoint", /did not return the bytes that saveCheckpoint\(\) got last/],
+    ["lost checkpoint", /did not return the bytes last passed to saveCheckpoint\(\)/],
     ["one file", /^Seed 2: .*a new file for each `node` and `seed`/],
   ])("reports the bug %j, and disposes of all machines", async ([bug, message]) => {
     const { done, open } = simulateSqlite(bug);
