@@ -1,4 +1,7 @@
-/** A broken invariant: a bug in the program, never a fault of the caller, the disk or the network. */
+/**
+ * The error for a violated invariant. It always means a bug in the program, never a fault of the
+ * caller, the disk or the network.
+ */
 export class AssertionFailure extends Error {
   override readonly name = "AssertionFailure";
 }
@@ -15,8 +18,8 @@ export function assert(condition: boolean, invariant: string): asserts condition
 }
 
 /**
- * Marks the end of an exhaustive `switch`: a compile error while a case is missing, a crash if an
- * unknown value arrives all the same.
+ * Marks the end of an exhaustive `switch`. A missing case is a compile error, and an unknown value
+ * at run time throws.
  *
  * @throws {AssertionFailure} always.
  */

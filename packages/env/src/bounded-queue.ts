@@ -7,20 +7,21 @@ interface Waiting<T> {
 }
 
 /**
- * First in, first out, with a limit: producers ask whether there is room, or wait for it.
+ * A FIFO queue with a maximum size. When it is full, `offer` fails and `put` waits.
  *
- * Items leave in the order in which `offer` and `put` were called, waiting producers included:
- * while one waits the queue is full, so nobody who comes later gets in before it.
+ * Items leave in the order in which `offer` and `put` were called, including those of waiting
+ * producers. The queue counts as full while a producer waits, so later producers cannot overtake
+ * it.
  *
- * Cost: O(1) amortised a call; slots are reused, so a steady flow allocates nothing. Waiting
- * producers are not counted in the limit: each holds one item of its own.
+ * Cost: amortized O(1) per call. Slots are reused, so a steady flow allocates nothing. Each waiting
+ * producer holds one item, which does not count toward the limit.
  */
 export class BoundedQueue<T> {
   readonly #capacity: number;
   readonly #items = new Slots<T>();
   readonly #waiting = new Slots<Waiting<T>>();
 
-  /** @param capacity Items held at most, an integer of at least 1. */
+  /** @param capacity The maximum number of items, an integer of at least 1. */
   constructor(capacity: number) {
     assert(Number.isInteger(capacity) && capacity >= 1, "a queue holds at least one item");
     this.#capacity = capacity;

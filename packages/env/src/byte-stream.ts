@@ -1,14 +1,14 @@
 /**
- * Plain streams of bytes, TCP or TLS, for protocols that frame their messages themselves.
+ * Raw byte streams over TCP or TLS, for protocols that do their own framing.
  *
- * Contract, checked on both environments by the conformance suite of `@kvs/sim`:
+ * The conformance suite in `@kvs/sim` checks this contract in both environments:
  *
- * 1. Bytes arrive unaltered and in the order written, in chunks that are cut anywhere; or the stream closes and an
- *    unknown suffix of what was written is lost.
- * 2. `closed` is called exactly once, after the last `data`, also when this side closes. A stream is never half open:
- *    when the peer ends its direction, both end.
- * 3. A dead peer may go unnoticed, and so may the end of a paused stream.
- * 4. Nothing is called inside the call that caused it: handlers run in later turns.
+ * 1. Bytes arrive unaltered and in order, in chunks with arbitrary boundaries. If the stream
+ *    closes, an unknown number of the last bytes is lost.
+ * 2. `closed` is called exactly once, after the last `data`, even if this side closes. A stream is
+ *    never half-open: when the peer ends its direction, both directions end.
+ * 3. A dead peer may go undetected, and so may the end of a paused stream.
+ * 4. Handlers run in later turns of the event loop, never inside the call that triggered them.
  */
 import type { ClientTls, ListenOptions, PeerIdentity } from "./network.ts";
 
@@ -18,40 +18,49 @@ export interface ByteStream {
   readonly remote: { readonly host: string; readonly port: number };
   readonly identity: PeerIdentity | undefined;
   readonly isEncrypted: boolean;
-  /** Why the certificate that a client showed was not verified, such as "the certificate has expired". */
+  /** Why the client's certificate failed verification, such as "the certificate has expired". */
   readonly certificateProblem: string | undefined;
-  /** Bytes given to `write` that the system has not taken yet. */
+  /** The number of bytes passed to `write` that the operating system has not yet accepted. */
   readonly bufferedBytes: number;
-  /** Begins delivery. Called once, in the turn in which the stream was handed out. */
+  /** Starts delivering data. Call it once, in the turn in which you received the stream. */
   start(handlers: StreamHandlers): void;
   /**
-   * Queues bytes. They leave without waiting for more, at the end of the turn at the latest.
+   * Queues bytes. They are sent by the end of this turn at the latest, without waiting for more.
    *
-   * @param bytes Belong to the stream from now on; at least 1.
-   * @returns false once `bufferedBytes` exceeds `SEND_BUFFER_BYTES`: stop until `drained` is called. Past
-   *   `SEND_BUFFER_MAX_BYTES` the stream closes itself (`overflow`). On a closed stream it returns false and does nothing.
+   * @param bytes At least 1 byte. The stream takes ownership of the buffer.
+   * @returns `false` once `bufferedBytes` exceeds `SEND_BUFFER_BYTES`; stop writing until `drained`
+   *   is called. Above `SEND_BUFFER_MAX_BYTES`, the stream closes with the reason `overflow`. On a
+   *   closed stream, `write` does nothing and returns `false`.
    */
   write(bytes: Uint8Array): boolean;
-  /** Stops delivery, and with it, soon, the peer's writing. */
+  /** Stops delivering data. Backpressure soon stops the peer from writing. */
   pause(): void;
   resume(): void;
-  /** Sends what is queued, then closes. With `discard` it closes at once. Nothing more is delivered. */
+  /**
+   * Stops delivering data, sends the queued bytes, then closes. With `discard`, it closes
+   * immediately.
+   */
   close(mode?: "discard"): void;
 }
 
 export interface StreamHandlers {
-  /** At least one byte. The chunk is the receiver's to keep. */
+  /** Called for each chunk, which has at least one byte. The receiver may retain the chunk. */
   data(chunk: Uint8Array): void;
-  /** The reasons mean what they mean for a `Connection`. */
+  /** Called when the stream has closed. The reasons have the same meaning as for a `Connection`. */
   closed(reason: "local" | "remote" | "reset" | "overflow"): void;
-  /** There is room again, after a `write` that returned false. */
+  /** Called when the send buffer has room again, after `write` returned `false`. */
   drained?(): void;
 }
 
 /**
- * A stream has no way to say why it is refused. Beyond `connectionsMax`, and without TLS at a port that needs it, the
- * socket is closed. With `tls`, a stream is handed out after its handshake, a plain one by its first bytes at the latest;
- * `handshakeTimeoutMs` bounds that wait. Without `tls` it is handed out at once, and its protocol bounds its silence.
+ * Options for `Network.listenStreams`.
+ *
+ * A stream cannot report why it was refused. The socket is simply closed if `connectionsMax` is
+ * exceeded, or if the port requires TLS and the peer does not use it.
+ *
+ * With `tls`, a TLS stream is passed to `stream` after its handshake, and a plain stream when its
+ * first bytes arrive at the latest. `handshakeTimeoutMs` limits that wait. Without `tls`, a stream
+ * is passed on immediately, and its protocol must time out silent peers.
  */
 export interface StreamListenOptions extends Pick<
   ListenOptions,
@@ -64,26 +73,32 @@ export interface StreamListenOptions extends Pick<
 export interface StreamConnectOptions {
   readonly host: string;
   readonly port: number;
-  /** Absent: plain TCP. */
+  /** The TLS settings. If absent, the stream uses plain TCP. */
   readonly tls?: ClientTls;
-  /** Until the stream is open. Default 5,000. */
+  /** How long to wait for the stream to open. Default: 5,000. */
   readonly timeoutMs?: number;
 }
 
-/** A socket of this machine. Neither it nor its streams keep the process alive. */
+/**
+ * A listener for processes on this machine. Neither the listener nor its streams keep the process
+ * alive.
+ */
 export interface LocalListener {
-  /** For `Network.connectLocal`. No later listener gets the same address. */
+  /** The address to pass to `Network.connectLocal`. No later listener gets the same address. */
   readonly address: string;
   /** Stops accepting, closes its streams at once, and waits until they are closed. */
   close(): Promise<void>;
 }
 
 export interface LocalListenOptions extends Pick<StreamListenOptions, "stream"> {
-  /** The address of an earlier listener. If its process has died, what it has left behind is removed. */
+  /**
+   * The address of an earlier listener. If that listener's process has died, its leftovers are
+   * removed.
+   */
   readonly replaces?: string | undefined;
   /**
-   * A folder through which processes reach the listener if they cannot see its address. It must have only one listener at a
-   * time. Default: none.
+   * A folder through which processes can reach the listener if its address is not visible to them.
+   * A folder must have only one listener at a time. Default: none.
    */
   readonly folder?: string | undefined;
 }

@@ -1,18 +1,18 @@
 import { KvsError } from "./kvs-error.ts";
 
 /**
- * Tells that a caller no longer wants an answer. An `AbortSignal` is one; code without platform
- * types makes its own with {@link CancelSource}.
+ * Signals that a caller has cancelled an operation. An `AbortSignal` satisfies this interface. Code
+ * that cannot use platform types creates a signal with {@link CancelSource}.
  */
 export interface CancelSignal {
   readonly aborted: boolean;
-  /** Why, once `aborted`; `undefined` before. */
+  /** The reason for the cancellation, or `undefined` until `aborted` is true. */
   readonly reason: unknown;
   addEventListener(type: "abort", listener: () => void): void;
   removeEventListener(type: "abort", listener: () => void): void;
 }
 
-/** Owns one signal and can cancel it, once. */
+/** Creates a signal and can cancel it once, like an `AbortController`. */
 export class CancelSource {
   readonly #signal = new OwnSignal();
 
@@ -58,7 +58,10 @@ class OwnSignal implements CancelSignal {
   }
 }
 
-/** A signal that is set when one of two is. It needs no clean-up, and calls a listener once for each of the two. */
+/**
+ * Returns a signal that is cancelled when either of two signals is. It needs no cleanup, and calls
+ * a listener once for each of the two signals.
+ */
 export function eitherSignal(first: CancelSignal, second: CancelSignal | undefined): CancelSignal {
   return second === undefined ? first : new EitherSignal(first, second);
 }
@@ -100,7 +103,10 @@ export function throwIfCanceled(signal: CancelSignal | undefined): void {
   if (signal?.aborted === true) throw signal.reason ?? canceled();
 }
 
-/** Settles as the promise does, but rejects as soon as the signal is canceled. The work behind the promise goes on. */
+/**
+ * Returns a promise that settles like `promise`, but rejects as soon as the signal is cancelled.
+ * The underlying work continues.
+ */
 export function orCanceled<T>(promise: Promise<T>, signal: CancelSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(signal.reason ?? canceled());

@@ -1,13 +1,14 @@
-/** Bytes of the nonce of AES-256-GCM. A nonce is never used twice with one key. */
+/** The size of an AES-256-GCM nonce, in bytes. Never use a nonce twice with the same key. */
 export const NONCE_BYTES = 12;
-/** Bytes of the authentication tag of AES-256-GCM. */
+/** The size of an AES-256-GCM authentication tag, in bytes. */
 export const TAG_BYTES = 16;
-/** Bytes of a key of AES-256-GCM. */
+/** The size of an AES-256-GCM key, in bytes. */
 export const KEY_BYTES = 32;
 
 /**
- * Authenticated encryption under one key, synchronous, so that a page is sealed in the turn that
- * writes it. Input and output may be the same bytes, or must not overlap at all.
+ * Authenticated encryption with one key. It is synchronous, so that a page is encrypted in the same
+ * turn in which it is written. Input and output must either be the same bytes or not overlap at
+ * all.
  *
  * Source: NIST SP 800-38D.
  */
@@ -17,30 +18,38 @@ export interface Cipher {
    */
   seal(message: CipherMessage, plain: Uint8Array, sealed: Uint8Array): void;
   /**
-   * As `seal`, in place, with a pause after every `stepBytes`. Nonce and associated data are read in the first step.
-   * Where a cipher lacks it, long texts are sealed in one turn.
+   * Encrypts like `seal`, but in place, and yields after every `stepBytes`. The nonce and the
+   * associated data are read in the first step. If a cipher lacks this method, large inputs are
+   * encrypted in one turn.
    */
   sealInSteps?(message: CipherMessage, text: Uint8Array, stepBytes: number): Iterable<void>;
   /**
    * Decrypts `sealed` into `plain` (same length).
    *
-   * @returns false if key, nonce, tag, associated data or text do not belong together; `plain`
-   *   is then undefined and must not be used.
+   * @returns `false` if authentication fails, because the key, nonce, tag, associated data or
+   *   ciphertext is wrong. The contents of `plain` are then undefined, and must not be used.
    */
   open(message: CipherMessage, sealed: Uint8Array, plain: Uint8Array): boolean;
 }
 
 export interface CipherMessage {
-  /** `NONCE_BYTES` long. */
+  /** The nonce, which is `NONCE_BYTES` long. */
   readonly nonce: Uint8Array;
-  /** Bytes that are authenticated, not encrypted: which file, page and LSN the text belongs to. */
+  /**
+   * Data that is authenticated but not encrypted, such as the file, page and LSN that the
+   * ciphertext belongs to.
+   */
   readonly associated: Uint8Array;
-  /** `TAG_BYTES` long; written by `seal`, read by `open`. */
+  /** The authentication tag, which is `TAG_BYTES` long. `seal` writes it, and `open` reads it. */
   readonly tag: Uint8Array;
 }
 
-/** Makes ciphers. Keys never leave it and are never traced. */
+/** Creates ciphers. Keys are never exposed or logged. */
 export interface Ciphers {
-  /** @param key `KEY_BYTES` long; copied. */
+  /**
+   * Creates an AES-256-GCM cipher.
+   *
+   * @param key The key, which is `KEY_BYTES` long. It is copied.
+   */
   aes256Gcm(key: Uint8Array): Cipher;
 }

@@ -1,31 +1,39 @@
 import { type CancelSignal, throwIfCanceled } from "./cancel-signal.ts";
 
-/** A timer that may still fire. */
+/** A handle for an action that was scheduled with `Clock.schedule`. */
 export interface Timer {
-  /** Keeps the action from running. Does nothing once it ran. */
+  /** Prevents the action from running. Does nothing if it has already run. */
   cancel(): void;
   /**
-   * Whether the process goes on for this timer when nothing else is left to do; at first it does. Missing where
-   * processes do not end by themselves, as in simulations.
+   * Sets whether this timer keeps the process alive, like `ref` and `unref` in Node.js. Initially
+   * it does. Absent where processes do not exit by themselves, as in simulations.
    */
   keepProcess?(isNeeded: boolean): void;
 }
 
 /**
- * Time as one host sees it. The two readings are unrelated: never subtract one from the other.
+ * The clocks and timers of one host. The monotonic clock and the wall clock are unrelated, so never
+ * subtract one from the other.
  *
- * Numbered contract, checked by the conformance suite of `@kvs/sim` on both environments:
- * 1. `monotonicMs` never goes back, and stands still only within one turn of the event loop.
- * 2. `wallMs` is whatever the host believes: it may jump either way at any moment.
- * 3. A scheduled action never runs before its delay has passed on the monotonic clock, never
- *    inside the call that scheduled it, and may run arbitrarily late (a pause, a long turn).
- * 4. Of two timers with different due times the earlier runs first; with equal ones, the one
- *    scheduled first.
+ * The conformance suite in `@kvs/sim` checks this contract in both environments:
+ * 1. `monotonicMs` never decreases, and stays constant only within one turn of the event loop.
+ * 2. `wallMs` is the host's system time, which may jump in either direction at any moment.
+ * 3. A scheduled action never runs before its delay has passed on the monotonic clock, and never
+ *    inside the call that scheduled it. It may run arbitrarily late, for example after a pause or a
+ *    long turn.
+ * 4. Timers run in the order of their due times. Timers with equal due times run in the order in
+ *    which they were scheduled.
  */
 export interface Clock {
-  /** Milliseconds since some moment before this process began, with fractions. Durations only. */
+  /**
+   * Returns the fractional milliseconds since an arbitrary moment before this process started. Use
+   * it only to measure durations.
+   */
   monotonicMs(): number;
-  /** Milliseconds since 1970-01-01 UTC, an integer. For people and for timestamps, not for durations. */
+  /**
+   * Returns the whole milliseconds since 1970-01-01 UTC. Use it for display and timestamps, not to
+   * measure durations.
+   */
   wallMs(): number;
   /**
    * Runs `action` once, `delayMs` or more from now.
@@ -34,8 +42,9 @@ export interface Clock {
    */
   schedule(delayMs: number, action: () => void): Timer;
   /**
-   * Runs `action` at the end of this turn: after the handlers of all input that has already
-   * arrived, before any timer that is not yet due. This is where work of one turn becomes a batch.
+   * Runs `action` at the end of this turn of the event loop: after the handlers of all input that
+   * has already arrived, and before any timer that is not yet due. Use it to batch the work of one
+   * turn.
    */
   defer(action: () => void): void;
 }
@@ -60,7 +69,10 @@ export function sleep(clock: Clock, delayMs: number, signal?: CancelSignal): Pro
   });
 }
 
-/** The result of `work`, or `undefined` if it takes longer. The work goes on, and the process stays for the wait. */
+/**
+ * Returns the result of `work`, or `undefined` if it takes longer than `timeoutMs`. A timeout does
+ * not cancel the work. The wait keeps the process alive.
+ */
 export async function within<T>(
   clock: Clock,
   timeoutMs: number,
@@ -76,11 +88,12 @@ export async function within<T>(
 }
 
 /**
- * As `clock.schedule`, for upkeep that nobody waits for, such as checkpoints: a program that has nothing else to do
- * ends, also if it never closed what it opened.
+ * Schedules background work, such as a checkpoint, without keeping the process alive. Otherwise it
+ * works like `clock.schedule`. A program that has nothing else to do exits, even if it never closed
+ * what it opened.
  *
- * Use it for every timer that no call waits for. This is not an option, as `allowExitOnIdle` is in `pg`, because a user who
- * forgets `close` would not know the option either.
+ * Use it for every timer that no call waits for. Unlike `allowExitOnIdle` in `pg`, this behavior is
+ * not an option, because a user who forgets `close` would not know about the option either.
  */
 export function scheduleUpkeep(clock: Clock, delayMs: number, action: () => void): Timer {
   const timer = clock.schedule(delayMs, action);
@@ -88,7 +101,7 @@ export function scheduleUpkeep(clock: Clock, delayMs: number, action: () => void
   return timer;
 }
 
-/** Lets everything else that is ready run first: cuts long work into slices. */
+/** Lets all other work that is ready run first. Use it to split long work into slices. */
 export function yieldTurn(clock: Clock): Promise<void> {
   return new Promise((resolve) => {
     clock.defer(resolve);

@@ -2,10 +2,10 @@
 const DISTANCE_MAX = 3;
 
 /**
- * The known name that was most likely meant, for "did you mean …?" in messages; `undefined` if none
- * comes near. Upper and lower case count as the same.
+ * Returns the known name that is most similar to `name`, for "did you mean …?" in messages, or
+ * `undefined` if none is close. Case is ignored.
  *
- * Cost: the product of the lengths, for each known name that is about as long.
+ * Cost: the product of the two lengths, for each known name of a similar length.
  */
 export function closestName(name: string, known: readonly string[]): string | undefined {
   let best: string | undefined;

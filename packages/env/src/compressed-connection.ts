@@ -32,18 +32,25 @@ import { TurnBudget } from "./turn-budget.ts";
 
 export interface CompressionOptions {
   /**
-   * What may be compressed of a frame that is given to `send`, in order. One range must not hold a secret beside text
-   * that somebody else has chosen.
+   * Returns the ranges that may be compressed, in order, of a frame that is passed to `send`. A
+   * single range must not contain both a secret and data that someone else has chosen.
    */
   readonly rangesOf: (frame: Uint8Array) => readonly CompressibleRange[];
-  /** The peer has sent something bad. The owner closes the connection. */
+  /** Called when the peer has sent invalid data. The owner must close the connection. */
   readonly failed: (error: KvsError) => void;
-  /** Whether the peer reserves memory, and so needs every long frame in pieces. Default: false. */
+  /**
+   * Whether to split every large frame into pieces, which a peer that reserves memory requires.
+   * Default: false.
+   */
   readonly cutsLongFrames?: boolean;
-  /** The longest frame that is restored. Default: `FRAME_MAX_BYTES`. */
+  /** The maximum size of a decompressed frame. Default: `FRAME_MAX_BYTES`. */
   readonly frameBytesMax?: number;
 }
 
+/**
+ * Wraps a connection, and compresses the ranges of each frame that `rangesOf` selects. Until
+ * `begin` is called, frames pass through unchanged.
+ */
 export class CompressedConnection extends ManyFields implements Connection {
   readonly #environment: Pick<Environment, "clock" | "compressors">;
   readonly #inner: Connection;
@@ -106,7 +113,10 @@ export class CompressedConnection extends ManyFields implements Connection {
     return this.#queuedBytes + this.#inner.bufferedBytes;
   }
 
-  /** Whether frames wait that the connection below has not got yet. They are lost if that one is closed. */
+  /**
+   * Whether any frames have not yet been passed to the underlying connection. They are lost if that
+   * connection is closed.
+   */
   get isCompressing(): boolean {
     return this.#queue.length > 0;
   }
@@ -115,7 +125,7 @@ export class CompressedConnection extends ManyFields implements Connection {
     return this.#inner.receivedBytes ?? 0;
   }
 
-  /** From now on frames are sent with this method, and pieces of any method are taken. */
+  /** Starts compressing outgoing frames with this method, and accepting pieces of any method. */
   begin(method: CompressionMethod): void {
     this.#method = method;
   }
@@ -229,7 +239,7 @@ export class CompressedConnection extends ManyFields implements Connection {
 
   #announced(frameBytes: number): Promise<void> | undefined {
     if (this.#method === undefined) return this.#handlers!.announced!(frameBytes);
-    this.#fail(badPiece("a long frame has come without pieces"));
+    this.#fail(badPiece("a large frame was not split into pieces"));
     // Nothing of it is read. One promise for all connections would keep each that has waited for it.
     return new Promise(() => undefined);
   }

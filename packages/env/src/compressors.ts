@@ -1,19 +1,20 @@
 /**
- * One compression method, synchronous. The bytes name neither method nor length: whoever stores
- * them stores both, and gives the length back as the bound.
+ * A synchronous compression method. The compressed bytes record neither the method nor the original
+ * length, so the caller must store both, and pass the length to `decompress`.
  *
- * - `CODEC_COMPRESSED`: compressed data are corrupt, or have the wrong length.
+ * - `CODEC_COMPRESSED`: compressed data is corrupt, or has the wrong length.
  */
 export interface Compressor {
-  /** Its name in formats and settings: `zstd`, `fast`. Never changes its meaning. */
+  /** The method's name in formats and settings: `zstd` or `fast`. Its meaning never changes. */
   readonly name: string;
-  /** Compresses `plain` into fresh bytes; they may be longer than the input. */
+  /** Compresses `plain` into a new buffer, which may be longer than the input. */
   compress(plain: Uint8Array): Uint8Array;
   /**
-   * Restores what `compress` made.
+   * Decompresses a result of `compress`.
    *
-   * @param plainBytes The exact length of the result; nothing longer is ever allocated.
-   * @throws {KvsError} `CODEC_COMPRESSED` if the bytes are damaged or of another length.
+   * @param plainBytes The exact length of the result. No larger buffer is ever allocated.
+   * @throws {KvsError} `CODEC_COMPRESSED` if the bytes are corrupt, or decompress to another
+   *   length.
    */
   decompress(packed: Uint8Array, plainBytes: number): Uint8Array;
 }
@@ -22,22 +23,27 @@ export interface Compressor {
 export type CompressionMethod = "zstd" | "fast";
 
 export interface Compressors {
-  /** Dense: values at rest, backups. RFC 8878. */
+  /** Zstandard (RFC 8878), which compresses well. It is used for stored values and backups. */
   readonly zstd: Compressor;
-  /** Cheap: the log, the network. */
+  /** A method that needs little CPU time. It is used for the log and the network. */
   readonly fast: Compressor;
-  /** For protocols of others: RFC 1950 and RFC 8878, with nothing around them. Absent in simulations. */
+  /**
+   * Standard zlib (RFC 1950) and Zstandard (RFC 8878) without extra framing, for third-party
+   * protocols. Absent in simulations.
+   */
   readonly standard?: { readonly zlib: StandardCompressor; readonly zstd: StandardCompressor };
-  /** Absent where there is no core to spare. */
+  /** A background thread for compression. Absent if there is no spare CPU core. */
   readonly thread?: CompressionThread;
 }
 
-/** Another thread that compresses. What it leaves undone, its caller does. */
+/** A background thread that compresses. The caller must do any work that the thread does not. */
 export interface CompressionThread {
   /**
-   * @param done Is called in a later turn, with one result for each input, or with none if anything has failed. The
-   *   results are valid during that call only.
-   * @returns `false` if the thread does not take the work; then `done` is not called.
+   * Compresses the inputs on the thread.
+   *
+   * @param done Called in a later turn with one result for each input, or with no results if
+   *   anything failed. The results are valid only during that call.
+   * @returns `false` if the thread does not accept the work. `done` is then not called.
    */
   compress(
     method: CompressionMethod,
@@ -46,9 +52,17 @@ export interface CompressionThread {
   ): boolean;
 }
 
-/** As `Compressor`, but it works outside the event loop, and notices only the damage that its format shows. */
+/**
+ * An asynchronous counterpart of `Compressor`, which works off the event loop. It detects only the
+ * corruption that its format can reveal.
+ */
 export interface StandardCompressor {
-  /** @param isFast Asks zstd for its level 1, which is two to four times as fast, and whose result is up to a third longer. */
+  /**
+   * Compresses `plain`.
+   *
+   * @param isFast Selects level 1 of zstd, which is two to four times as fast, and whose result is
+   *   up to a third larger.
+   */
   compress(plain: Uint8Array, isFast?: boolean): Promise<Uint8Array>;
   decompress(packed: Uint8Array, plainBytes: number): Promise<Uint8Array>;
 }

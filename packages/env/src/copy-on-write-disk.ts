@@ -25,10 +25,12 @@ interface Content {
 }
 
 /**
- * Reads another disk, and keeps all changes in memory. A store and a log recover when they are opened, and this lets them do so
- * without a change to their files. Memory grows with what is written: for a recovery, the pages changed since the last checkpoint.
+ * A disk that reads from another disk and keeps all changes in memory. It lets a store or a log run
+ * its recovery on opening without modifying its files. Memory use grows with what is written; for a
+ * recovery, that is the pages changed since the last checkpoint.
  *
- * Locks are those of the real disk, so no server can use the files meanwhile. Paths must be spelled the same in all calls.
+ * Locks are taken on the real disk, so no server can use the files in the meantime. A path must be
+ * spelled the same way in all calls.
  */
 export class CopyOnWriteDisk implements Disk {
   readonly #base: DiskReader;
@@ -92,7 +94,10 @@ export class CopyOnWriteDisk implements Disk {
     return Promise.resolve();
   }
 
-  /** Nobody holds a lock whose file is missing. A volume that is mounted for reading cannot be locked. */
+  /**
+   * Locks the real disk. No lock is taken if the lock file is missing, because nobody can hold it
+   * then, or if the volume is mounted read-only and so cannot be locked.
+   */
   async lock(path: string): Promise<FileLock> {
     try {
       if ((await this.#base.stat(path)) !== undefined) return await this.#base.lock(path);

@@ -1,15 +1,18 @@
 import { type Cipher } from "./ciphers.ts";
 
 /**
- * The keys that data at rest are sealed with, by number. Whoever writes pages, records or copies
- * stores the number of the key beside the sealed bytes, and asks for the same key to read them.
+ * The numbered keys that encrypt data at rest. Code that writes pages, records or backups stores
+ * the key's number with the encrypted bytes, and looks up the same key to read them.
  */
 export interface DataKeys {
   /**
-   * The key for new data: an integer from 1 to 2^32 − 1. It may change between two calls, when keys
-   * are rotated; 0 stands for "not sealed" and is never the number of a key.
+   * The number of the key for new data, an integer from 1 to 2^32 − 1. A key rotation may change it
+   * between two calls. 0 means "not encrypted", and is never the number of a key.
    */
   readonly currentId: number;
-  /** The cipher of a key, `undefined` if it is not known, or was destroyed after a rotation. */
+  /**
+   * Returns the cipher for a key, or `undefined` if the key is unknown, or was destroyed after a
+   * rotation.
+   */
   cipherOf(keyId: number): Cipher | undefined;
 }

@@ -1,8 +1,9 @@
 const SHOWN_CHARACTERS_MAX = 40;
 
 /**
- * A value that has no place where it stands, as messages tell of it: `undefined`, `"5"`, `a promise`,
- * `an instance of Person`. Of texts it has the beginning, of all else that is large the kind alone.
+ * Describes an invalid value for an error message: `undefined`, `"5"`, `a promise`,
+ * `an instance of Person`. Long strings are truncated, and other large values are described only by
+ * their type.
  */
 export function describeValue(value: unknown): string {
   if (typeof value === "string") return quote(value);
@@ -21,7 +22,7 @@ function describeObject(value: object): string {
   return `an instance of ${typeof name === "string" && name !== "" ? name : "a class"}`;
 }
 
-/** The text in quotes, cut to a length that fits a message. */
+/** Returns the string in quotes, truncated to a length that fits in a message. */
 export function quote(text: string): string {
   const isLong = text.length > SHOWN_CHARACTERS_MAX;
   return JSON.stringify(isLong ? `${text.slice(0, SHOWN_CHARACTERS_MAX)}…` : text);

@@ -1,34 +1,37 @@
 import { isKvsError } from "./kvs-error.ts";
 
 /**
- * Files, as a database needs them. Both environments pass one conformance suite (`@kvs/sim`).
+ * The file system interface that the database uses. The real and the simulated disk both pass the
+ * conformance suite in `@kvs/sim`.
  *
- * What a crash (power cut, or the kernel's death) keeps:
+ * What survives a crash (a power failure or a kernel panic):
  *
- * 1. Bytes of a file are durable once `datasync` or `writeDurableAt` was answered for them, with
- *    the file length that makes them reachable. A write that was not synced may survive whole, in
- *    part (any set of 512-byte sectors), as zeros or garbage in the range written, or not at all,
- *    and in any order against other such writes, also of other files.
- * 2. A name (made by `open` with `create`, `rename`, `unlink`, `makeDirectory`) is durable once
- *    `syncDirectory` was answered for the directory that holds it; a file is found again only if the
- *    directories above it have durable names, too. Before that, any set of the pending changes may
- *    survive. A rename over an existing name is atomic: the old file or the
- *    new one, never neither.
- * 3. The death of the process alone loses nothing that was answered.
+ * 1. A file's bytes are durable once `datasync` or `writeDurableAt` has resolved for them, and so
+ *    is the file length needed to reach them. An unsynced write may survive completely, partly (any
+ *    set of 512-byte sectors), as zeros or garbage in the written range, or not at all. Unsynced
+ *    writes may be reordered, even across files.
+ * 2. A directory entry (changed by `open` with `create`, `rename`, `unlink` or `makeDirectory`) is
+ *    durable once `syncDirectory` has resolved for its directory. Until then, any subset of the
+ *    pending changes may survive. A file can be found after a crash only if the entries of its
+ *    parent directories are durable too. Renaming over an existing file is atomic: either the old
+ *    file or the new file survives.
+ * 3. If only the process dies, no completed operation is lost.
  *
  * What an error means:
  *
- * 4. After a failed sync nobody knows what the disk holds, and the next sync would lie. The `File`
- *    is unusable from then on: every call but `close` answers `DISK_SYNC_FAILED`.
- * 5. After a failed or short write the range written holds any mixture of old and new bytes.
- * 6. Errors are `KvsError` with a code of {@link DiskErrorCode}; `details.path` names the file.
+ * 4. After a failed sync, the contents of the disk are unknown, and another sync could wrongly
+ *    report success. The `File` is then unusable: every call except `close` fails with
+ *    `DISK_SYNC_FAILED`.
+ * 5. After a failed or short write, the written range may hold any mixture of old and new bytes.
+ * 6. Errors are `KvsError`s with a {@link DiskErrorCode}. `details.path` names the file.
  *
- * Buffers given to a call belong to the disk until its promise settles: it may read or fill them at
- * any moment up to then. Calls on one file may overlap and take effect in any order, unless the
- * caller waits.
+ * A buffer passed to a call belongs to the disk until the call's promise settles, and the disk may
+ * read or fill it at any time until then. Calls on one file may overlap and take effect in any
+ * order, unless the caller awaits each one.
  *
- * Paths use "/" and are relative to the environment's root or absolute; a user of Windows may give `C:\data`. No two names
- * should differ only in case, which Windows and macOS ignore.
+ * Paths use "/", and are either absolute or relative to the environment's root. On Windows, paths
+ * such as `C:\data` are accepted too. Avoid names that differ only in case, because Windows and
+ * macOS ignore case.
  */
 export interface Disk {
   /**
@@ -39,62 +42,78 @@ export interface Disk {
    */
   open(path: string, options?: OpenOptions): Promise<File>;
   /**
-   * Gives the file a new name, replacing what had it. Durable after `syncDirectory` of both.
+   * Renames a file, replacing any existing file at `to`. The rename is durable after
+   * `syncDirectory` of both directories.
    *
-   * @throws {KvsError} `DISK_DENIED` on Windows if the file to replace is open, or either one is locked.
+   * @throws {KvsError} `DISK_DENIED` on Windows if the file to replace is open, or if either file
+   *   is locked.
    */
   rename(from: string, to: string): Promise<void>;
   /**
-   * Removes a name. The bytes stay readable through files still open.
+   * Removes a file's directory entry. Handles that are still open can continue to read the file.
    *
-   * @throws {KvsError} `DISK_DENIED` on Windows, perhaps, if the file is open or locked.
+   * @throws {KvsError} `DISK_DENIED`, possibly, on Windows if the file is open or locked.
    */
   unlink(path: string): Promise<void>;
-  /** Names in a directory, without the path, sorted by code unit. */
+  /** Lists the names in a directory, without their path, sorted by UTF-16 code unit. */
   list(directory: string): Promise<string[]>;
-  /** Makes a directory and the missing ones above it; an existing one is fine. */
+  /** Creates a directory and any missing parents. Succeeds if the directory already exists. */
   makeDirectory(path: string): Promise<void>;
   /** Removes an empty directory. */
   removeDirectory(path: string): Promise<void>;
-  /** What has this name, or `undefined`. */
+  /** Returns the type and size of a file or directory, or `undefined` if it does not exist. */
   stat(path: string): Promise<FileStat | undefined>;
-  /** Forces the names in a directory to stable storage. A failure is final, as with `datasync`. */
+  /**
+   * Flushes a directory's entries to stable storage. As with `datasync`, never retry after a
+   * failure.
+   */
   syncDirectory(path: string): Promise<void>;
   /**
-   * Takes an exclusive lock that lives as long as this process, or until released. A lock whose
-   * owner died is taken over at once, also if the owner's process id is in use again.
+   * Acquires an exclusive lock, which is held until it is released or this process exits. If the
+   * previous owner has died, the lock is taken over immediately, even if that owner's process id
+   * has been reused.
    *
-   * Its owner may read and copy the file like any other. If the lock is lost all the same, because the file
-   * was removed or replaced, then files below its directory that were opened under it answer
-   * `DISK_LOCK_LOST` to everything but `close`, from the next call on: another process may have them.
+   * The owner may read and copy the lock file like any other file. The lock is lost if the lock
+   * file is removed or replaced. Another process may then be using the files below the lock's
+   * directory, so those that were opened under the lock fail with `DISK_LOCK_LOST` from the next
+   * call on, except for `close`.
    *
-   * @param path The lock's file; made if absent, left in place when released.
-   * @throws {KvsError} `DISK_LOCKED`, with `details.owner` (its process id) where known.
+   * @param path The lock file. It is created if it is missing, and left in place on release.
+   * @throws {KvsError} `DISK_LOCKED`. `details.owner` is the owner's process id, if known.
    */
   lock(path: string): Promise<FileLock>;
-  /** Bytes that can still be written below this path, and in all, as far as known. */
+  /** Returns the free and total bytes of the file system at this path, as far as they are known. */
   space(path: string): Promise<DiskSpace>;
   /**
-   * Whether bytes that a file below this path has already can be overwritten only while there is free space:
-   * so it is where the system writes them elsewhere first, and gives the old place back later. Absent: no.
+   * Returns whether overwriting existing bytes of a file below this path needs free space. This is
+   * true of copy-on-write file systems, which write the new bytes elsewhere and free the old ones
+   * later. If the method is absent, overwriting needs no space.
    */
   overwritingTakesSpace?(path: string): boolean;
-  /** This disk for one of several processes that only read the same files. Absent: they take turns, by `lock`. */
+  /**
+   * Returns a read-only view of this disk, so that several processes can read the same files at
+   * once. If the method is absent, they must take turns by using `lock`.
+   */
   forReading?(): DiskReader;
 }
 
 /**
- * A disk for a process that changes nothing, not even a file's time. Of one that `Disk.forReading` has given:
+ * A disk for a process that changes nothing, not even a file's timestamps. For a reader returned by
+ * `Disk.forReading`:
  *
- * 1. Readers share a lock, whose file must exist. It and the exclusive lock keep each other out, where the system allows that.
- * 2. A read answers `DISK_LOCK_LOST` if the file has changed since this reader first opened it.
+ * 1. Readers hold a shared lock, whose file must exist. The shared lock and the exclusive lock
+ *    exclude each other, where the operating system supports that.
+ * 2. A read fails with `DISK_LOCK_LOST` if the file has changed since this reader first opened it.
  */
 export type DiskReader = Pick<Disk, "open" | "list" | "stat" | "lock">;
 
 export interface OpenOptions {
-  /** `false` (default): must exist; `true`: made if absent; `"exclusive"`: must not exist. */
+  /**
+   * Whether to create the file. With `false` (the default) it must exist, with `true` it is created
+   * if it is missing, and with `"exclusive"` it must not exist.
+   */
   readonly create?: boolean | "exclusive";
-  /** Refuse writes. Default: false. */
+  /** Whether to reject writes. Default: false. */
   readonly readOnly?: boolean;
 }
 
@@ -109,77 +128,84 @@ export interface DiskSpace {
 }
 
 export interface FileLock {
-  /** Gives the lock up. A second call does nothing. */
+  /** Releases the lock. A second call does nothing. */
   release(): Promise<void>;
 }
 
-/** An open file. Positions and lengths are bytes; a position is an integer in [0, 2^53). */
+/** An open file. Positions and lengths are in bytes, and a position is an integer in [0, 2^53). */
 export interface File {
   readonly path: string;
-  /** Its length now, with what was written and not yet synced. */
+  /** Returns the file's current length, including writes that are not yet synced. */
   size(): Promise<number>;
   /**
    * Reads from `position` into `target`.
    *
-   * @returns How many bytes were read: at least 1, at most `target.length`, and 0 only at or past
-   *   the end of the file. It may be fewer than asked: use {@link readFullyAt}.
+   * @returns The number of bytes read, from 1 to `target.length`, or 0 at or past the end of the
+   *   file. To avoid short reads, use {@link readFullyAt}.
    * @throws {KvsError} `DISK_IO`.
    */
   readAt(target: Uint8Array, position: number): Promise<number>;
-  /** `readAt`, blocking the event loop: for a cache miss inside synchronous code. */
+  /**
+   * Reads like `readAt`, but blocks the event loop. Use it for a cache miss in synchronous code.
+   */
   readAtSync(target: Uint8Array, position: number): number;
   /**
-   * `readAt` within this turn, if the system can be expected to have the bytes in its memory: some
-   * microseconds then, where `readAt` takes tens. A call that turns out slow is answered all the
-   * same, and the next ones are refused for a while, so that the event loop seldom stands still.
+   * Reads synchronously if the bytes are likely to be in the operating system's cache. That takes a
+   * few microseconds, whereas `readAt` takes tens. A call that turns out to be slow still
+   * completes, but later calls return `undefined` for a while, so that the event loop is rarely
+   * blocked.
    *
-   * @returns As `readAt`, or `undefined`: nothing was read, ask `readAt`.
-   * @throws {KvsError} As `readAt`.
+   * @returns The same as `readAt`, or `undefined` if nothing was read and you must call `readAt`.
+   * @throws {KvsError} The same errors as `readAt`.
    */
   tryReadAt(target: Uint8Array, position: number): number | undefined;
   /**
-   * Writes `source` at `position`, growing the file where needed (a gap reads as zeros).
+   * Writes `source` at `position`, and extends the file if necessary. A gap reads as zeros.
    *
-   * @returns How many bytes were written, at least 1; may be fewer than asked: use
+   * @returns The number of bytes written, at least 1. To avoid short writes, use
    *   {@link writeFullyAt}.
    * @throws {KvsError} `DISK_FULL`, `DISK_IO`, `DISK_READ_ONLY`.
    */
   writeAt(source: Uint8Array, position: number): Promise<number>;
   /**
-   * `writeAt` within this turn, if the system can be expected to take the bytes into its memory at
-   * once; see {@link tryReadAt}. They are no more durable than those of `writeAt`.
+   * Writes synchronously if the operating system is likely to accept the bytes into its cache
+   * immediately; see {@link tryReadAt}. The bytes are no more durable than after `writeAt`.
    *
-   * @returns As `writeAt`, or `undefined`: nothing was written, ask `writeAt`.
-   * @throws {KvsError} As `writeAt`.
+   * @returns The same as `writeAt`, or `undefined` if nothing was written and you must call
+   *   `writeAt`.
+   * @throws {KvsError} The same errors as `writeAt`.
    */
   tryWriteAt(source: Uint8Array, position: number): number | undefined;
   /**
-   * Writes all of `source` at `position`; when answered, these bytes are durable, as if by
-   * `writeAt` and `datasync`, but other pending writes need not be. The fastest durable write the
-   * environment has. One such call at a time for a file.
+   * Writes all of `source` at `position`, using the environment's fastest durable write. When the
+   * promise resolves, these bytes are durable, as after `writeAt` and `datasync`, but other pending
+   * writes may not be. Only one such call per file may be in progress.
    *
-   * @param mayBlock Whether the event loop may stand still meanwhile, where that is faster and the disk
-   *   is known to be quick: for a process that has nothing else to do. Default: false.
-   * @throws {KvsError} `DISK_FULL`: nothing is durable, the file stays usable. `DISK_SYNC_FAILED`:
-   *   see 4 above.
+   * @param mayBlock Whether the call may block the event loop, if that is faster and the disk is
+   *   known to be fast. Use it in a process that has nothing else to do. Default: false.
+   * @throws {KvsError} `DISK_FULL`: nothing is durable, and the file stays usable.
+   *   `DISK_SYNC_FAILED`: see rule 4 of {@link Disk}.
    */
   writeDurableAt(source: Uint8Array, position: number, mayBlock?: boolean): Promise<void>;
   /**
-   * Forces every write answered before this call, and the length, to stable storage.
+   * Flushes the file's length, and every write that completed before this call, to stable storage.
    *
    * @throws {KvsError} `DISK_SYNC_FAILED`; never retry.
    */
   datasync(): Promise<void>;
-  /** Cuts the file to `sizeBytes`, or lengthens it with zeros. Durable after `datasync`. */
+  /** Shortens the file to `sizeBytes`, or extends it with zeros. Durable after `datasync`. */
   truncate(sizeBytes: number): Promise<void>;
   /**
-   * Writes real zeros from `from` to `to` and makes them durable, so that a later write there
-   * changes no metadata and a sync of it is a pure overwrite.
+   * Preallocates the range from `from` to `to` by writing zeros and making them durable. A later
+   * write to that range changes no metadata, so syncing it only overwrites data.
    *
-   * @throws {KvsError} `DISK_FULL`: the file keeps an undefined length between the old and `to`.
+   * @throws {KvsError} `DISK_FULL`: the file's length is then anywhere between its old length and
+   *   `to`.
    */
   allocate(from: number, to: number): Promise<void>;
-  /** Waits for calls under way, then closes. Syncs nothing. A second call does nothing. */
+  /**
+   * Waits for calls in progress, then closes the file without syncing. A second call does nothing.
+   */
   close(): Promise<void>;
 }
 
@@ -187,7 +213,7 @@ export interface File {
  * Codes of the disk.
  *
  * - `DISK_NOT_FOUND`: no file or directory has this name.
- * - `DISK_EXISTS`: a file of this name already exists.
+ * - `DISK_EXISTS`: a file with this name already exists.
  * - `DISK_DENIED`: permission was denied; check the file's owner and mode.
  * - `DISK_FULL` (retryable): the disk or quota is full; free some space.
  * - `DISK_IO`: the device failed, and data may be damaged; check the kernel's log.
@@ -235,7 +261,7 @@ export async function readFullyAt(
   return done;
 }
 
-/** {@link readFullyAt}, blocking the event loop. */
+/** Reads like {@link readFullyAt}, but blocks the event loop. */
 export function readFullyAtSync(file: File, target: Uint8Array, position: number): number {
   let done = 0;
   while (done < target.length) {
@@ -246,7 +272,7 @@ export function readFullyAtSync(file: File, target: Uint8Array, position: number
   return done;
 }
 
-/** Writes all of `source`, however short the single writes are. */
+/** Writes all of `source`, and continues after short writes. */
 export async function writeFullyAt(
   file: File,
   source: Uint8Array,
@@ -262,8 +288,9 @@ export async function writeFullyAt(
 const WINDOWS_ROOT = /^(?:[a-z]:[\\/]|\\\\(?:\?\\UNC\\)?[^\\/]+[\\/][^\\/]+[\\/]?)/i;
 
 /**
- * The directory that holds `path`; "." for a bare name, "/" for a name at the root. Behind a drive or a share of Windows, a
- * backslash separates names too. The drive or share itself counts as a bare name, so that each way up ends at "." or "/".
+ * Returns the directory that contains `path`: "." for a bare name, and "/" for a name at the root.
+ * After a Windows drive or share, a backslash is a separator too. The drive or share itself counts
+ * as a bare name, so repeated calls always end at "." or "/".
  */
 export function parentOf(path: string): string {
   const root = WINDOWS_ROOT.exec(path)?.[0];
@@ -279,8 +306,8 @@ export function parentOf(path: string): string {
 }
 
 /**
- * Makes the name of a directory durable, and the names of those above it. Any of them may have been made a moment ago, by
- * this process or by one that died.
+ * Makes the entries of a directory and of all its ancestors durable. Any of them may have just been
+ * created, by this process or by a process that died.
  */
 export async function syncParents(disk: Disk, directory: string): Promise<void> {
   let path = directory;

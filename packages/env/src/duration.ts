@@ -7,9 +7,10 @@ const UNITS_MS: readonly (readonly [names: RegExp, ms: number])[] = [
 ];
 
 /**
- * Reads a length of time as people type it, such as `90s`, `1.5 h`, `1h30m` or `2 days`, in whole milliseconds.
+ * Parses a duration such as `90s`, `1.5 h`, `1h30m` or `2 days` into whole milliseconds.
  *
- * @returns `undefined` for any other text, also for a number without a unit. Capitals are refused, because `M` may mean months.
+ * @returns `undefined` for any other string, including a number without a unit. Upper-case units
+ *   are rejected, because `M` could mean months.
  */
 export function durationMsOf(text: string): number | undefined {
   let [ms, length] = [0, 0];

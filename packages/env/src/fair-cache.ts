@@ -1,12 +1,14 @@
-/** What a cache holds. Its user keeps the value, and finds it without the cache. */
+/** An entry of a `FairCache`. The caller stores the value and looks it up without the cache. */
 export interface CacheEntry {
-  /** It must not change while the entry is in the cache. */
+  /** The entry's size. It must not change while the entry is in the cache. */
   readonly bytes: number;
-  /** The database that it belongs to, if that is known. */
+  /** The database that the entry belongs to, if known. */
   readonly owner: string | undefined;
-  /** Set it at a hit, and the entry is passed over once when its turn to go comes. */
+  /**
+   * Whether the entry was used recently. Set it on a cache hit, and eviction skips the entry once.
+   */
   isUsed?: boolean;
-  /** The entry has lost its room. It must not call the cache. */
+  /** Called when the entry is evicted. It must not call the cache. */
   evict(): void;
 }
 
@@ -14,10 +16,12 @@ export interface CacheEntry {
 const KEPT_PART = 15 / 16;
 
 /**
- * Decides what stays in a cache that several owners fill. One owner alone may use all of it. When it is full, the owners that hold
- * most lose their oldest entries, so an owner that holds less than an equal part loses nothing.
+ * The eviction policy for a cache that several owners share. A single owner may use the whole
+ * cache. When the cache is full, the owners that hold the most lose their oldest entries, so an
+ * owner that holds less than an equal share loses nothing.
  *
- * Unlike the room of a `MemoryBudget`, an entry can be taken back at any time, so nobody waits or is refused here.
+ * Unlike a reservation in a `MemoryBudget`, an entry can be evicted at any time, so callers never
+ * wait and are never refused.
  */
 export class FairCache {
   readonly limitBytes: number;
@@ -33,12 +37,15 @@ export class FairCache {
     return this.#usedBytes;
   }
 
-  /** What the entries of one owner take together. */
+  /** Returns the total size of one owner's entries. */
   bytesOf(owner: string | undefined): number {
     return this.#held.get(owner)?.bytes ?? 0;
   }
 
-  /** Adds an entry that it does not have. Any entry may be evicted within this call, also the new one. */
+  /**
+   * Adds an entry, which must not be in the cache yet. The call may evict any entry, including the
+   * new one.
+   */
   add(entry: CacheEntry): void {
     let held = this.#held.get(entry.owner);
     if (held === undefined) this.#held.set(entry.owner, (held = { bytes: 0, entries: new Set() }));
@@ -48,7 +55,9 @@ export class FairCache {
     if (this.#usedBytes > this.limitBytes) this.#shrink();
   }
 
-  /** Takes an entry out without calling its `evict`. Does nothing if the cache does not have it. */
+  /**
+   * Removes an entry without calling its `evict`. Does nothing if the entry is not in the cache.
+   */
   remove(entry: CacheEntry): void {
     const held = this.#held.get(entry.owner);
     if (held?.entries.delete(entry) !== true) return;
@@ -83,7 +92,10 @@ export class FairCache {
   }
 }
 
-/** The highest level to which the largest amounts can be cut so that all add up to `total`; `Infinity` if they are less already. */
+/**
+ * Returns the highest cap on each amount at which the amounts add up to `total`, or `Infinity` if
+ * their sum is already less.
+ */
 export function fairLevel(amounts: Iterable<number>, total: number): number {
   const rising = Float64Array.from(amounts).toSorted();
   let left = total;

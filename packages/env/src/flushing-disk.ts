@@ -16,13 +16,16 @@ const MARKER = ".kvs-flush-";
 const ATTEMPTS_MAX = 8;
 
 /**
- * Makes names durable on a disk that may refuse to sync a directory with `DISK_DENIED`, as Windows does.
+ * A disk wrapper that makes directory entries durable where syncing a directory may fail with
+ * `DISK_DENIED`, as on Windows.
  *
- * Windows stores changes of a file's metadata, its name included, when that file is flushed. NTFS writes all such changes of a
- * volume to one log, in order. So this disk creates an empty file in the directory, a *marker*, flushes it and removes it: every
- * change of names before the marker's creation is then durable, removals too.
+ * Windows persists changes to a file's metadata, including its name, when that file is flushed.
+ * NTFS writes all such changes on a volume to one log, in order. So this disk creates an empty
+ * *marker* file in the directory, flushes it and removes it. Every earlier change to directory
+ * entries, including removals, is then durable.
  *
- * A crash may leave a marker behind. `list` does not show it, and the next flush or `removeDirectory` removes it.
+ * A crash may leave a marker behind. `list` does not show it, and the next flush or
+ * `removeDirectory` removes it.
  *
  * Source: Microsoft, "File Caching" (Win32, Local File Systems), last paragraph.
  */
@@ -106,7 +109,9 @@ export class FlushingDisk implements Disk {
       }
     } catch (cause) {
       if (!isKvsError(cause) || cause.code === "DISK_NOT_FOUND") throw cause;
-      const message = `the names in "${directory}" are perhaps not on disk (${cause.code}); close the store, and open it again`;
+      const message =
+        `could not sync the directory "${directory}" to disk (${cause.code}); ` +
+        "close the store, and open it again";
       const details = { path: directory };
       const failure = new KvsError("DISK_SYNC_FAILED", message, {
         outcome: "unknown",

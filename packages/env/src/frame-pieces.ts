@@ -22,7 +22,10 @@ import { KvsError } from "./kvs-error.ts";
 /** Bytes [from, to) of a frame that may be compressed together. */
 export type CompressibleRange = readonly [from: number, to: number];
 
-/** Anything shorter stays plain: a call of a compressor takes 10 to 40 µs before its first byte. */
+/**
+ * The minimum size of a range that is compressed. Each call of a compressor has a fixed cost of 10
+ * to 40 µs.
+ */
 export const COMPRESSED_BYTES_MIN = 1024;
 /** With the heads of its parts, a piece stays below `LONG_FRAME_BYTES`. */
 const PIECE_BYTES: number = 60 << 10;
@@ -185,16 +188,16 @@ export class FrameJoiner {
   frameBytesOf(piece: Uint8Array): number {
     const isPiece = isFramePiece(piece) && piece.length > HEAD_BYTES + PART_HEAD_BYTES;
     if (!isPiece || piece[2] !== 0 || piece[3] !== 0 || METHODS[piece[1]! - 1] === undefined) {
-      throw badPiece("a piece is cut short, missing or of an unknown method");
+      throw badPiece("a piece is truncated, missing, or uses an unknown compression method");
     }
     const view = new DataView(piece.buffer, piece.byteOffset, HEAD_BYTES);
     const frameBytes = view.getUint32(5, true);
     if (frameBytes > this.#frameBytesMax) {
-      throw badPiece(`it would have ${frameBytes} bytes, and the limit is ${this.#frameBytesMax}`);
+      throw badPiece(`its size of ${frameBytes} bytes exceeds the limit of ${this.#frameBytesMax}`);
     }
     const isOfFrame = frameBytes === (this.#frame?.length ?? frameBytes);
     if (!isOfFrame || view.getUint32(9, true) !== this.#filled) {
-      throw badPiece("a piece does not continue its frame");
+      throw badPiece("a piece does not match the previous pieces");
     }
     return frameBytes;
   }
@@ -210,19 +213,19 @@ export class FrameJoiner {
     const view = new DataView(piece.buffer, piece.byteOffset, piece.length);
     const end = Math.min(frameBytes, this.#filled + PIECE_BYTES);
     for (let at = HEAD_BYTES; at < piece.length;) {
-      if (at + PART_HEAD_BYTES > piece.length) throw badPiece("a part is cut short");
+      if (at + PART_HEAD_BYTES > piece.length) throw badPiece("a part is truncated");
       const [plainBytes, packedBytes] = [view.getUint16(at, true), view.getUint16(at + 2, true)];
       const from = at + PART_HEAD_BYTES;
       at = from + (packedBytes || plainBytes);
       const isTooShort = plainBytes < (packedBytes === 0 ? 1 : COMPRESSED_BYTES_MIN);
       if (isTooShort || at > piece.length || this.#filled + plainBytes > end) {
-        throw badPiece("the length of a part is wrong");
+        throw badPiece("a part has an invalid length");
       }
       const bytes = piece.subarray(from, at);
       frame.set(packedBytes === 0 ? bytes : compressor.decompress(bytes, plainBytes), this.#filled);
       this.#filled += plainBytes;
     }
-    if (this.#filled < end) throw badPiece("a piece is shorter than its place in the frame");
+    if (this.#filled < end) throw badPiece("a piece is shorter than expected");
     if (end < frameBytes) return undefined;
     this.#frame = undefined;
     this.#filled = 0;
@@ -231,6 +234,6 @@ export class FrameJoiner {
 }
 
 export function badPiece(what: string): KvsError<"CODEC_COMPRESSED"> {
-  const message = `a compressed frame is refused: ${what}; connect again, or without compression`;
+  const message = `invalid compressed frame: ${what}; reconnect, or turn compression off`;
   return new KvsError("CODEC_COMPRESSED", message, { outcome: "none" });
 }

@@ -2,19 +2,22 @@
 const DELETIONS_PER_MAP = 1024;
 
 /**
- * A map for entries that come and go all the time, such as requests under way.
+ * A map for entries that are constantly added and removed, such as requests in progress.
  *
- * A `Map` whose entries change replaces its table every so often, and each old table refers to the next
- * one, for iterators. Once one of them has grown old, V8 takes all that follow, and every entry that was
- * ever in them, for reachable until its next full collection: transactions that were over long ago were
- * copied again and again, a third of all processor time. A new map begins a new chain.
+ * A `Map` whose entries change replaces its hash table from time to time, and each old table refers
+ * to the next one, for the sake of iterators. Once one table is promoted to the old generation, V8
+ * treats all later tables, and every entry that was ever in them, as reachable until its next full
+ * collection. Repeatedly copying long-finished transactions took a third of all CPU time. Switching
+ * to a new `Map` breaks that chain.
  *
- * A loop that adds entries while it iterates may see some that were deleted meanwhile, and not see the
- * new ones.
+ * A loop that adds entries while it iterates may see entries that have been deleted in the
+ * meantime, and may miss the new entries.
  *
- * Code that runs for each request must avoid three other ways in which a dead object of the old space keeps young ones alive.
- * V8 puts the getters of an object literal into the old space, so use a class. It does the same with a function literal that
- * is assigned to a property, so assign a variable. And a node that leaves a linked list must have its links cleared.
+ * Code that runs for each request must avoid three other ways in which a dead object in the old
+ * generation keeps young objects alive. V8 allocates the getters of an object literal in the old
+ * generation, so use a class. It does the same with a function literal that is assigned to a
+ * property, so assign a variable. And a node that is removed from a linked list must have its links
+ * cleared.
  */
 export class FreshMap<K, V> {
   #map = new Map<K, V>();
@@ -40,14 +43,14 @@ export class FreshMap<K, V> {
     this.#map.set(key, value);
   }
 
-  /** @returns Whether it was there. */
+  /** Removes an entry, and returns whether it existed. */
   delete(key: K): boolean {
     const isFound = this.#map.delete(key);
     if (isFound) this.#deletions++;
     return isFound;
   }
 
-  /** In the order in which they were added. */
+  /** Returns the keys in insertion order. */
   keys(): IterableIterator<K> {
     return this.#map.keys();
   }

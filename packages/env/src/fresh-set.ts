@@ -1,6 +1,9 @@
 import { FreshMap } from "./fresh-map.ts";
 
-/** A set for members that come and go all the time. It has the reason and the limit of `FreshMap`. */
+/**
+ * A set for members that are constantly added and removed. See `FreshMap` for its purpose and its
+ * limitation.
+ */
 export class FreshSet<T> {
   readonly #members = new FreshMap<T, true>();
 
@@ -16,12 +19,12 @@ export class FreshSet<T> {
     this.#members.set(member, true);
   }
 
-  /** @returns Whether it was there. */
+  /** Removes a member, and returns whether it existed. */
   delete(member: T): boolean {
     return this.#members.delete(member);
   }
 
-  /** In the order in which they were added. */
+  /** Iterates over the members in insertion order. */
   [Symbol.iterator](): IterableIterator<T> {
     return this.#members.keys();
   }

@@ -1,26 +1,33 @@
 import { KvsError } from "./kvs-error.ts";
 
-/** Cryptographic hashes. They are pure; they are in the environment because their implementations belong to the platform. */
+/**
+ * Cryptographic hash functions. They are pure, and are part of the environment because the platform
+ * implements them.
+ */
 export interface Hashes {
-  /** SHA-256 of the parts, one after the other: 32 bytes. */
+  /** Returns the SHA-256 hash (32 bytes) of the concatenated parts. */
   sha256(...parts: Uint8Array[]): Uint8Array;
-  /** HMAC (RFC 2104) with SHA-256 of the parts, one after the other: 32 bytes. */
+  /** Returns the HMAC-SHA-256 (RFC 2104, 32 bytes) of the concatenated parts. */
   hmacSha256(key: Uint8Array, ...parts: Uint8Array[]): Uint8Array;
-  /** Compares in a time that depends on the lengths alone. */
+  /** Compares two buffers in constant time, which depends only on their lengths. */
   areEqual(left: Uint8Array, right: Uint8Array): boolean;
   /**
-   * PBKDF2 (RFC 8018) with HMAC-SHA-256: 32 bytes. It runs off the event loop, one call after the other, so that the
-   * disk keeps its threads. Callers bound how many calls wait.
+   * Derives 32 bytes with PBKDF2 (RFC 8018) and HMAC-SHA-256. Calls run off the event loop, one at
+   * a time, so that threads remain free for disk I/O. Callers must limit how many calls are
+   * waiting.
    */
   pbkdf2Sha256(password: Uint8Array, salt: Uint8Array, iterations: number): Promise<Uint8Array>;
-  /** MD5 (RFC 1321), for protocols that take it as a checksum. It protects nothing against an attacker. */
+  /**
+   * Creates an MD5 hash (RFC 1321), for protocols that use it as a checksum. It offers no
+   * protection against an attacker.
+   */
   createMd5?(): { update(bytes: Uint8Array): void; hexDigest(): string };
 }
 
 /**
- * The hashes of an environment.
+ * Returns the hash functions of an environment.
  *
- * @throws {KvsError} `BAD_OPTION` if a program made the environment without them.
+ * @throws {KvsError} `BAD_OPTION` if the environment was created without them.
  */
 export function hashesOf(environment: { readonly hashes?: Hashes }): Hashes {
   if (environment.hashes !== undefined) return environment.hashes;

@@ -1,6 +1,9 @@
 import { isKvsError } from "./kvs-error.ts";
 
-/** For `catch`, where a failure of disk, network or peer needs no handling. A bug is thrown on. */
+/**
+ * A `catch` handler that ignores operational failures, such as those of the disk, the network or a
+ * peer. It rethrows bugs.
+ */
 export function ignoreFailure(error: unknown): undefined {
   if (!isKvsError(error)) throw error;
   return undefined;

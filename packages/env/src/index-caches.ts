@@ -1,7 +1,10 @@
-/** What the caches of indexes take together where memory is not short. */
+/** The total size of the index caches when memory is plentiful. */
 export const INDEX_CACHES_BYTES: number = 160 << 20;
 
-/** The memory of the caches that indexes keep beside the page cache. All engines of a process, and its reads of the past, share it. */
+/**
+ * The memory for the caches that indexes use in addition to the page cache. All engines of a
+ * process share it, including those that read past versions.
+ */
 export class IndexCaches {
   readonly limitBytes: number;
   readonly #caches = new Map<string, unknown>();
@@ -11,14 +14,20 @@ export class IndexCaches {
     this.limitBytes = limitBytes;
   }
 
-  /** The cache of a kind. The first call makes it, with the bytes that it may take. */
+  /**
+   * Returns the cache of this kind. The first call creates it by calling `make` with its size
+   * limit.
+   */
   of<T>(kind: keyof typeof PARTS, make: (bytes: number) => T): T {
     if (!this.#caches.has(kind))
       this.#caches.set(kind, make(Math.floor((this.limitBytes * PARTS[kind]) / 10)));
     return this.#caches.get(kind) as T;
   }
 
-  /** A number that keeps the keys of one user apart from those of all others, which may read another store. */
+  /**
+   * Returns a unique number, which separates one caller's cache keys from those of other callers,
+   * who may be reading a different store.
+   */
   newUser(): number {
     return ++this.#userCount;
   }

@@ -45,7 +45,7 @@ export interface WrappedKey {
  * Codes of key providers.
  *
  * - `KEY_UNAVAILABLE` (retryable): the master key cannot be read; check its file, variable or service.
- * - `KEY_UNKNOWN_MASTER`: the provider lacks the master key that these data need; add that key.
+ * - `KEY_UNKNOWN_MASTER`: the provider does not have the master key that this data needs; add that key.
  * - `KEY_REFUSED`: the master key has the right name but the wrong value; supply the original key.
  */
 export type KeyProviderErrorCode = "KEY_UNAVAILABLE" | "KEY_UNKNOWN_MASTER" | "KEY_REFUSED";

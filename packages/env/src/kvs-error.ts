@@ -7,11 +7,13 @@
  */
 export type Outcome = "none" | "applied" | "unknown";
 
-/** Plain facts for logs and the wire: ids and numbers, never user values. */
+/** Facts about an error, for logs and the wire protocol: ids and numbers, never user data. */
 export type ErrorDetails = Readonly<Record<string, string | number | boolean>>;
 
 export interface KvsErrorOptions {
-  /** What is known of the effect. Required, so that nobody claims "none" by forgetting to think. */
+  /**
+   * Whether the operation took effect. It is required, so that "none" is never claimed by accident.
+   */
   readonly outcome: Outcome;
   /** Whether the same request may succeed later, unchanged. Default: false. */
   readonly retryable?: boolean;
@@ -45,7 +47,10 @@ export class KvsError<Code extends string = string> extends Error {
   /** Ids and numbers for logs. They never include your data. */
   readonly details: ErrorDetails;
 
-  /** Also true of the errors of another copy of this package, which a bundler or a second installation brings. */
+  /**
+   * Makes `instanceof` also recognize errors from another copy of this package, which a bundler or
+   * a second installation may load.
+   */
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (Function.prototype[Symbol.hasInstance].call(this, value)) return true;
     if (this !== KvsError || Object.prototype.toString.call(value) !== "[object Error]")
@@ -63,12 +68,15 @@ export class KvsError<Code extends string = string> extends Error {
   }
 }
 
-/** Whether `error` is a `KvsError`, and of one of `codes` if any are given. */
+/** Returns whether `error` is a `KvsError` and, if any `codes` are given, has one of them. */
 export function isKvsError(error: unknown, ...codes: readonly string[]): error is KvsError {
   return error instanceof KvsError && (codes.length === 0 || codes.includes(error.code));
 }
 
-/** The message of an error without the code before it: for people, or for another error, which puts its own there. */
+/**
+ * Returns an error's message without the leading code, for display or for use in another error that
+ * adds its own code.
+ */
 export function withoutCode({ code, message }: Pick<KvsError, "code" | "message">): string {
   return message.startsWith(`${code}: `) ? message.slice(code.length + 2) : message;
 }

@@ -1,16 +1,20 @@
-/** The rising part of the newest generated id. All generators that share it make ids in one order. */
+/**
+ * The increasing part of the most recently generated id. Generators that share it produce ids in
+ * one common order.
+ */
 export interface LastId {
-  /** Milliseconds since 1970. It never goes back. */
+  /** The id's time, in milliseconds since 1970. It never decreases. */
   timeMs: number;
-  /** Orders the ids of that millisecond. */
+  /** Orders the ids within that millisecond. */
   counter: number;
 }
 
 const LAST_ID = Symbol.for("kvsdb.lastId");
 
 /**
- * The `LastId` of a thread or a page. A bundler may put several copies of this package into one program, so it belongs to the
- * global object, and its members must stay as they are.
+ * Returns the `LastId` of this thread or web page. It is stored on the global object, because a
+ * bundler may put several copies of this package into one program. For the same reason, its
+ * properties must never be renamed or changed in meaning.
  */
 export function sharedLastId(global: object): LastId {
   return ((global as { [LAST_ID]?: LastId })[LAST_ID] ??= { timeMs: 0, counter: 0 });

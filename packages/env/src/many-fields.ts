@@ -1,9 +1,10 @@
 /**
- * The base of classes with many private fields: it keeps V8 from making dictionaries of their instances, which take up
- * to twice the time. It has no members.
+ * A base class for classes with many private fields. It prevents V8 from switching their instances
+ * to dictionary mode, which is up to twice as slow. It has no members.
  *
- * When V8 makes the seventh instance of a class, it gives up the room for fields that no living layout uses. Right after
- * a collection that may be all of it. So each class gets a placeholder, which uses all the room and holds no data.
+ * When V8 creates the seventh instance of a class, it drops the field slots that no live object
+ * layout uses. Right after a garbage collection, that may be all of them. So each class gets a
+ * placeholder instance, which uses all the slots and holds no data.
  *
  * Decision, with the measured gain: docs/decisions/0107-objects-keep-their-layout.md.
  */

@@ -17,7 +17,7 @@ interface Waiting {
 /** The queues of one owner and of its subjects, in the order of their turns. No queue is empty. */
 type GroupQueues = Map<QueueName, Set<Waiting>>;
 
-/** Names those who wait one behind the other: an owner, or the `TurnBudget.owner` of their work. */
+/** Identifies a queue of waiters: an owner, or the `TurnBudget.owner` of their work. */
 export type QueueName = string | object | undefined;
 
 interface Patience {
@@ -32,36 +32,40 @@ interface Patience {
 const SHARE = 1 / 2;
 
 /**
- * A pool that callers share: the memory that requests, answers, transactions and sorts may hold together, or a number of
- * items, each of which then counts as one byte. Limits for each request do not bound the process: a thousand connections below
- * theirs end it all the same.
+ * A pool that callers share. It limits either the total memory of requests, responses, transactions
+ * and sorts, or a number of items, each of which then counts as one byte. Per-request limits alone
+ * do not protect the process: a thousand connections can exhaust its memory while each stays within
+ * its limit.
  *
- * 1. An *owner* is a tenant or an account, named as messages name it. It may hold only a part of what the others leave, its
- *    *share*, so some room is left after any number of owners. What is taken without an owner has no share.
- * 2. Owners that wait take turns, and the waiters of one owner are served in the order of arrival. The waiter whose turn it
- *    is holds up all others, so a large request is not passed by small ones for ever. A waiter that lacks room because of
- *    what its own owner holds has no turn, and holds up only that owner.
- * 3. Only a task that holds nothing may wait. Two that hold half of the room each and wait for more would
- *    wait for each other: a task that needs more than it has calls `tryTake`, and goes to disk or gives up.
- * 4. What is taken is given back in whatever parts, exactly once, and under the same owner. Nothing is kept for an owner that
- *    holds nothing and does not wait.
- * 5. What exists already, or frees memory, is noted with `charge`: it may exceed the limit and the share, and then
- *    others wait for longer.
- * 6. Room that is held only for a step of work needs turns, but no share: see `takeInTurn`.
- * 7. Rules 1 and 2 hold again among the subjects of an owner, within that owner's share and turns.
+ * 1. An *owner* is a tenant or an account, named as it appears in messages. An owner may hold only
+ *    a fraction of what the others leave free, its *share*, so some capacity remains for any number
+ *    of owners. Reservations without an owner are not limited by a share.
+ * 2. Waiting owners take turns, and the waiters of one owner are served in order of arrival. The
+ *    waiter whose turn it is blocks all others, so small requests cannot starve a large one. A
+ *    waiter that is blocked by its own owner's usage gets no turn, and blocks only that owner.
+ * 3. Only a task that holds nothing may wait. Two tasks that each hold half of the pool and wait
+ *    for more would deadlock. A task that needs more than it holds calls `tryTake`, and spills to
+ *    disk or gives up if that fails.
+ * 4. Every reserved byte must be released exactly once, under the same owner, in parts of any size.
+ *    No state is kept for an owner that holds nothing and is not waiting.
+ * 5. Use `charge` for memory that is already allocated, or for work that frees memory. It may
+ *    exceed the limit and the share, and others then wait longer.
+ * 6. Memory that is held for only one step of work needs turns, but no share; see `takeInTurn`.
+ * 7. Rules 1 and 2 also apply among the subjects of an owner, within that owner's share and turns.
  *    What a subject holds also counts for its group. See subjects.ts.
  *
- * Refusing requests while resident memory is high would not work: it falls only when garbage is collected, and does not show
- * what admitted requests will still need. Callers estimate their need from a request's length, so a layer that adds a copy
- * must raise the estimates in the server's `frame-reservation.ts` and in the store's `ValueMemory`.
+ * Refusing requests while resident memory is high would not work, because resident memory falls
+ * only after garbage collection, and does not show what admitted requests will still need. Callers
+ * estimate their need from a request's length, so a layer that adds a copy must raise the estimates
+ * in the server's `frame-reservation.ts` and in the store's `ValueMemory`.
  *
  * Why: docs/decisions/0120-a-share-of-what-others-leave.md.
  */
 export class MemoryBudget {
   readonly limitBytes: number;
   /**
-   * Called by whoever watches the process, when that is about to run out of memory although it has collected its garbage. The call may
-   * come from within a method of this budget.
+   * Called by the process's memory monitor when the process is about to run out of memory even
+   * after garbage collection. The call may come from within a method of this budget.
    */
   onExhausted: (() => void) | undefined = undefined;
   readonly #share: number;
@@ -74,7 +78,7 @@ export class MemoryBudget {
   #usedBytes = 0;
   #givenBytes = 0;
 
-  /** @param share The part of rule 1. */
+  /** @param share The fraction that determines an owner's share; see rule 1. */
   constructor(limitBytes: number, share: number = SHARE) {
     assert(Number.isSafeInteger(limitBytes) && limitBytes > 0, "a budget has room for something");
     assert(share > 0 && share <= 1, "a share is a part of the budget");
@@ -90,12 +94,15 @@ export class MemoryBudget {
     return this.#waitingCount;
   }
 
-  /** All that was given back so far: whether it grows tells whether waiting is in vain. */
+  /** The total number of bytes released so far. If it stops growing, waiting is pointless. */
   get givenBytes(): number {
     return this.#givenBytes;
   }
 
-  /** The most that an owner can hold with `tryTake`, which is its share while nobody else holds anything. */
+  /**
+   * Returns the most that an owner can reserve with `tryTake`, which is its share when nobody else
+   * holds anything.
+   */
   limitOf(owner: string | undefined): number {
     if (owner === undefined) return this.limitBytes;
     const shareBytes = Math.ceil(this.#share * this.limitBytes);
@@ -106,7 +113,10 @@ export class MemoryBudget {
     return this.#heldBytes.get(owner) ?? 0;
   }
 
-  /** What an owner may hold now. It shrinks as others take room, but nothing is taken away from the owner. */
+  /**
+   * Returns how much an owner may hold now. The share shrinks as others reserve memory, but
+   * existing reservations are never revoked.
+   */
   shareOf(owner: string): number {
     const group = groupOfOwner(owner);
     const freeBytes =
@@ -117,7 +127,10 @@ export class MemoryBudget {
     return Math.ceil(share * Math.max(0, freeBytes + this.heldBy(owner)));
   }
 
-  /** Whether so many more bytes stay within the limit and the owner's share. With 0: whether neither is exceeded. */
+  /**
+   * Returns whether `bytes` more would stay within the limit and the owner's share. With 0, it
+   * returns whether neither is exceeded now.
+   */
   fits(bytes: number, owner?: string): boolean {
     if (this.#usedBytes + bytes > this.limitBytes) return false;
     if (owner === undefined) return true;
@@ -126,7 +139,10 @@ export class MemoryBudget {
     return group === undefined || this.fits(bytes, group);
   }
 
-  /** What has refused one more item: the owner's share if the pool still has room, or else the limit. */
+  /**
+   * Returns the limit that prevented one more item: the owner's share if the pool still has room,
+   * and otherwise the pool's limit.
+   */
   reachedLimit(owner: string | undefined): { readonly isShare: boolean; readonly limit: number } {
     const isShare = owner !== undefined && this.fits(1);
     return { isShare, limit: isShare ? this.shareOf(owner) : this.limitBytes };
@@ -140,7 +156,7 @@ export class MemoryBudget {
     return queues !== undefined && (queues.has(owner) || this.#nextOfGroup(queues) !== undefined);
   }
 
-  /** Takes room if it `fits` and nobody waits for it; otherwise nothing. */
+  /** Reserves `bytes` if they fit and nobody is waiting for them, and returns whether it did. */
   tryTake(bytes: number, owner?: string): boolean {
     assert(isSize(bytes), "a size is a safe integer of at least 0");
     if (this.hasWaiters(owner) || !this.fits(bytes, owner)) return false;
@@ -148,7 +164,7 @@ export class MemoryBudget {
     return true;
   }
 
-  /** Takes room whether there is some or not. */
+  /** Reserves `bytes` unconditionally, even if that exceeds the limit. */
   charge(bytes: number, owner?: string): void {
     assert(isSize(bytes), "a size is a safe integer of at least 0");
     this.#add(bytes, owner);
@@ -156,17 +172,21 @@ export class MemoryBudget {
   }
 
   /**
-   * Takes room as soon as there is some within the owner's share. While the owner holds at most half of its share, one request
-   * may go beyond it, so a request of any size that the budget can hold is served in the end.
+   * Reserves `bytes`, and waits until they fit within the owner's share. While the owner holds at
+   * most half of its share, one request may exceed the share, so any request that fits in the
+   * budget is eventually served.
    *
-   * @throws {KvsError} `MEMORY_LIMIT` if there can never be so much; the signal's reason if the
-   *   caller gives up. Nothing is taken then.
+   * @throws {KvsError} `MEMORY_LIMIT` if the request can never fit, or the signal's reason if the
+   *   caller cancels. Nothing is reserved in either case.
    */
   take(bytes: number, signal?: CancelSignal, owner?: string): Promise<void> {
     return this.#take(bytes, signal, owner, owner);
   }
 
-  /** As `take` without an owner, but waits in a queue of its own. The queues take turns. Give the room back without an owner. */
+  /**
+   * Reserves `bytes` like `take` without an owner, but waits in the given queue. The queues take
+   * turns. Release the bytes without an owner.
+   */
   takeInTurn(bytes: number, queue: QueueName): Promise<void> {
     return this.#take(bytes, undefined, undefined, queue);
   }
@@ -202,8 +222,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Takes room as soon as there is some, or without any once `isVain` says that waiting does not help: it is asked at
-   * once, and then every `lookMs`.
+   * Reserves `bytes` as soon as they fit, or regardless of the limit once `isVain` reports that
+   * waiting will not help. `isVain` is called immediately, and then every `lookMs`.
    */
   async takeUnlessVain(bytes: number, { clock, lookMs, isVain, queue }: Patience): Promise<void> {
     const patience = new CancelSource();
@@ -223,7 +243,10 @@ export class MemoryBudget {
     }
   }
 
-  /** Lets in the waiter whose turn it is, whether there is room or not: for a caller who knows that none comes free. */
+  /**
+   * Admits the next waiter even if its request does not fit. Call it when you know that no memory
+   * will be released.
+   */
   admitFirst(): void {
     const waiting = this.#nextInTurn();
     if (waiting === undefined) return;
@@ -321,13 +344,13 @@ function moveToEnd<Value>(map: Map<QueueName, Value>, key: QueueName): void {
 }
 
 /**
- * - `MEMORY_LIMIT`: the request needs more memory than the server, the caller's share or the tenant's quota allows. Ask for
- *   less at once, close cursors and live queries, or raise the limit that the message names.
+ * - `MEMORY_LIMIT`: the request needs more memory than the server, the caller's share or the tenant's quota allows.
+ *   Request less data at once, close cursors and live queries, or raise the limit that the message names.
  */
 function memoryLimit(bytes: number, limitBytes: number): KvsError<"MEMORY_LIMIT"> {
   const message =
-    `this takes ${bytes} bytes of memory, and all requests together may hold ${limitBytes}; ` +
-    "ask for less at once, or give the server more memory";
+    `this request needs ${bytes} bytes of memory, but the limit for all requests together is ${limitBytes}; ` +
+    "request less data at once, or give the server more memory";
   return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { bytes, limitBytes } });
 }
 

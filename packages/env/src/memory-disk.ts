@@ -16,10 +16,10 @@ const BLOCK_BYTES: number = 64 << 10;
 const TOTAL_BYTES: number = 2 ** 40;
 
 /**
- * A disk in memory, for what need not outlive the process: everything on it is gone with it. It keeps
- * the rest of the contract of {@link Disk}; every answer comes in a later microtask.
+ * An in-memory disk, whose contents are lost when the process exits. Apart from durability, it
+ * fulfills the contract of {@link Disk}. Every promise settles in a later microtask.
  *
- * For tests with crashes and faults use the simulated disk of `@kvs/sim`.
+ * For tests with crashes and faults, use the simulated disk of `@kvs/sim`.
  */
 export class MemoryDisk implements Disk {
   readonly #files = new Map<string, MemoryBytes>();
@@ -27,8 +27,8 @@ export class MemoryDisk implements Disk {
   readonly #locks = new Set<string>();
 
   /**
-   * Another disk with what this one holds now, as after the end of its process: no file is open or locked. The two share
-   * each block until one of them writes to it.
+   * Returns a copy of this disk as it would be after the process exits, with no file open or
+   * locked. The two disks share each block until one of them writes to it.
    */
   fork(): MemoryDisk {
     const fork = new MemoryDisk();
@@ -128,8 +128,9 @@ export class MemoryDisk implements Disk {
   /** Moves a directory with all below it; an empty one of the new name is replaced. */
   async #renameDirectory(source: string, target: string, to: string): Promise<void> {
     if (source === target) return;
-    if (this.#files.has(target)) throw diskError("DISK_DENIED", to, "is no directory");
-    if (target.startsWith(`${source}/`)) throw diskError("DISK_DENIED", to, "lies within it");
+    if (this.#files.has(target)) throw diskError("DISK_DENIED", to, "is not a directory");
+    if (target.startsWith(`${source}/`))
+      throw diskError("DISK_DENIED", to, "is inside the directory that is being renamed");
     const isTaken = this.#directories.has(target) && (await this.list(target)).length > 0;
     if (isTaken) throw diskError("DISK_NOT_EMPTY", to, "is not empty");
     const isBelow = (path: string): boolean => path === source || path.startsWith(`${source}/`);
@@ -148,12 +149,12 @@ export class MemoryDisk implements Disk {
   #requireDirectory(name: string, path: string): void {
     const end = name.lastIndexOf("/");
     if (end < 0 || this.#directories.has(name.slice(0, end))) return;
-    throw diskError("DISK_NOT_FOUND", path, "lies in a directory that does not exist");
+    throw diskError("DISK_NOT_FOUND", path, "is in a directory that does not exist");
   }
 
   #requireListed(name: string, path: string): void {
     if (this.#directories.has(name)) return;
-    throw diskError("DISK_NOT_FOUND", path, "is no directory");
+    throw diskError("DISK_NOT_FOUND", path, "is not a directory");
   }
 }
 
@@ -308,7 +309,7 @@ class MemoryFile implements File {
 
   #requireWritable(): void {
     this.#requireOpen();
-    if (this.#isReadOnly) throw diskError("DISK_READ_ONLY", this.path, "was opened for reading");
+    if (this.#isReadOnly) throw diskError("DISK_READ_ONLY", this.path, "was opened read-only");
   }
 }
 

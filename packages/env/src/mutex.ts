@@ -1,6 +1,6 @@
 import { assert } from "./assert.ts";
 
-/** Mutual exclusion across awaits, first come, first served. */
+/** An asynchronous mutex. Callers acquire it in order of arrival. */
 export class Mutex {
   readonly #waiting: (() => void)[] = [];
   #isHeld = false;
@@ -9,7 +9,7 @@ export class Mutex {
     return this.#isHeld;
   }
 
-  /** Runs `body` while nobody else runs one on this mutex; passes on what it returns or throws. */
+  /** Runs `body` while holding the mutex, and returns its result or throws its error. */
   async run<T>(body: () => Promise<T> | T): Promise<T> {
     await this.#acquire();
     try {

@@ -1,14 +1,15 @@
 /**
  * Framed connections and plain HTTP, on one port.
  *
- * Contract of a connection, checked on both environments by the conformance suite of `@kvs/sim`:
+ * The conformance suite in `@kvs/sim` checks this contract of a connection in both environments:
  *
- * 1. Frames arrive whole, unaltered, in the order sent, each at most once; or the connection closes
- *    and an unknown suffix of what was sent is lost. (A simulation can be told to break this, to
- *    show that protocols check what they receive.)
- * 2. `closed` is called exactly once, after the last `frame`, also when this side closes.
- * 3. A dead peer is not noticed by itself: protocols need their own heartbeats and deadlines.
- * 4. Nothing is called inside the call that caused it: handlers run in later turns.
+ * 1. Frames arrive complete, unaltered, in order and at most once. If the connection closes, an
+ *    unknown number of the last frames is lost. (A simulation can be configured to violate this, to
+ *    test that protocols validate what they receive.)
+ * 2. `closed` is called exactly once, after the last `frame`, even if this side closes.
+ * 3. A dead peer is not detected automatically, so protocols need their own heartbeats and
+ *    deadlines.
+ * 4. Handlers run in later turns of the event loop, never inside the call that triggered them.
  */
 import type {
   ByteStream,
@@ -19,6 +20,7 @@ import type {
 } from "./byte-stream.ts";
 import type { CancelSignal } from "./cancel-signal.ts";
 
+/** Opens and accepts framed connections, HTTP requests and byte streams. */
 export interface Network {
   /**
    * Listens for connections and HTTP requests.
@@ -31,31 +33,33 @@ export interface Network {
    * Opens a connection to `ws://host:port/path` or `wss://…`.
    *
    * @throws {KvsError} `NET_REFUSED`, `NET_UNREACHABLE`, `NET_TIMEOUT` (retryable), `NET_TLS`,
-   *   `NET_REJECTED` (the server answered, but not with a connection; `details.status`).
+   *   `NET_REJECTED` (the server responded, but refused the connection; see `details.status`).
    */
   connect(url: string, options?: ConnectOptions): Promise<Connection>;
   /**
-   * Sends one HTTP request and reads the whole answer.
+   * Sends one HTTP request and reads the whole response.
    *
    * @param url `http://…` or `https://…`.
-   * @throws {KvsError} as `connect`; `NET_TOO_LARGE` if the body exceeds `maxBodyBytes`.
+   * @throws {KvsError} The same errors as `connect`, and `NET_TOO_LARGE` if the body exceeds
+   *   `maxBodyBytes`.
    */
   request(url: string, options?: HttpRequestOptions): Promise<HttpResponse>;
   /**
-   * Listens for plain streams of bytes, on a port of their own. Missing where the network has none.
+   * Listens for raw byte streams on a separate port. Absent if the network does not support them.
    *
-   * @throws {KvsError} as `listen`.
+   * @throws {KvsError} The same errors as `listen`.
    */
   listenStreams?(options: StreamListenOptions): Promise<Listener>;
   /**
-   * Opens a stream. A server that refuses it may do so by closing it right afterwards.
+   * Opens a byte stream. A server may refuse the stream by closing it right after it has opened.
    *
    * @throws {KvsError} `NET_REFUSED`, `NET_UNREACHABLE`, `NET_TIMEOUT` (retryable), `NET_TLS`.
    */
   connectStream?(options: StreamConnectOptions): Promise<ByteStream>;
   /**
-   * Listens for the processes of this machine, at a new address. Only processes of the same user can connect, except on
-   * Windows, so the protocol must check its peers as well. Missing where the network has no such sockets.
+   * Listens at a new address for connections from processes on this machine. Only processes of the
+   * same user can connect, except on Windows, so the protocol must also authenticate its peers.
+   * Absent if the network has no local sockets.
    *
    * @throws {KvsError} `NET_DENIED`, `NET_UNREACHABLE`.
    */
@@ -63,84 +67,106 @@ export interface Network {
   /**
    * Opens a stream to a local listener. The stream does not keep the process alive.
    *
-   * @param folder As the listener's option. The way through it opens a second or so after the first attempt has failed.
-   * @throws {KvsError} `NET_REFUSED`, `NET_TIMEOUT` (retryable); `NET_DENIED` if the socket is another user's.
+   * @param folder The listener's `folder` option. Connecting through the folder becomes possible
+   *   about a second after the first attempt has failed.
+   * @throws {KvsError} `NET_REFUSED`, `NET_TIMEOUT` (retryable), or `NET_DENIED` if the socket
+   *   belongs to another user.
    */
   connectLocal?(address: string, folder?: string): Promise<ByteStream>;
 }
 
 export interface Listener {
-  /** The port in use: the one asked for, or the one chosen for 0. */
+  /** The port in use: the requested port, or the port that the system chose if 0 was requested. */
   readonly port: number;
-  /** Sockets that were closed since they did not ask for anything in time. Missing where nobody counts them. */
+  /**
+   * The number of sockets that were closed because they sent no request in time. Absent if the
+   * network does not count them.
+   */
   readonly silentCount?: number;
   /**
-   * Replaces the certificates of a listener that was opened with `tls`. Open connections go on.
+   * Replaces the certificates of a listener that was opened with `tls`. Open connections are not
+   * affected.
    *
-   * @throws {KvsError} `NET_TLS`; the earlier ones stay in use.
+   * @throws {KvsError} `NET_TLS`; the previous certificates stay in use.
    */
   renewTls?(tls: ServerTls): void;
-  /** Closes the sockets on which a long HTTP body of this owner arrives, or a stream of that `streamOwner` is sent. */
+  /**
+   * Closes the sockets that are receiving a large HTTP body from this owner, or sending a stream
+   * with this `streamOwner`.
+   */
   cutHttpOf?(owner: string): void;
-  /** Stops accepting, closes every connection it made, waits until they are closed. */
+  /** Stops accepting, closes all accepted connections, and waits until they are closed. */
   close(): Promise<void>;
 }
 
 export interface ListenOptions {
   readonly host: string;
-  /** 0 to 65535; 0 lets the system choose. */
+  /** The port, from 0 to 65535. With 0, the system chooses one. */
   readonly port: number;
   readonly tls?: ServerTls;
-  /** Frames longer than this close the connection before they are read. Default 64 MiB + 64 KiB. */
+  /**
+   * The maximum size of a frame. A larger frame closes the connection before it is read. Default:
+   * 64 MiB + 64 KiB.
+   */
   readonly maxFrameBytes?: number;
   /**
-   * The same for the first frame of each connection, at most `maxFrameBytes`: a peer gets less memory
-   * until it has identified itself. Default: `maxFrameBytes`.
+   * The maximum size of each connection's first frame, which limits the memory that a peer can use
+   * before it has identified itself. At most `maxFrameBytes`, which is also the default.
    */
   readonly maxFirstFrameBytes?: number;
-  /** Connections at once; the next is refused with HTTP status 503. Default 10,000. */
+  /**
+   * The maximum number of open connections. Further connections are refused with HTTP status 503.
+   * Default: 10,000.
+   */
   readonly connectionsMax?: number;
   /**
-   * Until a socket has asked for a connection, or sent the head of a request. A whole request with its answer may take
-   * three times as long. Default: 10,000.
+   * How long a socket may take to request a connection, or to send the headers of an HTTP request.
+   * A whole request and its response may take three times as long. Default: 10,000.
    */
   readonly handshakeTimeoutMs?: number;
-  /** How long a socket of plain HTTP may be idle between two requests. Default: 5,000. */
+  /** How long a plain HTTP socket may be idle between two requests. Default: 5,000. */
   readonly idleTimeoutMs?: number;
   /**
-   * Decides about each socket by the address of its peer, before anything is read from it. It returns a function that
-   * is called once when the socket has closed, or `undefined` to refuse it: the peer then sees `NET_REFUSED`. A
-   * socket of HTTP that has been idle for half of `handshakeTimeoutMs` may count as closed, and is then decided about again at its
-   * next request. In a simulation, the socket of an HTTP request closes at once. Default: all are admitted.
+   * Admits or refuses each socket by its peer's address, before anything is read from it. Return a
+   * function, which is called once when the socket has closed, or `undefined` to refuse the socket.
+   * A refused peer gets `NET_REFUSED`.
+   *
+   * An HTTP socket that has been idle for half of `handshakeTimeoutMs` may be treated as closed,
+   * and must then be admitted again at its next request. In a simulation, the socket of an HTTP
+   * request closes immediately. Default: all sockets are admitted.
    */
   readonly admitSocket?: (host: string) => (() => void) | undefined;
   /** Whether a connection may be opened at this path. Default: every path. */
   readonly acceptsPath?: (path: string) => boolean;
   /**
-   * Whether a handshake with these HTTP headers is accepted; if not, it gets status 403. Names are in
-   * lower case. A simulated network has none, and does not ask. Default: all are accepted.
+   * Returns whether to accept a handshake with these HTTP headers, whose names are in lower case. A
+   * rejected handshake gets status 403. A simulated network has no headers, and never calls this.
+   * Default: all handshakes are accepted.
    */
   readonly acceptsHeaders?: (headers: ReadonlyMap<string, string>, path: string) => boolean;
   /**
-   * Says for whom the peer of an accepted handshake asks. `false` refuses it with status 403. A simulated network has no
-   * headers, and does not ask. Default: each peer asks for itself.
+   * Returns the client on whose behalf a proxy makes an accepted handshake, or `false` to reject
+   * the handshake with status 403. A simulated network has no headers, and never calls this.
+   * Default: each peer is the client itself.
    */
   readonly clientOf?: (
     arrival: Arrival,
     headers: ReadonlyMap<string, string>,
   ) => ProxiedClient | undefined | false;
   /**
-   * Why a request, or a request for a connection, is refused; `undefined` if it is not. The peer gets status 403 and
-   * this text, in `details.reason` or as the body. Asked before a body is read.
+   * Returns the reason to refuse an HTTP request or a connection, or `undefined` to accept it. A
+   * refused peer gets status 403 and the reason, in `details.reason` or as the body. Called before
+   * the request's body is read.
    */
   readonly refusalOf?: (arrival: Arrival) => string | undefined;
   /** Called for each new connection; must call `connection.start` before it returns. */
   readonly connection: (connection: Connection) => void;
-  /** Answers plain HTTP requests; without it they get status 404. */
+  /** Handles plain HTTP requests. If absent, they get status 404. */
   readonly http?: HttpHandler;
   /**
-   * Whether `http` decides about each body of more than `LONG_FRAME_BYTES` before it is read: see `UnreadBody`. A simulated
-   * network has whole bodies, and does not ask. Default: false.
+   * Whether `http` is called before a body of more than `LONG_FRAME_BYTES` is read, to decide
+   * whether to accept it; see `UnreadBody`. A simulated network delivers whole bodies, and ignores
+   * this option. Default: false.
    */
   readonly asksAboutBodies?: boolean;
 }
@@ -150,89 +176,105 @@ export interface ProxiedClient {
   readonly host: string;
 }
 
-/** Who asks a listener for what. */
+/** Describes an incoming connection or HTTP request, and the peer that sent it. */
 export interface Arrival {
   readonly type: "connection" | "request";
   readonly path: string;
   readonly remote: { readonly host: string; readonly port: number };
   readonly isEncrypted: boolean;
   readonly identity: PeerIdentity | undefined;
-  /** Why the certificate that the peer showed was not verified, such as "the certificate has expired". */
+  /** Why the peer's certificate failed verification, such as "the certificate has expired". */
   readonly certificateProblem: string | undefined;
 }
 
 export interface ConnectOptions {
   readonly tls?: ClientTls;
   readonly maxFrameBytes?: number;
-  /** Until the connection is open. Default 5,000. */
+  /** How long to wait for the connection to open. Default: 5,000. */
   readonly timeoutMs?: number;
-  /** Ends the attempt early, as its timeout would. It has no effect on an open connection. */
+  /** Cancels the attempt to connect, as a timeout would. It has no effect on an open connection. */
   readonly signal?: CancelSignal | undefined;
 }
 
-/** PEM texts. TLS 1.2 is the least that is spoken. */
+/**
+ * The TLS settings of a server. Certificates and keys are PEM strings. The minimum protocol version
+ * is TLS 1.2.
+ */
 export interface ServerTls {
   readonly certificate: string;
   readonly key: string;
-  /** Authorities whose clients are believed. */
+  /** The certificate authorities that are trusted to sign client certificates. */
   readonly authority?: string;
-  /** Refuse clients without a certificate by `authority`. Default: false. */
+  /** Whether to refuse clients without a certificate signed by `authority`. Default: false. */
   readonly requireClientCertificate?: boolean;
-  /** Serve peers without TLS on the same port. Default: false; they get status 426. */
+  /**
+   * Whether to also serve peers without TLS on this port. Default: false, and they get status 426.
+   */
   readonly acceptsPlain?: boolean;
 }
 
 export interface ClientTls {
-  /** Authorities whose servers are believed; default: the system's. */
+  /**
+   * The certificate authorities that are trusted to sign server certificates. Default: the system's
+   * authorities.
+   */
   readonly authority?: string;
   readonly certificate?: string;
   readonly key?: string;
   /** The name to check the server's certificate against, if not the host of the URL. */
   readonly serverName?: string;
-  /** Lists of revoked certificates. */
+  /** Certificate revocation lists. */
   readonly revoked?: string;
   /**
-   * Replaces the check of the name: says why a server with a verified certificate is refused, or gives `undefined`.
-   * Asked before anything is sent.
+   * Replaces the check of the server's name. Return the reason to refuse a server whose certificate
+   * was verified, or `undefined` to accept it. Called before anything is sent.
    */
   readonly refusalOf?: (server: PeerIdentity) => string | undefined;
 }
 
-/** All that a server shows and believes, read and checked. */
+/** A server's certificate, key and trusted authorities, after they were parsed and validated. */
 export interface TlsCredentials {
   readonly certificate: string;
   readonly key: string;
   readonly authority?: string;
-  /** Of `certificate`. */
+  /** The identity and chain of `certificate`. */
   readonly identity: PeerIdentity & { readonly chain: CertificateChain };
-  /** When `certificate` begins to be valid, by the wall clock. */
+  /** The wall-clock time at which `certificate` becomes valid. */
   readonly validFromMs: number;
-  /** Why a node that believes `authority` would refuse `certificate` as a client's or a server's. */
+  /**
+   * Why a node that trusts `authority` would reject `certificate` as a client or server
+   * certificate.
+   */
   readonly peerProblem?: string;
-  /** The authorities, as `CertificateChain.keys` names them. */
+  /** The trusted authorities, in the format of `CertificateChain.keys`. */
   readonly authorities: ReadonlySet<string>;
-  /** The revoked certificates, as `CertificateChain.serials` names them. */
+  /** The revoked certificates, in the format of `CertificateChain.serials`. */
   readonly revoked: ReadonlySet<string>;
 }
 
-/** What the validity of a verified certificate depends on, so that it can be checked again later. */
+/**
+ * The facts on which a verified certificate's validity depends, so that it can be checked again
+ * later.
+ */
 export interface CertificateChain {
-  /** For each certificate, from this one up to its authority, a text that stands for its public key. */
+  /**
+   * A string that identifies the public key of each certificate, from the leaf up to its authority.
+   */
   readonly keys: readonly string[];
-  /** For each of them, a text that stands for its issuer and serial number. */
+  /** A string that identifies the issuer and serial number of each certificate. */
   readonly serials: readonly string[];
-  /** When the first of them expires, by the wall clock. */
+  /** The wall-clock time at which the first of the certificates expires. */
   readonly expiresAtMs: number;
 }
 
-/** Who the peer's certificate says it is; only of a certificate that was verified. */
+/** The identity in a peer's certificate. It is available only if the certificate was verified. */
 export interface PeerIdentity {
   readonly commonName: string;
   /** DNS names, addresses and URIs, as `DNS:n1`, `IP Address:10.0.0.1`, `URI:…`. */
   readonly alternativeNames: readonly string[];
   /** SHA-256 of the certificate, as colon-separated upper-case hex. */
   readonly fingerprint: string;
-  /** Missing where the network does not tell. */
+  /** The certificate's chain. Absent if the network does not report it. */
   readonly chain?: CertificateChain;
 }
 
@@ -240,64 +282,75 @@ export interface Connection {
   /** A number that is unique in this environment, for logs. */
   readonly id: number;
   readonly remote: { readonly host: string; readonly port: number };
-  /** The path it was opened at. */
+  /** The URL path at which the connection was opened. */
   readonly path: string;
   readonly identity: PeerIdentity | undefined;
-  /** Whether it runs over TLS. Missing counts as false. */
+  /** Whether the connection uses TLS. Absent means false. */
   readonly isEncrypted?: boolean;
-  /** Whether it comes through a reverse proxy. Then `remote.host` is the client's, and `identity` is the proxy's. */
+  /**
+   * Whether the connection comes through a reverse proxy. If so, `remote.host` is the client's
+   * address, and `identity` is the proxy's identity.
+   */
   readonly isProxied?: boolean;
-  /** Whether frames can still be sent. It may tell of the end during a pause, unlike `closed`. Missing counts as true. */
+  /**
+   * Whether frames can still be sent. Unlike `closed`, it may report the end of a paused
+   * connection. Absent means true.
+   */
   readonly isOpen?: boolean;
-  /** Bytes given to `send` that the system has not taken yet. */
+  /** The number of bytes passed to `send` that the operating system has not yet accepted. */
   readonly bufferedBytes: number;
   /**
-   * Bytes that came from the peer, those of a frame that is not whole yet among them: a long frame on its
-   * way is a sign of life. Missing where nobody counts them.
+   * The number of bytes received from the peer. It includes incomplete frames, so a large frame in
+   * transit shows that the peer is alive. Absent if the network does not count them.
    */
   readonly receivedBytes?: number;
-  /** Begins delivery. Called once, in the turn in which the connection was handed out. */
+  /** Starts delivering frames. Call it once, in the turn in which you received the connection. */
   start(handlers: ConnectionHandlers): void;
   /**
-   * Queues one frame. It leaves at the end of the turn at the latest.
+   * Queues one frame, which is sent by the end of this turn at the latest.
    *
-   * @param frame Belongs to the connection from now on; at least 1 byte.
-   * @returns false once `bufferedBytes` exceeds `SEND_BUFFER_BYTES`: stop until `drained` is
-   *   called. Past `SEND_BUFFER_MAX_BYTES` the connection closes itself (`overflow`).
-   *   On a closed connection it returns false and does nothing.
+   * @param frame At least 1 byte. The connection takes ownership of the buffer.
+   * @returns `false` once `bufferedBytes` exceeds `SEND_BUFFER_BYTES`; stop sending until `drained`
+   *   is called. Above `SEND_BUFFER_MAX_BYTES`, the connection closes with the reason `overflow`.
+   *   On a closed connection, `send` does nothing and returns `false`.
    */
   send(frame: Uint8Array): boolean;
-  /** Stops delivery of frames, and with it, soon, the peer's sending. */
+  /** Stops delivering frames. Backpressure soon stops the peer from sending. */
   pause(): void;
   resume(): void;
   /**
-   * Whether the process goes on for this connection when nothing else is left to do; at first it does. Missing where
-   * processes do not end by themselves, as in simulations.
+   * Sets whether this connection keeps the process alive, like `ref` and `unref` in Node.js.
+   * Initially it does. Absent where processes do not exit by themselves, as in simulations.
    */
   keepProcess?(isNeeded: boolean): void;
-  /** Sends what is queued, then closes. With `discard` it closes at once. */
+  /** Sends the queued frames, then closes. With `discard`, it closes immediately. */
   close(mode?: "discard"): void;
 }
 
 export interface ConnectionHandlers {
-  /** One frame; its bytes are the receiver's to keep. */
+  /** Called for each frame. The receiver may retain the bytes. */
   frame(bytes: Uint8Array): void;
   closed(reason: CloseReason): void;
-  /** There is room again, after a `send` that returned false. */
+  /** Called when the send buffer has room again, after `send` returned `false`. */
   drained?(): void;
   /**
-   * A frame of more than `LONG_FRAME_BYTES` comes next, and is not in memory yet. Nothing more is read until the
-   * promise settles, so that the receiver can wait for room. Called once for each such frame, in their order.
+   * Called before a frame of more than `LONG_FRAME_BYTES` is read into memory, once for each such
+   * frame and in order. Reading pauses until the returned promise settles, so that the receiver can
+   * wait for memory.
    */
   announced?(frameBytes: number): Promise<void> | undefined;
 }
 
 /**
- * - `local`: this side closed it; `remote`: the peer did, properly.
- * - `reset`: it broke, or the peer vanished in a way that was noticed.
- * - `frame-too-large`: the peer sent more than `maxFrameBytes`, or `maxFirstFrameBytes` at first.
- * - `overflow`: the peer did not read, and the send buffer passed its limit.
- * - `protocol`: the peer broke the framing protocol.
+ * Why a connection was closed.
+ *
+ * - `local`: this side closed it.
+ * - `remote`: the peer closed it cleanly.
+ * - `reset`: it broke, or the peer was detected to be gone.
+ * - `frame-too-large`: the peer sent a frame larger than `maxFrameBytes`, or a first frame larger
+ *   than `maxFirstFrameBytes`.
+ * - `overflow`: the peer did not read, and the send buffer exceeded its limit.
+ * - `protocol`: the peer violated the framing protocol.
  */
 export type CloseReason =
   | "local"
@@ -307,47 +360,65 @@ export type CloseReason =
   | "overflow"
   | "protocol";
 
-/** Beyond this many queued bytes `send` asks to stop: a few round trips at 1 GB/s. */
+/**
+ * The number of queued bytes above which `send` returns `false`. It covers a few round trips at 1
+ * GB/s.
+ */
 export const SEND_BUFFER_BYTES: number = 1 << 20;
-/** Beyond this a peer that does not read costs too much memory: one largest frame and some. */
+/**
+ * The number of queued bytes above which a connection closes, so that a peer that does not read
+ * cannot use too much memory. It is somewhat more than the largest frame.
+ */
 export const SEND_BUFFER_MAX_BYTES: number = 80 << 20;
-/** Longer frames are announced before they come: shorter ones fit into what a socket reads anyway. */
+/**
+ * The size above which a frame is announced before it is read. Smaller frames fit into what a
+ * socket reads anyway.
+ */
 export const LONG_FRAME_BYTES: number = 64 << 10;
-/** The longest frame unless the options say otherwise: a batch of 64 MiB and its envelope. */
+/** The default maximum size of a frame: a batch of 64 MiB and its envelope. */
 export const FRAME_MAX_BYTES: number = (64 << 20) + (64 << 10);
 
-/** Answers one request. What it throws becomes status 500 and an event of the trace. */
+/**
+ * Handles one HTTP request. If it throws, the client gets status 500 and the error is logged to the
+ * trace.
+ */
 export type HttpHandler = (request: HttpRequest) => HttpResponse | Promise<HttpResponse>;
 
 export interface HttpRequest {
   readonly method: string;
   /** The path, without the query. */
   readonly path: string;
-  /** What follows "?", undecoded; empty if absent. */
+  /** The query string after "?", not decoded. Empty if there is none. */
   readonly query: string;
-  /** Names in lower case. */
+  /** The headers, with names in lower case. */
   readonly headers: ReadonlyMap<string, string>;
-  /** At most `HTTP_BODY_MAX_BYTES`; a longer one is answered with status 413. */
+  /** The body, of at most `HTTP_BODY_MAX_BYTES`. A request with a larger body gets status 413. */
   readonly body: Uint8Array;
-  /** Set only with `asksAboutBodies`. `body` is empty then, and the request must not be executed. */
+  /**
+   * Why the body was not read. Set only with `asksAboutBodies`. If it is set, `body` is empty, and
+   * the request must not be executed.
+   */
   readonly unreadBody?: UnreadBody;
   readonly remote: { readonly host: string; readonly port: number };
   readonly identity: PeerIdentity | undefined;
-  /** Whether it came over TLS. Missing counts as false. */
+  /** Whether the request came over TLS. Absent means false. */
   readonly isEncrypted?: boolean;
   /**
-   * A server adds this to a request that has come through a proxy which it trusts; `remote.host` is then the client's. The
-   * proxy has cut `prefix`, such as `/kvs`, from the path. It may be empty. `identity` is the proxy's own, and logs nobody in.
+   * Describes the trusted proxy that the request came through, if any. The server sets it, and
+   * `remote.host` is then the client's address. `prefix` is what the proxy removed from the path,
+   * such as `/kvs`, and may be empty. `identity` is the proxy's own identity, and does not log
+   * anyone in.
    */
   readonly proxy?: { readonly prefix: string; readonly identity?: PeerIdentity | undefined };
 }
 
 /**
- * Why a handler gets a request without its long body.
+ * Why a handler gets a request without its large body.
  *
- * - `arriving`: an answer with `bodyAllowance` has the body read, and the handler then gets the request again. Any other
- *   answer is that of the request.
- * - `too-long`, `no-room`: the body was beyond its allowance, and was dropped. The handler words the refusal.
+ * - `arriving`: the body has not been read yet. If the handler responds with `bodyAllowance`, the
+ *   body is read, and the handler is called again. Any other response is sent to the client.
+ * - `too-long`, `no-room`: the body exceeded its allowance, and was discarded. The handler must
+ *   return the error response.
  */
 export type UnreadBody =
   | { readonly type: "arriving" }
@@ -355,38 +426,47 @@ export type UnreadBody =
   | { readonly type: "no-room"; readonly reason: string };
 
 export interface BodyAllowance {
-  /** Whose share of the bodies it uses, as `MemoryBudget` takes it. */
+  /** The `MemoryBudget` owner whose share the body counts against. */
   readonly owner: string | undefined;
   readonly bytesMax: number;
 }
 
 export interface HttpResponse {
-  /** 100 to 599. */
+  /** The HTTP status, from 100 to 599. */
   readonly status: number;
   readonly headers?: ReadonlyMap<string, string>;
   readonly body?: Uint8Array;
-  /** A handler may give this in place of `body`. `Network.request` reads it whole, and gives it as `body`. */
+  /**
+   * A streamed body, which a handler may return instead of `body`. `Network.request` reads the
+   * whole stream, and returns it as `body`.
+   */
   readonly stream?: HttpBodyStream;
-  /** Who is charged for the stream. */
+  /** The owner that is charged for the stream. */
   readonly streamOwner?: string | undefined;
-  /** Lets an `arriving` body be read. The status is 100 then, and is not sent. */
+  /** Allows an `arriving` body to be read. The status must then be 100, and is not sent. */
   readonly bodyAllowance?: BodyAllowance;
-  /** Of an answer that came over TLS: the server that gave it. */
+  /** The identity of the server, if the response came over TLS. */
   readonly identity?: PeerIdentity;
 }
 
 /**
- * A body that is sent while it is made. The network asks for a part only when the system has taken the part before, so a
- * slow reader slows the stream down. A reader that stops is cut off after the time that a whole exchange may take. The time
- * until `next` answers has no limit, but a reader that has gone may be noticed only when something is sent.
+ * A response body that is sent while it is being produced. The network requests the next chunk only
+ * after the operating system has accepted the previous one, so a slow reader slows the stream down.
+ * A reader that stalls is disconnected after the time limit for a whole request and response.
+ * `next` may take any length of time, but a reader that has disconnected may be detected only when
+ * something is sent.
  */
 export interface HttpBodyStream {
   /**
-   * The next part, of at least one byte; `undefined` at the end. It is not called again before it has settled. If it
-   * fails, the answer is cut off, so that the reader does not take it for whole.
+   * Returns the next chunk, of at least one byte, or `undefined` at the end. It is not called again
+   * until its promise has settled. If it rejects, the response is aborted, so that the reader does
+   * not mistake it for a complete response.
    */
   next(): Promise<Uint8Array | undefined>;
-  /** Called exactly once: after the end, after a failure, or when the reader has gone, which may be during `next`. */
+  /**
+   * Called exactly once: after the end, after a failure, or when the reader has disconnected, which
+   * may happen during `next`.
+   */
   close(): void;
 }
 
@@ -395,13 +475,13 @@ export interface HttpRequestOptions {
   readonly headers?: ReadonlyMap<string, string>;
   readonly body?: Uint8Array;
   readonly tls?: ClientTls;
-  /** Until the whole answer is there. Default 5,000. */
+  /** How long to wait for the whole response. Default: 5,000. */
   readonly timeoutMs?: number;
-  /** Default `HTTP_BODY_MAX_BYTES`. */
+  /** The maximum size of the response's body. Default: `HTTP_BODY_MAX_BYTES`. */
   readonly maxBodyBytes?: number;
 }
 
-/** The longest HTTP body read: administration requests are small. */
+/** The maximum size of an HTTP body that is read. Administration requests are small. */
 export const HTTP_BODY_MAX_BYTES: number = 16 << 20;
 
 /**
@@ -411,11 +491,11 @@ export const HTTP_BODY_MAX_BYTES: number = 16 << 20;
  * - `NET_DENIED`: this process may not listen here, for example on a port below 1024.
  * - `NET_REFUSED` (retryable): the connection was refused; check the address and port.
  * - `NET_UNREACHABLE` (retryable): there is no route to the host, or its name is unknown.
- * - `NET_TIMEOUT` (retryable): the peer did not answer in time.
+ * - `NET_TIMEOUT` (retryable): the peer did not respond in time.
  * - `NET_TLS`: a certificate or key is invalid, or the TLS handshake failed. `details.isPlainPort` is true if the server
  *   does not use TLS on this port.
- * - `NET_REJECTED`: the server answered, but refused the connection; `details.status` has the HTTP status.
- * - `NET_TOO_LARGE`: the body of an answer is longer than the caller's limit.
+ * - `NET_REJECTED`: the server responded, but refused the connection; `details.status` has the HTTP status.
+ * - `NET_TOO_LARGE`: the body of a response is longer than the caller's limit.
  */
 export type NetworkErrorCode =
   | "NET_ADDRESS_IN_USE"

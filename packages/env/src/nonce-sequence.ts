@@ -7,20 +7,23 @@ const PREFIX_BYTES = 8;
 const COUNTER_MAX = 0xffff_ffff;
 
 /**
- * Nonces that are never used twice with one key: 64 random bits, drawn anew each time a sequence is
- * made and after 2^32 nonces, then a counter. Nothing of it is stored, so a store that goes on from
- * an older copy of itself draws another prefix and repeats nothing. With a billion sequences under
- * one key the chance that two share a prefix is 1 in 36.
+ * Generates nonces that never repeat for one key. A nonce is a random 64-bit prefix followed by a
+ * counter. A new prefix is drawn for each sequence, and after every 2^32 nonces. No state is
+ * stored, so a store that is restored from an older copy draws a new prefix and repeats no nonce.
+ * With a billion sequences for one key, the chance that two share a prefix is 1 in 36.
  *
  * Cost: no allocation.
- * Source: NIST SP 800-38D, section 8.2.1 (deterministic construction; the prefix is the fixed field).
+ * Source: NIST SP 800-38D, section 8.2.1 (deterministic construction; the prefix is the fixed
+ * field).
  */
 export class NonceSequence {
   readonly #random: Random;
   readonly #prefix = new Uint8Array(PREFIX_BYTES);
   #counter = 0;
 
-  /** @param random A cryptographic generator where secrets matter. */
+  /**
+   * @param random The generator of prefixes. Use a cryptographically secure one for real secrets.
+   */
   constructor(random: Random) {
     this.#random = random;
     random.fill(this.#prefix);

@@ -23,7 +23,7 @@ const SPANS_MAX = 64;
 const SET_BACK_MS = 2;
 
 /**
- * Traces the calls that an application makes while it has an active span that is sampled.
+ * Returns a tracer for the calls that an application makes while it has an active, sampled span.
  *
  * @param globals `globalThis`.
  */
@@ -59,7 +59,7 @@ class ApplicationTracer implements Tracer {
   }
 }
 
-/** Makes spans with a tracer of OpenTelemetry, and gives them their times. */
+/** Creates spans with an OpenTelemetry tracer, and sets their timestamps. */
 export class SpanRecorder {
   readonly #clock: Clock;
   /**
@@ -72,7 +72,10 @@ export class SpanRecorder {
     this.#clock = clock;
   }
 
-  /** The parent for the spans of one request: the span that the context holds, or a new trace if it holds none. */
+  /**
+   * Returns the parent for the spans of one request: the span in `context`, or a new trace if the
+   * context has no span.
+   */
   below(tracer: OpenTelemetryTracer, context: OpenTelemetryContext): SpanParent {
     const clock = this.#clock;
     const seenMs = clock.wallMs() - clock.monotonicMs();

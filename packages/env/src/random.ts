@@ -1,9 +1,9 @@
 import { assert } from "./assert.ts";
 
 /**
- * A source of chance. In production it is the operating system's; in a simulation it follows from
- * the seed. Code that needs secrets (keys, nonces, tokens) uses the same interface: the real
- * environment answers from a cryptographic generator.
+ * A random number generator. In production it uses the operating system's generator, and in a
+ * simulation it is derived from the seed. Code that needs secrets (keys, nonces, tokens) uses the
+ * same interface, because the real environment's generator is cryptographically secure.
  */
 export interface Random {
   /** A uniform integer in [0, 2^32). */
@@ -17,15 +17,16 @@ export interface Random {
   /** Fills all of `target` with uniform bytes and returns it. */
   fill(target: Uint8Array): Uint8Array;
   /**
-   * A stream of its own, determined by this stream's origin and `label` alone: drawing from one
-   * never shifts another, so that removing one kind of fault leaves the rest of a run as it was.
+   * Returns an independent generator that is determined only by this generator's seed and `label`.
+   * Drawing from one generator never affects another, so removing one kind of fault from a
+   * simulation leaves the rest of the run unchanged.
    *
-   * @param label Not empty.
+   * @param label A non-empty string.
    */
   split(label: string): Random;
 }
 
-/** What `createRandom` starts from: an integer in [0, 2^53). */
+/** The seed for `createRandom`: an integer in [0, 2^53). */
 export type Seed = number;
 
 /**
@@ -119,13 +120,13 @@ function mix(value: number): number {
   return mixed ^ (mixed >>> 15);
 }
 
-/** A uniformly drawn element of `choices`, which is not empty. */
+/** Returns a uniformly random element of `choices`, which must not be empty. */
 export function pick<T>(random: Random, choices: readonly T[]): T {
   assert(choices.length > 0, "one can pick only from something");
   return choices[random.below(choices.length)]!;
 }
 
-/** Puts `items` into a uniformly drawn order, in place, and returns them. */
+/** Shuffles `items` uniformly, in place, and returns them. */
 export function shuffle<T>(random: Random, items: T[]): T[] {
   for (let at = items.length - 1; at > 0; at--) {
     const other = random.below(at + 1);
@@ -136,7 +137,10 @@ export function shuffle<T>(random: Random, items: T[]): T[] {
   return items;
 }
 
-/** One of 2^52 integers, of which the least is 2^32. Counting up from it stays within the safe integers. */
+/**
+ * Returns a random id: one of 2^52 integers, starting at 2^32. Counting up from it stays within the
+ * safe integers.
+ */
 export function randomId(random: Random): number {
   return (1 + random.below(2 ** 20)) * 2 ** 32 + random.nextUint32();
 }

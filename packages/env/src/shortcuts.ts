@@ -7,15 +7,18 @@ import { quote } from "./describe-value.ts";
 import { KvsError } from "./kvs-error.ts";
 import { type TestHooks } from "./test-hooks.ts";
 
-/** The shortcuts, by name. `savedPercent` is the share of the processor time that one saves in its best case: `pnpm bench shortcuts`. */
+/**
+ * The shortcuts (fast paths that can be turned off), by name. `savedPercent` is the percentage of
+ * CPU time that a shortcut saves in its best case, as measured by `pnpm bench shortcuts`.
+ */
 export const SHORTCUTS = {
   "few-by-equality": {
     savedPercent: 50,
-    does: "takes an equality straight to the index that served the last one",
+    does: "sends an equality query straight to the index that served the previous one",
   },
   "equality-plan": {
     savedPercent: 14,
-    does: "plans an equality as the last one on its path was planned",
+    does: "reuses the plan of the previous equality query on the same field",
   },
   "short-range": {
     savedPercent: 83,
@@ -29,16 +32,19 @@ export const SHORTCUTS = {
   },
   "write-any-match": {
     savedPercent: 56,
-    does: "writes any one matching document without a transaction",
+    does: "writes a single matching document without a transaction",
   },
   "flat-update": {
     savedPercent: 25,
     does: "applies $set and $inc of top-level fields without compiling them",
   },
-  "encoded-fields": { savedPercent: 52, does: "makes index entries without decoding the document" },
+  "encoded-fields": {
+    savedPercent: 52,
+    does: "builds index entries without decoding the document",
+  },
   "first-taken": {
     savedPercent: 20,
-    does: "finds that many new ids are free by one read of the gap around them",
+    does: "checks that many new ids are unused with one read of their key range",
   },
   "entry-run": {
     savedPercent: 46,
@@ -50,7 +56,7 @@ export const SHORTCUTS = {
   },
   "commit-at-once": {
     savedPercent: 36,
-    does: "takes a write to the log within its call, if nothing makes it wait",
+    does: "appends a write to the log synchronously, if it does not have to wait",
   },
   "commit-following": {
     savedPercent: 81,
@@ -70,19 +76,22 @@ const RETIRED_SHORTCUTS = ["byte-filter", "row-grouping", "update-in-place"] as 
 /** The name of a shortcut that exists. */
 type CurrentShortcutName = keyof typeof SHORTCUTS;
 
-/** A name that the options accept. */
+/** The name of a shortcut, as accepted in options. */
 export type ShortcutName = CurrentShortcutName | (typeof RETIRED_SHORTCUTS)[number];
 
-/** The switch of one shortcut. */
+/** The on/off switch of one shortcut. */
 export interface Shortcut {
   readonly isOn: boolean;
-  /** Call it where the shortcut has done the work. Tests hear of it as the probe `shortcut.NAME`. */
+  /** Records that the shortcut was used. Tests observe this as the probe `shortcut.NAME`. */
   noteTaken(): void;
 }
 
 export type Shortcuts = Readonly<Record<ShortcutName, Shortcut>>;
 
-/** The switches of an `Environment`. A component reads them once, when it is made. */
+/**
+ * Returns the shortcut switches of an `Environment`. A component reads them once, when it is
+ * created.
+ */
 export function shortcutsOf(environment: {
   readonly hooks: TestHooks;
   readonly shortcutsOff?: readonly ShortcutName[] | undefined;
@@ -97,13 +106,14 @@ export function shortcutsOf(environment: {
   return Object.fromEntries(entries) as Shortcuts;
 }
 
-/** The names of all shortcuts, in the order of the table. */
+/** Returns the names of all shortcuts, in the order of `SHORTCUTS`. */
 export function shortcutNames(): CurrentShortcutName[] {
   return Object.keys(SHORTCUTS) as CurrentShortcutName[];
 }
 
 /**
- * The shortcuts that a person has named. The name `all` stands for all of them, and a retired name for none.
+ * Parses a user's list of shortcut names. `all` selects all shortcuts, and the names of retired
+ * shortcuts are ignored.
  *
  * @throws {KvsError} `BAD_OPTION` for an unknown name.
  */
@@ -116,6 +126,6 @@ export function parseShortcuts(given: readonly string[]): ShortcutName[] {
     return names.filter((name) => given.includes(name) || given.includes("all"));
   const meant = closestName(unknown, known);
   const advice = meant === undefined ? `use ${known.join(", ")}` : `did you mean ${quote(meant)}?`;
-  const message = `there is no shortcut ${quote(unknown)}; ${advice}`;
+  const message = `unknown shortcut ${quote(unknown)}; ${advice}`;
   throw new KvsError("BAD_OPTION", message, { outcome: "none" });
 }

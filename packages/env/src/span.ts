@@ -8,40 +8,59 @@
 
 /** Decides which requests are traced. */
 export interface Tracer {
-  /** False while nothing records spans. An application may set its tracing up after it has opened a database. */
+  /**
+   * Whether anything is recording spans. It can change, because an application may set up tracing
+   * after it has opened a database.
+   */
   readonly isOn: boolean;
   /**
-   * The place in a trace for the span of a request that begins now; `undefined` if the request is not sampled.
+   * Returns the parent for the span of a request that starts now, or `undefined` if the request is
+   * not sampled.
    *
-   * @param traceparent What a remote caller has sent, unchecked, or `NOT_SAMPLED`.
+   * @param traceparent The unvalidated value that a remote caller sent, or `NOT_SAMPLED`.
    */
   sample(traceparent: string | undefined): SpanParent | undefined;
 }
 
-/** In place of a `traceparent`: the caller traces its work, and has left this request out. */
+/**
+ * A value for `traceparent` which means that the caller uses tracing, but did not sample this
+ * request.
+ */
 export const NOT_SAMPLED = "";
 
 export interface SpanParent {
-  /** Begins a span now. `undefined` if it would not be recorded. The default kind is `internal`. */
+  /**
+   * Starts a child span, or returns `undefined` if it would not be recorded. The default kind is
+   * `internal`.
+   */
   child(name: string, attributes?: SpanAttributes, kind?: SpanKind): Span | undefined;
 }
 
 export interface Span extends SpanParent {
-  /** 32 hexadecimal digits. */
+  /** The id of the trace, as 32 hexadecimal digits. */
   readonly traceId: string;
-  /** Names this span as the parent of another process's work, as the header of W3C Trace Context does. */
+  /**
+   * The W3C Trace Context header value that makes this span the parent of another process's work.
+   */
   readonly traceparent: string;
   set(attribute: string, value: string | number): void;
-  /** Later calls do nothing. @param error Why the step has failed, if it has: an error, or a status of HTTP. */
+  /**
+   * Ends the span. Later calls do nothing.
+   *
+   * @param error The error or HTTP status with which the step failed, if it failed.
+   */
   end(error?: unknown): void;
 }
 
 export type SpanKind = "internal" | "server" | "client";
 
-/** Members that are `undefined` are left out. */
+/** The attributes of a span. Properties that are `undefined` are omitted. */
 export type SpanAttributes = Readonly<Record<string, string | number | undefined>>;
 
-/** Ends a span when a promise settles. The caller goes on with the same promise, so nothing changes its order. */
+/**
+ * Ends a span when a promise settles. The caller continues to use the same promise, so the order of
+ * execution does not change.
+ */
 export function endWith(span: Span, promise: Promise<unknown>): void {
   promise.then(
     () => span.end(),

@@ -6,26 +6,34 @@
  */
 import { type Turns } from "./turns.ts";
 
-/** A value, or a promise of it if something had to be waited for. A function that returns it may throw as well as reject. */
+/**
+ * A value, or a promise of it if the function had to wait. A function that returns this type may
+ * either throw or reject.
+ */
 export type Soon<T> = T | Promise<T>;
 
-/** Calls `next` with the value: at once if the value is there, and otherwise when its promise is fulfilled. */
+/**
+ * Calls `next` with the value: synchronously if it is available, and otherwise when its promise is
+ * fulfilled.
+ */
 export function andThen<T, R>(value: Soon<T>, next: (value: T) => Soon<R>): Soon<R> {
   return value instanceof Promise ? value.then(next) : next(value);
 }
 
 /**
- * Work that may pause. It yields what it waits for, and `finish` drives it. An async function would cost short work a
- * promise at each level of its calls, while a generator ends synchronously unless it must wait.
+ * A generator for work that may have to wait. It yields the promises that it waits for, and
+ * `finish` runs it. An async function would allocate a promise at each call level even for short
+ * work, whereas a generator completes synchronously unless it must wait.
  *
- * Declare generators at the top level or as methods. Each closure of one gets a prototype of its own, which takes 15 µs.
+ * Declare generators at the top level or as methods. Each generator closure gets its own prototype,
+ * which takes 15 µs.
  */
 export type Steps<T = void> = Generator<Promise<unknown> | undefined, T, unknown>;
 
-/** Steps that have ended, for a function that has done its work at once. */
+/** Already completed `Steps`, for a function that has done its work synchronously. */
 export const DONE: Steps = (function* () {})();
 
-/** Runs steps to their end: at once, unless one of them waits. */
+/** Runs steps to completion, synchronously unless one of them waits. */
 export function finish<T>(steps: Steps<T>): Soon<T> {
   for (;;) {
     const step = steps.next();
@@ -40,7 +48,10 @@ async function finishInTurns<T>(steps: Steps<T>, first: Promise<unknown>): Promi
   return step.value;
 }
 
-/** `await` among steps. A rejection ends all of them, and runs none of their `catch` or `finally` blocks. */
+/**
+ * The equivalent of `await` inside `Steps`. A rejection ends all the steps without running their
+ * `catch` or `finally` blocks.
+ */
 export function* awaited<T>(value: Soon<T>): Steps<T> {
   return value instanceof Promise ? ((yield value) as T) : value;
 }
@@ -48,7 +59,7 @@ export function* awaited<T>(value: Soon<T>): Steps<T> {
 /** A computation that yields between slices of about a millisecond. Its caller decides whether to pause there. */
 export type Sliced<T> = Generator<undefined, T, undefined>;
 
-/** Does sliced work without a pause. */
+/** Runs sliced work to completion without pausing. */
 export function atOnce<T>(work: Sliced<T>): T {
   for (;;) {
     const step = work.next();
@@ -56,7 +67,10 @@ export function atOnce<T>(work: Sliced<T>): T {
   }
 }
 
-/** Does sliced work over as many turns as it takes. It returns no promise if the work ends in this turn. */
+/**
+ * Runs sliced work over as many turns of the event loop as it needs. If the work completes in this
+ * turn, the result is returned without a promise.
+ */
 export function inTurns<T>(work: Sliced<T>, turns: Turns): Soon<T> {
   for (;;) {
     const step = work.next();

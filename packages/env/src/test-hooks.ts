@@ -1,43 +1,48 @@
 /**
- * Where a simulation reaches into running code. In production every answer is "no" and costs one
- * call; hot paths read their answers once, at construction.
+ * Hooks through which a simulation influences and observes running code. In production, each hook
+ * does nothing or returns false, at the cost of one call. Hot paths call their hooks once, at
+ * construction.
  *
  * Source: FoundationDB's BUGGIFY and CODE_PROBE (Zhou et al., "FoundationDB", SIGMOD 2021, §4).
  */
 export interface TestHooks {
   /**
-   * Whether to take the rare branch here: a smaller batch, an early flush, a needless retry. The
-   * branch must be correct; it only makes rare timing common. A site is switched on for a whole
-   * run or not at all.
+   * Returns whether to take a rare branch here, such as a smaller batch, an early flush or a
+   * needless retry. The branch must be correct; it only makes rare timing common. A site is enabled
+   * either for a whole run or not at all.
    *
-   * @param site A fixed name, unique in the code base: `wal.rotate-early`.
+   * @param site A fixed name that is unique in the code base, such as `wal.rotate-early`.
    */
   buggify(site: string): boolean;
-  /** Notes that a rare state was reached, so that tests can show they reach it. */
+  /** Records that a rare state was reached, so that tests can verify that they cover it. */
   probe(state: string): void;
   /**
-   * Whether the deliberate bug of this name is on, which tests must notice. For components that build theirs in;
-   * those of KVS do not, and nothing of it asks. Ask once, when the component is made.
+   * Returns whether the deliberate bug with this name is enabled, which tests must then detect. It
+   * is for components that have such bugs built in; KVS's own components do not, and never call it.
+   * Call it once, when the component is created.
    */
   hasMutant(mutant: string): boolean;
   /**
-   * So many formats of data this program knows beside those that it has a use for: with them tests show how a
-   * cluster comes to a feature that only they know. Default: 0.
+   * The number of extra data formats that this program claims to support, beyond those that it
+   * uses. Tests use them to check how a cluster upgrades to a feature that only the tests know.
+   * Default: 0.
    */
   readonly furtherFormats?: number;
   /**
-   * The least time between two searches for the expired documents of a collection; `Infinity` keeps them all. A server for
-   * the tests of applications sets it, and may change its answer at any time. Default: 0.
+   * Returns the minimum time between two scans for a collection's expired documents. With
+   * `Infinity`, no document is removed. A server for application tests sets this hook, and may
+   * change its result at any time. Default: 0.
    */
   readonly expiryPauseMs?: () => number;
   /**
-   * The value of a size at which a component goes another way to the same answer: a whole number from 1 to `usual`. Ask
-   * once, when the component is made. Default: `usual`.
+   * Overrides a size threshold at which a component switches to another algorithm with the same
+   * result. It returns an integer from 1 to `usual`. Call it once, when the component is created.
+   * Default: `usual`.
    */
   readonly threshold?: (name: string, usual: number) => number;
 }
 
-/** No rare branches, no probes, no deliberate bugs: production. */
+/** The hooks for production: no rare branches, probes or deliberate bugs. */
 export const noTestHooks: TestHooks = {
   buggify: () => false,
   probe: () => undefined,

@@ -1,11 +1,15 @@
-/** The rules of named time zones. They belong to the platform, and change with its version as laws do. */
+/**
+ * The rules of named time zones. They come from the platform, and change with its version as laws
+ * change.
+ */
 export interface TimeZones {
   /**
-   * How many seconds the clocks of the zone are ahead of UTC at a moment; `undefined` if there is no such zone.
+   * Returns the zone's offset from UTC at a given time, in seconds (positive if it is ahead of
+   * UTC), or `undefined` if the zone does not exist.
    *
-   * Cost: some microseconds; milliseconds for the first use of a zone.
+   * Cost: a few microseconds, or milliseconds for the first use of a zone.
    *
-   * @param name As in the IANA database: `Europe/Berlin`.
+   * @param name A name from the IANA database, such as `Europe/Berlin`.
    * @param utcMs Milliseconds since 1970, within the range of a `Date`.
    */
   offsetSeconds(name: string, utcMs: number): number | undefined;

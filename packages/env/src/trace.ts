@@ -1,26 +1,26 @@
-/** From the loudest to the quietest. */
+/** The level of a log event, from the most severe to the most detailed. */
 export type TraceLevel = "error" | "warn" | "info" | "debug" | "trace";
 
-/** Facts of one event: ids, numbers and short names, never user values. */
+/** The fields of a log event: ids, numbers and short names, never user data. */
 export type TraceFields = Readonly<Record<string, string | number | boolean | undefined>>;
 
 /**
- * Where running code says what it does. Applications write it to a log; a simulation folds it into
- * its trace hash.
+ * The logger that components report events to. Applications write the events to a log, and a
+ * simulation includes them in its trace hash.
  */
 export interface Trace {
-  /** Whether events of `level` go anywhere: ask before you build costly fields. */
+  /** Returns whether events of `level` are recorded. Check it before you build expensive fields. */
   isEnabled(level: TraceLevel): boolean;
   /**
-   * Notes one event.
+   * Records one event.
    *
-   * @param component The package and part that speaks: `wal.segment`.
-   * @param message A fixed sentence without values; the values are in `fields`.
+   * @param component The package and part that reports the event, such as `wal.segment`.
+   * @param message A fixed sentence without values. Put the values in `fields`.
    */
   event(level: TraceLevel, component: string, message: string, fields?: TraceFields): void;
 }
 
-/** Says nothing, anywhere. */
+/** A `Trace` that discards all events. */
 export const noTrace: Trace = {
   isEnabled: () => false,
   event: () => undefined,

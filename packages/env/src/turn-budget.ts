@@ -2,7 +2,10 @@ import { type Clock } from "./clock.ts";
 import { ManyFields } from "./many-fields.ts";
 import { SubjectTurns } from "./subjects.ts";
 
-/** How long a turn may last before remaining work waits for the next one, so that other connections are served. */
+/**
+ * How long a turn of the event loop may last before the remaining work waits for the next turn, so
+ * that other connections are served.
+ */
 export const TURN_BUDGET_MS = 5;
 
 /** The same while a process serves several owners. A short request takes a few turns, and waits for others' work in each. */
@@ -15,31 +18,36 @@ const LEFT_OUT_MAX = 3;
 const CALLBACKS_MAX = 128;
 
 /**
- * Tells interruptible work when this turn of the event loop has lasted long enough. All users of one object share its
- * budget: ten tasks that start in one turn do not get a full budget each. A process therefore uses one object per
- * clock, `TurnBudget.of`.
+ * Tells interruptible work when this turn of the event loop has lasted long enough. All users of
+ * one object share its budget: ten tasks that start in one turn do not get a full budget each. A
+ * process therefore uses one object per clock, `TurnBudget.of`.
  *
  * 1. New work runs before resumed work, so a short write does not wait for all long ones.
- * 2. Resumed work skips a turn in which short work ran. Short work is usually one step of several, and a write would
- *    otherwise wait for a slice of long work at each step.
- * 3. After three skipped turns one task resumes, however long the turn has lasted, so none starves. Tasks resume in
- *    round-robin order.
- * 4. Owners resume in round-robin order, and the tasks of one owner take its turns. A hundred scans of one tenant so get as
- *    much time as one scan of another. A task has the owner that was set last in its turn, and keeps it while it waits here.
- *    After a wait for anything else, such as a page, it may have none or another, which costs fairness and nothing more.
- * 5. The subjects of a group take that group's turns in round-robin order. See subjects.ts.
- * 6. A resumed task that waits again leaves no owner behind. Work that goes on next, such as a commit
- *    whose sync has ended, would otherwise inherit that owner, and wait behind all of its tasks.
+ * 2. Resumed work skips a turn in which short work ran. Short work is usually one step of several,
+ *    and a write would otherwise wait for a slice of long work at each step.
+ * 3. After three skipped turns, one task resumes however long the turn has lasted, so no task
+ *    starves. Tasks resume in round-robin order.
+ * 4. Owners resume in round-robin order, and the tasks of one owner share that owner's turns. So a
+ *    hundred scans of one tenant get as much time as one scan of another. A task belongs to the
+ *    owner that was set last in its turn, and keeps that owner while it waits here. After waiting
+ *    for anything else, such as a page, it may have no owner or the wrong one, which affects only
+ *    fairness.
+ * 5. The subjects of a group share that group's turns in round-robin order. See subjects.ts.
+ * 6. When a resumed task waits again, the current owner is cleared. Otherwise the work that runs
+ *    next, such as a commit whose sync has finished, would inherit that owner, and wait behind all
+ *    of its tasks.
  *
  * In a simulation, computation takes no time, so work is never interrupted.
  *
- * Cost: one reading of the clock a call, and one `defer` a turn, with up to 128 more while tasks wait.
+ * Cost: one clock reading per call, and one `defer` per turn, with up to 128 more while tasks wait.
  */
 export class TurnBudget extends ManyFields {
   static readonly #shared = new WeakMap<Clock, TurnBudget>();
-  /** For whom the running code works; `undefined` at the begin of each turn. */
+  /**
+   * The owner on whose behalf the current code runs. It is `undefined` at the start of each turn.
+   */
   owner: object | undefined = undefined;
-  /** Whether several owners have work at present. Turns are shorter then. */
+  /** Whether several owners currently have work. If so, turns are shorter. */
   isShared = false;
   readonly #clock: Clock;
   readonly #limitMs: number;
@@ -77,9 +85,10 @@ export class TurnBudget extends ManyFields {
   }
 
   /**
-   * Whether this turn has lasted too long already.
+   * Returns whether this turn has used up its time.
    *
-   * @param limitMs A lower limit, for work that other tasks could do as well. They get the rest of the turn.
+   * @param limitMs A lower limit, for work that other tasks could also do. Those tasks get the rest
+   *   of the turn.
    */
   isSpent(limitMs: number = this.#limitMs): boolean {
     const nowMs = this.#clock.monotonicMs();
@@ -99,8 +108,9 @@ export class TurnBudget extends ManyFields {
   }
 
   /**
-   * Like `Clock.defer`, but runs the action before the tasks that wait for a turn. Use it for urgent work such as
-   * sending answers, which would otherwise wait behind a slice of long work.
+   * Defers an action like `Clock.defer`, but runs it before the tasks that are waiting for a turn.
+   * Use it for urgent work such as sending responses, which would otherwise wait behind a slice of
+   * long work.
    */
   defer(action: () => void): void {
     const last: Last = { action };
@@ -111,21 +121,27 @@ export class TurnBudget extends ManyFields {
     });
   }
 
-  /** Pauses long work until a turn has time left. Returns `undefined` if this turn has. */
+  /**
+   * Pauses long work until a turn has time left. Returns `undefined` if this turn still has time.
+   */
   wait(): Promise<void> | undefined {
     return this.isSpent() ? this.#queue(this.#goingOn, this.owner) : undefined;
   }
 
   /**
-   * Like `wait`, for new work, or work that other tasks wait for.
+   * Waits like `wait`, but for new work, or for work that other tasks are waiting for.
    *
-   * @param queue The owner behind whose new work it waits. Without one it waits only behind other work that names none.
+   * @param queue The owner in whose queue of new work to wait. Without it, the call waits only
+   *   behind other work that has no queue.
    */
   begin(queue?: object): Promise<void> | undefined {
     return this.isSpent() ? this.#queue(this.#beginning, queue) : undefined;
   }
 
-  /** Leaves turns no time until the result is called. Rule 3 does not apply meanwhile, so a pause must end within a few turns. */
+  /**
+   * Gives turns no time until the returned function is called. Rule 3 does not apply in the
+   * meantime, so a pause must end within a few turns.
+   */
   pause(): () => void {
     this.#pauseCount++;
     return () => void this.#pauseCount--;

@@ -1,18 +1,28 @@
 import { type Shortcut } from "./shortcuts.ts";
 import { type TurnBudget } from "./turn-budget.ts";
 
-/** Tells long work when to pause. A `TurnBudget` is the plainest kind; a query adds its time limit and its cancellation. */
+/**
+ * Tells long work when to pause. `TurnBudget` is the simplest implementation, and a query adds its
+ * time limit and cancellation.
+ */
 export interface Turns {
-  /** Returns a promise of the next turn that has time left, or `undefined` if this turn has. */
+  /**
+   * Returns a promise for the next turn that has time left, or `undefined` if this turn still has
+   * time.
+   */
   wait(): Promise<void> | undefined;
   /**
-   * The switch of the shortcut `short-document`, which counts as on where it is absent. While it is off, every document takes
-   * the code for long ones. An object that wraps other turns passes it on.
+   * The switch of the shortcut `short-document`. If absent, the shortcut is on. While it is off,
+   * every document takes the code path for large documents. An object that wraps another `Turns`
+   * must forward this property.
    */
   readonly shortDocument?: Shortcut | undefined;
 }
 
-/** The budget that a process shares, together with the switch of one engine. Engines in one process may differ in their switches. */
+/**
+ * Combines the turn budget that a process shares with the shortcut switch of one engine. Engines in
+ * one process may have different switches.
+ */
 export class EngineTurns implements Turns {
   readonly shortDocument: Shortcut;
   readonly #budget: TurnBudget;
@@ -26,12 +36,12 @@ export class EngineTurns implements Turns {
     return this.#budget.wait();
   }
 
-  /** As `TurnBudget.begin`. */
+  /** Waits for a turn in which new work may start; see `TurnBudget.begin`. */
   begin(queue?: object): Promise<void> | undefined {
     return this.#budget.begin(queue);
   }
 
-  /** As `TurnBudget.isSpent`. */
+  /** Returns whether this turn has used up its time; see `TurnBudget.isSpent`. */
   isSpent(): boolean {
     return this.#budget.isSpent();
   }

@@ -5,12 +5,17 @@ export interface UntilOptions {
   readonly clock: Clock;
   /** Calls its listener whenever the condition may have changed, until the returned function is called. */
   readonly subscribe: (listener: () => void) => () => void;
-  /** Default: no limit. */
+  /** How long to wait. Default: no limit. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: CancelSignal | undefined;
 }
 
-/** Waits for a condition. @returns False if the time has passed. @throws The reason of `signal`. */
+/**
+ * Waits until a condition is true.
+ *
+ * @returns `false` if the wait timed out.
+ * @throws The reason of `signal`, if it is cancelled.
+ */
 export async function untilTrue(holds: () => boolean, options: UntilOptions): Promise<boolean> {
   const { clock, subscribe, timeoutMs, signal } = options;
   throwIfCanceled(signal);

@@ -1,16 +1,20 @@
 import { type Random } from "./random.ts";
 
 /**
- * The times, numbers and ids that queries and updates produce. Timers, cursors and secrets use the environment's own
- * clock and generator at moments that differ from run to run, so values that shall repeat cannot come from those.
+ * Supplies the times, random numbers and ids that queries and updates produce. Reproducible values
+ * cannot come from the environment's own clock and generator, because timers, cursors and secrets
+ * use those at moments that differ from run to run.
  */
 export interface ValueSource {
-  /** Of `$rand` and `$sample`. An engine reads this member once, when it opens. */
+  /** The generator for `$rand` and `$sample`. An engine reads this property once, when it opens. */
   readonly random: Random;
-  /** Milliseconds since 1970: `$$NOW` of a read, and the time by which indexes expire documents. */
+  /**
+   * Returns the milliseconds since 1970, for `$$NOW` in a read and for the expiry of documents by
+   * indexes.
+   */
   nowMs(): number;
-  /** The time of the next update, for its `$currentDate` and `$$NOW`. */
+  /** Returns the time of the next update, for its `$currentDate` and `$$NOW`. */
   nextMs(): number;
-  /** The 12 bytes of a new ObjectId. */
+  /** Returns the 12 bytes of a new ObjectId. */
   nextObjectId(): Uint8Array;
 }

@@ -108,7 +108,7 @@ test("pieces that are missing, doubled or of another frame are refused", () => {
   const other = cut(new Uint8Array(150_001), [[0, 150_001]])[1];
 
   for (const pieces of [[second], [first, third], [first, first], [first, other]]) {
-    expect(() => join(pieces as Uint8Array[])).toThrow("does not continue its frame");
+    expect(() => join(pieces as Uint8Array[])).toThrow("does not match the previous pieces");
   }
 });
 
@@ -122,9 +122,9 @@ test("a frame beyond the limit, and a piece that asks for too much work, restore
     return Uint8Array.of(...heads, plainBytes, plainBytes >> 8, packed.length, 0, ...packed);
   };
 
-  expect(() => join([long], counting)).toThrow("2097152 bytes, and the limit is 1048576");
-  expect(() => join([withPart(1023)], counting)).toThrow("the length of a part is wrong");
-  expect(() => join([withPart(61_441)], counting)).toThrow("the length of a part is wrong");
+  expect(() => join([long], counting)).toThrow("2097152 bytes exceeds the limit of 1048576");
+  expect(() => join([withPart(1023)], counting)).toThrow("a part has an invalid length");
+  expect(() => join([withPart(61_441)], counting)).toThrow("a part has an invalid length");
   expect(calls).toBe(0);
 });
 

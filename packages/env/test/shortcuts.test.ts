@@ -28,8 +28,8 @@ test("a person names some shortcuts, none or all", () => {
 });
 
 test.each([
-  ["blind-puts", 'there is no shortcut "blind-puts"; did you mean "blind-put"?'],
-  ["constructor", `there is no shortcut "constructor"; use all, ${shortcutNames().join(", ")}`],
+  ["blind-puts", 'unknown shortcut "blind-puts"; did you mean "blind-put"?'],
+  ["constructor", `unknown shortcut "constructor"; use all, ${shortcutNames().join(", ")}`],
 ])("the unknown name %s is refused with advice", (name, message) => {
   expect(() => parseShortcuts(["all", name])).toThrow(
     expect.objectContaining({ code: "BAD_OPTION", message: expect.stringContaining(message) }),
