@@ -68,12 +68,12 @@ export const COLLECTION_OPTIONS: KnownOptions<CollectionOptions<object>> = new K
 );
 
 const PUT_OPERATION: KnownOptions<KeyOperation & { type: "put" }> = new KnownOptions(
-  "a put of a batch",
+  "a put in a batch",
   { type: true, key: true, value: true, ttlMs: true },
 );
 
 const DELETE_OPERATION: KnownOptions<KeyOperation & { type: "delete" }> = new KnownOptions(
-  "a delete of a batch",
+  "a delete in a batch",
   { type: true, key: true },
 );
 
@@ -84,7 +84,9 @@ const DELETE_OPERATION: KnownOptions<KeyOperation & { type: "delete" }> = new Kn
  */
 export function checkOperation(operation: KeyOperation): void {
   if (typeof operation !== "object" || operation === null || Array.isArray(operation)) {
-    const message = `an operation of a batch is {type: "put", key, value} or {type: "delete", key}, not ${describeGiven(operation)}`;
+    const message =
+      'a batch operation must be {type: "put", key, value} or {type: ' +
+      `"delete", key}, but got ${describeGiven(operation)}`;
     throw protocolError("BAD_OPTION", message);
   }
   // An operation without a type is a put, as in the first release.
@@ -93,7 +95,7 @@ export function checkOperation(operation: KeyOperation): void {
   else if (type === "delete") DELETE_OPERATION.read(operation as KeyOperation & { type: "delete" });
   else {
     const shown = JSON.stringify(type) ?? typeof type;
-    const message = `an operation of a batch has the type put or delete, not ${shown.slice(0, 40)}`;
+    const message = `the type of a batch operation must be "put" or "delete", but got ${shown.slice(0, 40)}`;
     throw protocolError("BAD_OPTION", message);
   }
 }

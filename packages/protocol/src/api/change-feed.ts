@@ -145,9 +145,15 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
     const { from, snapshot = false, signal } = WATCH_OPTIONS.read(options);
     checkFlag("snapshot", snapshot);
     if (from !== undefined && typeof from !== "string")
-      throw badArgument("from", `from is the token of a commit, not ${describeGiven(from)}`);
+      throw badArgument(
+        "from",
+        `"from" must be a change token (a string), but got ${describeGiven(from)}`,
+      );
     if (snapshot && (from !== undefined || watched === undefined))
-      throw badArgument("snapshot", "snapshot is for a collection, and goes without from");
+      throw badArgument(
+        "snapshot",
+        'the option "snapshot" works only on a collection, and cannot be combined with "from"',
+      );
     const filter = watched?.filter;
     if (filter !== undefined) checkMember("filter", filter);
     this.#query = filter === undefined ? filter : encodeWatch({ pipeline: [{ $match: filter }] });

@@ -116,7 +116,7 @@ export interface Database extends AsyncDisposable, HasCollections {
    * also creates a collection.
    *
    * @returns `false` if the collection already exists with the same options.
-   * @throws {KvsError} `COLLECTION_EXISTS` if it exists with other options; `QUERY_…`,
+   * @throws {KvsError} `COLLECTION_EXISTS` if it already exists with different options; `QUERY_…`,
    *   `BAD_OPTION`, `CLUSTER_VERSION`.
    *
    * @example
@@ -349,7 +349,7 @@ export interface Backups {
   /**
    * Streams a copy of the store, which you can iterate over once. The copy holds all writes
    * acknowledged before its first chunk was requested, and a prefix of the later ones. Save it to a
-   * file, which `kvsctl restore` turns into a data directory.
+   * file, which `kvsctl backup restore` turns into a data directory.
    *
    * Leaving the loop cancels the copy. Discard the copy unless the loop ran to its end.
    *
@@ -432,7 +432,9 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
       PLAIN,
     );
     if (answer !== "different") return answer === "created";
-    const message = `collection ${quote(collection)} exists with other options; use changeCollection, or drop it first`;
+    const message =
+      `collection ${quote(collection)} already exists with different options; ` +
+      "use changeCollection, or drop it first";
     throw protocolError("COLLECTION_EXISTS", message, { details: { mongoCode: 48 } });
   }
 
@@ -621,8 +623,8 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   /** @throws {KvsError} `BAD_OPTION`: only a database that was connected to has users. */
   users(): Users {
     const message =
-      "a database that was opened in this process has no users: whoever can open its files can do " +
-      "everything. Start a server on them, and write connect in place of open";
+      "an embedded database has no users: anyone who can open its files has full access. " +
+      "To manage users, start a server on these files, and use connect instead of open";
     throw protocolError("BAD_OPTION", message);
   }
 

@@ -9,7 +9,7 @@ export function adviseOnMisnamedCalls(prototype: object, owner: Owner): void {
   for (const [name, advice] of Object.entries(ADVICE[owner])) {
     if (Object.hasOwn(prototype, name)) continue;
     const value = (): never => {
-      throw protocolError("BAD_OPTION", `there is no ${owner}.${name}; write ${advice}`);
+      throw protocolError("BAD_OPTION", `${owner}.${name} does not exist; use ${advice}`);
     };
     // Like a method, it is not enumerable and can be replaced.
     Object.defineProperty(prototype, name, { value, writable: true, configurable: true });
@@ -41,7 +41,7 @@ const ADVICE: Readonly<Record<Owner, Readonly<Record<string, string>>>> = {
     del: "db.kv.delete(key)",
     scan: "db.kv.scan(range)",
     batch: "db.kv.batch(operations)",
-    db: "db.collection(name): open and connect give the database itself",
+    db: "db.collection(name), since open and connect already return the database",
     listCollections: "await db.collections()",
     dropCollection: "db.collection(name).drop()",
     startSession: "db.transaction(async (tx) => { … })",
@@ -66,7 +66,7 @@ const ADVICE: Readonly<Record<Owner, Readonly<Record<string, string>>>> = {
     forEach: LOOP,
     map: "(await cursor.toArray()).map(…)",
     exec: "await cursor.toArray()",
-    lean: "await cursor.toArray(), which gives plain objects",
-    close: "break in its loop; a cursor that is unused or at its end holds nothing",
+    lean: "await cursor.toArray(), which returns plain objects",
+    close: "break to leave the loop; an unused or exhausted cursor does not need to be closed",
   },
 };

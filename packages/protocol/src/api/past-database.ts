@@ -26,7 +26,10 @@ export function versionOfMoment(moment: Date | number): number {
   const last = ms === undefined ? moment : (ms + 1 - FIRST_VERSION_MS) * VERSIONS_PER_MS - 1;
   if (Number.isInteger(last) && (ms !== undefined || (last as number) >= 0))
     return Math.min(Math.max(last as number, 0), Number.MAX_SAFE_INTEGER);
-  throw badArgument("at", `at takes a valid Date or a version, not ${describeGiven(moment)}`);
+  throw badArgument(
+    "at",
+    `the argument of db.at must be a valid Date or a version, but got ${describeGiven(moment)}`,
+  );
 }
 
 /** The same executor, which reads as of a version and refuses to write. */
@@ -41,5 +44,5 @@ export function executorAt(inner: Executor, at: number): DatabaseExecutor {
 }
 
 function refuse(): never {
-  throw badArgument("at", "the past is read-only");
+  throw badArgument("at", "the handle returned by db.at is read-only");
 }

@@ -38,7 +38,7 @@ export function checkInteger(
   if (value === undefined) return;
   if (Number.isSafeInteger(value) && value >= min && value <= max) return;
   const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`;
-  throw badArgument(name, `${name} is an integer ${range}, not ${describeGiven(value)}`);
+  throw badArgument(name, `"${name}" must be an integer ${range}, but got ${describeGiven(value)}`);
 }
 
 /**
@@ -54,12 +54,14 @@ export function refuseCallback(call: string, callback: unknown): void {
 /** @throws {KvsError} `BAD_OPTION` unless it is a function, or left out. */
 export function checkListener(name: string, listener: unknown): void {
   if (listener === undefined || typeof listener === "function") return;
-  throw badArgument(name, `${name} is a function, not ${describeGiven(listener)}`);
+  throw badArgument(name, `${name} must be a function, but got ${describeGiven(listener)}`);
 }
 
 /** The error of a request with too many operations or documents. */
 export function batchTooLarge(count: number): KvsError {
-  const message = `${count} at once, of at most ${BATCH_OPERATIONS_MAX}; split them`;
+  const message =
+    `a batch can have at most ${BATCH_OPERATIONS_MAX} operations or documents, ` +
+    `but got ${count}; split it into smaller batches`;
   return protocolError("BATCH_TOO_LARGE", message, { details: { count } });
 }
 

@@ -63,12 +63,14 @@ export class KnownOptions<T extends object> {
   }
 
   #noObject(options: unknown): Error {
-    const message = `the options of ${this.#call} are an object, not ${describeGiven(options, this.#list())}`;
+    const message = `the options of ${this.#call} must be an object, but got ${describeGiven(options, this.#list())}`;
     return protocolError("BAD_OPTION", message);
   }
 
   #list(): string {
-    return this.#names.size === 0 ? "it takes none yet" : `it takes ${[...this.#names].join(", ")}`;
+    return this.#names.size === 0
+      ? "no options are supported yet"
+      : `valid options: ${[...this.#names].join(", ")}`;
   }
 }
 

@@ -20,7 +20,9 @@ const DATABASE_NAME_BYTES_MAX = 64;
 export function checkDatabaseName(name: string): void {
   const isText = typeof name === "string" && DATABASE_NAME.test(name);
   if (isText && utf8Length(name) <= DATABASE_NAME_BYTES_MAX) return;
-  const message = `${describeValue(name)} is no name of a database; use 1 to 64 bytes without spaces, control characters and any of / \\ . " $`;
+  const message =
+    `invalid database name ${describeValue(name)}: it must be 1 to 64 bytes long, ` +
+    'without spaces, control characters or any of / \\ . " $';
   throw protocolError("BAD_DATABASE_NAME", message);
 }
 
@@ -36,12 +38,16 @@ export function checkCollectionName(name: string): void {
     (3 * name.length <= COLLECTION_NAME_BYTES_MAX || utf8Length(name) <= COLLECTION_NAME_BYTES_MAX)
   )
     return;
-  const message = `${describeValue(name)} is no name of a collection; use 1 to 255 bytes without "$" and control characters`;
+  const message =
+    `invalid collection name ${describeValue(name)}: ` +
+    'it must be 1 to 255 bytes long, without "$" or control characters';
   throw protocolError("QUERY_BAD_NAME", message);
 }
 
 /** The error for a user's collection that has the name of one of KVS's own. */
 export function foreignCollection(name: string): Error {
-  const message = `KVS needs the collection ${describeValue(name)} for itself, but it holds other documents; rename it`;
+  const message =
+    `KVS needs the collection ${describeValue(name)} for internal use, ` +
+    "but it contains other documents; rename the collection";
   return protocolError("COLLECTION_EXISTS", message);
 }

@@ -2,11 +2,17 @@
 import { type ErrorDetails, KvsError } from "@kvs/env";
 
 const PLAIN_TEXTS: ReadonlyMap<string, string> = new Map([
-  ["DUPLICATE_KEY", "another document has this key of a unique index already"],
-  ["VERSION_MISMATCH", "the version is another than ifVersion; nothing happened"],
-  ["TXN_CONFLICT", "another has changed what the transaction used; begin it again"],
-  ["TXN_DEADLOCK", "the transaction is rolled back to end a deadlock; begin it again"],
-  ["TXN_LOCK_TIMEOUT", "another transaction has kept a lock for too long; begin again"],
+  ["DUPLICATE_KEY", "another document already has this key in a unique index"],
+  ["VERSION_MISMATCH", "the current version does not match ifVersion; nothing was changed"],
+  [
+    "TXN_CONFLICT",
+    "a concurrent write changed data that the transaction used; retry the transaction",
+  ],
+  ["TXN_DEADLOCK", "the transaction was rolled back to resolve a deadlock; retry the transaction"],
+  [
+    "TXN_LOCK_TIMEOUT",
+    "timed out waiting for a lock held by another transaction; retry the transaction",
+  ],
 ]);
 const PLAIN_DETAILS: ReadonlySet<string> = new Set([
   "transaction",

@@ -9,21 +9,21 @@ import { type KvsErrorOptions, KvsError, isKvsError } from "@kvs/env";
  *   connection closes.
  * - `PROTOCOL_HANDSHAKE`: a connection did not begin with a HELLO, or sent a second one. The connection closes.
  * - `PROTOCOL_VERSION`: client and server have no version of the protocol in common; upgrade the older one.
- * - `PROTOCOL_UNKNOWN_CODE`: the server does not know this kind of request; use a newer server.
+ * - `PROTOCOL_UNKNOWN_CODE`: the server does not support this kind of request; upgrade the server.
  * - `PROTOCOL_BAD_REQUEST`: a field of a request is missing, or has a wrong type or value; nothing happened.
  *
  * Of a server and its clients:
  *
  * - `OVERLOADED` (retryable): too many requests are waiting; retry later.
  * - `RATE_LIMITED` (retryable): the user, key, tenant or address has reached a limit of requests, bytes or connections; nothing
- *   happened. Repeat it after `details.retryAfterMs`.
+ *   happened. Retry after `details.retryAfterMs`.
  * - `SHUTTING_DOWN` (retryable): the server is shutting down, and nothing happened; retry.
  * - `NOT_LEADER` (retryable): this node is not the leader, and nothing happened; send the request to the leader.
  * - `SESSION_EXPIRED`: the cluster has forgotten this write or its session, so it cannot retry the write safely. If
- *   `outcome` is `none`, repeat the write in a new session. Otherwise, read the data first.
+ *   `outcome` is `none`, retry the write in a new session. Otherwise, read the data first.
  * - `WRITE_OVERTAKEN`: a write was not retried, because it could have taken effect after later writes from the same client.
- *   Read the data, and repeat the write if you still need it.
- * - `DEADLINE_EXCEEDED`: the request timed out; check `outcome` before you repeat it.
+ *   Read the data, and retry the write if you still need it.
+ * - `DEADLINE_EXCEEDED`: the request timed out; check `outcome` before you retry.
  * - `OPERATION_KILLED`: someone killed the request, cursor, transaction or index build, or a ruled caller exceeded its time
  *   limit. Find out why before you retry. If a write commits in parts, `details.written` counts the documents that remain
  *   written. Other killed writes have no effect.
@@ -41,10 +41,10 @@ import { type KvsErrorOptions, KvsError, isKvsError } from "@kvs/env";
  *
  * Of the members of a cluster:
  *
- * - `BAD_JOIN_TOKEN`: the cluster did not issue this token, or issued it for another name; make one with `kvsctl
+ * - `BAD_JOIN_TOKEN`: the cluster did not issue this token, or issued it for another name; create one with `kvsctl
  *   cluster add`.
- * - `JOIN_TOKEN_EXPIRED`: the token was not used in time; make another one.
- * - `JOIN_TOKEN_USED`: another node joined with the token; make one for each node.
+ * - `JOIN_TOKEN_EXPIRED`: the token was not used in time; create a new one.
+ * - `JOIN_TOKEN_USED`: another node has already joined with this token; create one for each node.
  * - `CLUSTER_CHANGING` (retryable): another membership change is in progress; retry when it is complete.
  * - `CLUSTER_FULL`: the cluster has its maximum number of nodes; remove one, or raise `cluster.max_cluster_size`.
  * - `CLUSTER_VERSION`: a node is too old for this feature or data format, or did not answer when asked for its version.

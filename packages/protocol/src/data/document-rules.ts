@@ -108,11 +108,13 @@ export function checkedClaims(given: unknown): Claims {
   if (givenMembers(given) === undefined)
     throw badArgument(
       "claims",
-      `claims are an object such as { sub: "ada" }, not ${describeGiven(given)}`,
+      `the claims must be an object such as { sub: "ada" }, but got ${describeGiven(given)}`,
     );
   const bytes = encodeDocument(given as DocumentObject);
   if (bytes.length <= CLAIMS_BYTES_MAX) return decodeDocument(bytes) as Claims;
-  const message = `the claims take ${bytes.length} bytes, of at most ${CLAIMS_BYTES_MAX}; keep long lists in a collection, and look them up`;
+  const message =
+    `the claims are too large (${bytes.length} bytes; the limit is ${CLAIMS_BYTES_MAX}); ` +
+    "store long lists in a collection, and look them up in the rules";
   throw badArgument("claims", message);
 }
 

@@ -32,8 +32,8 @@ export interface PrepareOptions {
 export function checkGlobalId(globalId: string): void {
   const isText = typeof globalId === "string" && globalId.isWellFormed();
   if (isText && globalId.length > 0 && utf8Length(globalId) <= ID_BYTES_MAX) return;
-  const expected = `the id of a prepared transaction is a text of 1 to ${ID_BYTES_MAX} bytes`;
-  throw badArgument("globalId", `${expected}, not ${describeGiven(globalId)}`);
+  const expected = `the id of a prepared transaction must be a string of 1 to ${ID_BYTES_MAX} bytes`;
+  throw badArgument("globalId", `${expected}, but got ${describeGiven(globalId)}`);
 }
 
 /** @returns The name of the coordinator. @throws {KvsError} `BAD_OPTION`. */
@@ -41,6 +41,6 @@ export function checkPrepareOptions(options?: PrepareOptions): string {
   const { coordinator = "" } = PREPARE_OPTIONS.read(options);
   const isText = typeof coordinator === "string" && coordinator.isWellFormed();
   if (isText && utf8Length(coordinator) <= ID_BYTES_MAX) return coordinator;
-  const expected = `coordinator is a text of at most ${ID_BYTES_MAX} bytes`;
-  throw badArgument("coordinator", `${expected}, not ${describeGiven(coordinator)}`);
+  const expected = `"coordinator" must be a string of at most ${ID_BYTES_MAX} bytes`;
+  throw badArgument("coordinator", `${expected}, but got ${describeGiven(coordinator)}`);
 }

@@ -146,10 +146,10 @@ export function sortPairs(
     if (givenMembers(given) === undefined) {
       throw badSort(
         at,
-        `${describeValue(given)} is no direction; write 1 to ascend, -1 to descend`,
+        `the sort direction must be 1 (ascending) or -1 (descending), but got ${describeValue(given)}`,
       );
     }
-    const message = `at ${at}: a sort by an expression is not supported; sort by a field, or by {$meta: "textScore"}`;
+    const message = `at ${at}: sorting by an expression is not supported; sort by a field, or by {$meta: "textScore"}`;
     throw new KvsError("QUERY_UNSUPPORTED", message, { outcome: "none" });
   });
 }
@@ -159,7 +159,10 @@ function sortMembers(sort: unknown): readonly GivenMember[] {
   if (!Array.isArray(sort)) {
     const members = givenMembers(sort);
     if (members !== undefined) return members;
-    throw badSort("sort", `${describeValue(sort)} is no sort; write {field: 1} or [[field, 1]]`);
+    throw badSort(
+      "sort",
+      `the sort must have the form {field: 1} or [[field, 1]], but got ${describeValue(sort)}`,
+    );
   }
   const isPair = sort.length === 2 && directionOf(sort[1]) !== undefined;
   const hasPairs = isPair || Array.isArray(sort[0]);
@@ -168,8 +171,10 @@ function sortMembers(sort: unknown): readonly GivenMember[] {
     if (Array.isArray(pair) && typeof pair[0] === "string" && pair.length <= 2) {
       return [pair[0], pair.length === 1 ? 1 : pair[1]];
     }
-    const wanted = hasPairs ? "pair; write [field, 1]" : "name; write names only, or pairs only";
-    throw badSort(`sort[${position}]`, `${describeValue(field)} is no ${wanted}`);
+    const wanted = hasPairs
+      ? "a pair such as [field, 1]"
+      : "a field name (names and pairs cannot be mixed)";
+    throw badSort(`sort[${position}]`, `expected ${wanted}, but got ${describeValue(field)}`);
   });
 }
 

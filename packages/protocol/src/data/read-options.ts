@@ -35,7 +35,7 @@ const READ_OPTIONS: KnownOptions<ReadOptions> = new KnownOptions(
   "a read",
   READ_OPTION_NAMES,
   (name) =>
-    FIND_QUERY.has(name) ? `it is part of the query: find({filter: …, ${name}: …})` : undefined,
+    FIND_QUERY.has(name) ? `put it in the query: find({filter: …, ${name}: …})` : undefined,
 );
 
 const STALENESS_MS = 5000;
@@ -70,7 +70,7 @@ export function stalenessOf(options: ReadOptions): number | undefined {
       const allowed = `"linearizable", "bounded" or "local"`;
       throw badArgument(
         "consistency",
-        `consistency is ${allowed}, not ${describeGiven(consistency)}`,
+        `"consistency" must be ${allowed}, but got ${describeGiven(consistency)}`,
       );
     }
   }

@@ -53,7 +53,7 @@ export function deriveSchema(schema: StandardSchema): Keywords {
   } catch (error) {
     throw badArgument(
       "schema",
-      `no JSON Schema follows from this schema: ${(error as Error).message}`,
+      `this schema cannot be converted to JSON Schema: ${(error as Error).message}`,
     );
   }
 }
@@ -64,8 +64,9 @@ export function converterOf({ "~standard": standard }: StandardSchema): Convert 
   if (jsonSchema === undefined) {
     const message =
       standard.vendor === "valibot"
-        ? 'this schema cannot describe itself as JSON Schema; wrap it in toStandardJsonSchema of "@valibot/to-json-schema"'
-        : 'this schema cannot describe itself as JSON Schema; use the package "zod" in version 4, not "zod/mini", or give a JSON Schema';
+        ? 'this schema cannot be converted to JSON Schema; wrap it in toStandardJsonSchema from "@valibot/to-json-schema"'
+        : "this schema cannot be converted to JSON Schema; " +
+          'use version 4 of "zod" (not "zod/mini"), or pass a JSON Schema';
     throw badArgument("schema", message);
   }
   return (libraryOptions) => jsonSchema.output({ target: "draft-2020-12", libraryOptions });

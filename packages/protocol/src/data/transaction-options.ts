@@ -145,7 +145,7 @@ export function forwardedOptions(options: BeginOptions): TransactionOptions {
     if (options[name] !== undefined)
       throw badArgument(
         name,
-        `begin of this database has no option "${name}"; use a database of kvs-server`,
+        `this database does not support the transaction option "${name}"; connect to a kvs-server instead`,
       );
   }
   return publicOptions(options);
@@ -170,5 +170,5 @@ export function readTransactionOptions(document: DocumentValue): BeginOptions {
 function requireOneOf(name: string, value: unknown, allowed: readonly unknown[]): void {
   if (value === undefined || allowed.includes(value)) return;
   const names = allowed.map((each) => JSON.stringify(each)).join(", ");
-  throw badArgument(name, `${name} is one of ${names}, not ${describeGiven(value)}`);
+  throw badArgument(name, `"${name}" must be one of ${names}, but got ${describeGiven(value)}`);
 }

@@ -48,9 +48,11 @@ export function convertZodWith(
       if (keywords !== undefined) return place(keywords);
       const advice =
         kind === "transform"
-          ? "state its result, as in .transform(…).pipe(z.number())"
-          : "use another there, or z.unknown()";
-      throw new TypeError(`the type ${kind} at /${path.join("/")} cannot be checked; ${advice}`);
+          ? "declare its result type, as in .transform(…).pipe(z.number())"
+          : "use a different type, or z.unknown()";
+      throw new TypeError(
+        `the type ${kind} at /${path.join("/")} cannot be validated by the database; ${advice}`,
+      );
     },
   });
   return fillPlaces(schema, placed) as Keywords;

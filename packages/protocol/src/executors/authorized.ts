@@ -103,7 +103,7 @@ function refusalOf(
       : `collection ${JSON.stringify(collection.slice(0, NAME_SHOWN_MAX))} of `;
   const message =
     `the request "${REQUEST_FORMATS[request.type].kind.name}" needs ${access} access to ${place}database ` +
-    `${JSON.stringify(database)}; ask the administrator of the server`;
+    `${JSON.stringify(database)}; ask the server's administrator`;
   // The first copy of a repeated write may have been allowed.
   const outcome = context.write?.isRepeated === true ? "unknown" : "none";
   return protocolError("FORBIDDEN", message, { outcome, cause, details: { access, database } });

@@ -5,7 +5,7 @@ import { type DataRequest, REQUEST_FORMATS, type RequestFormat } from "../reques
 /** @throws {KvsError} `FORBIDDEN` unless the row of the request says that it obeys rules. */
 export function requireUnderRules(request: DataRequest): void {
   const { underRules } = REQUEST_FORMATS[request.type] as unknown as RequestFormat;
-  const refused = underRules === undefined ? `the request ${request.type}` : underRules(request);
+  const refused = underRules === undefined ? `the request "${request.type}"` : underRules(request);
   if (refused !== undefined) throw notUnderRules(refused);
 }
 
@@ -13,6 +13,6 @@ export function requireUnderRules(request: DataRequest): void {
 export function notUnderRules(what: string): KvsError {
   return protocolError(
     "FORBIDDEN",
-    `${what} is refused under rules; it needs a caller with ordinary rights`,
+    `${what} is not allowed for a caller that is restricted by rules; use a caller with ordinary permissions`,
   );
 }

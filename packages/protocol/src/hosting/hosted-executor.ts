@@ -385,7 +385,7 @@ function checkedBytes(value: unknown): Uint8Array {
 function documentBytes(document: object): Uint8Array {
   const bytes = checkedBytes(document);
   if (isEncodedObject(bytes)) return bytes;
-  throw protocolError("BAD_OPTION", "a document is an object, with names and values");
+  throw protocolError("BAD_OPTION", "a document must be an object");
 }
 
 function conditionOf(ifVersion: number | undefined): DocumentCondition {

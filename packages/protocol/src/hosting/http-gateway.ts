@@ -86,6 +86,7 @@ export interface HttpCaller {
 
 /** The error of an exchange that has passed its deadline. */
 export function tooLateForHttp(outcome: Outcome = "none"): KvsError {
-  const message = "the request took longer than one over HTTP may; narrow it, or use a client";
+  const message =
+    "the request exceeded the time limit for HTTP requests; narrow the request, or use a KVS client";
   return protocolError("DEADLINE_EXCEEDED", message, { outcome });
 }

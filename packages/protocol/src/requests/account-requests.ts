@@ -57,7 +57,7 @@ export const ACCOUNT_ROWS: RequestRows<{ accounts: 70; changeAccounts: 71 }> = {
     write: (frame, { of }) => frame.uint(LISTS.indexOf(of)),
     read(reader) {
       const of = LISTS[reader.uint()];
-      if (of === undefined) throw reader.badField("there is no such list of accounts");
+      if (of === undefined) throw reader.badField("unknown type of account list");
       return { type: "accounts", of };
     },
     answer: {

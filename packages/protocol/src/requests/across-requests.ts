@@ -83,7 +83,7 @@ const OUTCOME: AnswerFormat<AcrossOutcome> = {
   write: (frame, outcome) => frame.uint(OUTCOMES.indexOf(outcome)),
   read(reader) {
     const outcome = OUTCOMES[reader.uint()];
-    if (outcome === undefined) throw reader.badField("the outcome of a transaction is 0 to 3");
+    if (outcome === undefined) throw reader.badField("the transaction outcome must be 0 to 3");
     return outcome;
   },
 };

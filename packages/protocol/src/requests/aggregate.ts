@@ -91,7 +91,9 @@ export function aggregateRequest(
   addReads(aggregation.pipeline, names);
   names.delete(collection);
   if (names.size > READS_MAX) {
-    const message = `a pipeline reads more than the ${READS_MAX} other collections allowed; split it`;
+    const message =
+      `a pipeline can read at most ${READS_MAX} other collections, ` +
+      `but this one reads ${names.size}; split it`;
     throw new KvsError("QUERY_TOO_LARGE", message, { outcome: "none" });
   }
   const fields = { collection, pipeline, reads: [...names] };
@@ -220,6 +222,6 @@ function readPipeline(reader: FrameReader): PipelineFields {
   const collection = reader.text();
   const pipeline = new Encoded(reader.bytes());
   const length = reader.array();
-  if (length > READS_MAX) throw reader.badField("a pipeline reads too many collections");
+  if (length > READS_MAX) throw reader.badField("the pipeline reads too many collections");
   return { collection, pipeline, reads: Array.from({ length }, () => reader.text()) };
 }

@@ -146,7 +146,7 @@ const INDEX_KEY = z.record(
 );
 
 const EXPLANATION_SCHEMA = new MessageSchema<Explanation>(
-  "the answer to EXPLAIN",
+  "the response to EXPLAIN",
   { maxBytes: DOCUMENT_MAX_BYTES },
   {
     plan: PLAN,
@@ -175,7 +175,7 @@ export const EXPLANATION: AnswerFormat<Explanation> = {
 };
 
 const STATS_SCHEMA = new MessageSchema<DatabaseStats>(
-  "the answer to STATS",
+  "the response to STATS",
   { maxBytes: DOCUMENT_MAX_BYTES },
   {
     name: z.string(),

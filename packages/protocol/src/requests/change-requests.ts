@@ -148,7 +148,7 @@ const RETENTION: KnownOptions<ChangeRetention> = new KnownOptions("setChangeRete
 export function checkedRetention(given?: ChangeRetention): Required<ChangeRetention> {
   const { mode = "auto", maxAgeMs = 86_400_000, maxBytes = 256 << 20 } = RETENTION.read(given);
   if (!["auto", "on", "off"].includes(mode))
-    throw protocolError("BAD_OPTION", 'mode is "auto", "on" or "off"');
+    throw protocolError("BAD_OPTION", '"mode" must be "auto", "on" or "off"');
   checkInteger("maxAgeMs", maxAgeMs, 1000);
   checkInteger("maxBytes", maxBytes, 64 << 10);
   return { mode, maxAgeMs, maxBytes };
@@ -247,7 +247,7 @@ export const CHANGE_ROWS: RequestRows<{
   watch: {
     code: 90,
     underRules: ({ collection, withKeys }) =>
-      collection === undefined || withKeys ? "the feed of a whole database" : undefined,
+      collection === undefined || withKeys ? "watching a whole database" : undefined,
     forTenants: "always",
     access: "read",
     scope: "data",
@@ -292,7 +292,7 @@ export const CHANGE_ROWS: RequestRows<{
   },
   startChanges: {
     code: 92,
-    underRules: () => 'turning the change log on, as by setChangeRetention({ mode: "on" }),',
+    underRules: () => 'turning on the change log, as setChangeRetention({ mode: "on" }) does,',
     forTenants: "always",
     access: "read",
     scope: "database",

@@ -208,7 +208,10 @@ export function indexDefinition(
     ...given
   } = INDEX_OPTIONS.read(options);
   if (partialFilterExpression !== undefined && given.partialFilter !== undefined) {
-    throw protocolError("BAD_OPTION", "give partialFilter or partialFilterExpression, not both");
+    throw protocolError(
+      "BAD_OPTION",
+      "specify either partialFilter or partialFilterExpression, not both",
+    );
   }
   const filter = given.partialFilter ?? partialFilterExpression;
   if (filter === undefined) return { ...given, key: pairsOf(fields) };
@@ -221,7 +224,7 @@ function pairsOf(fields: IndexFields): IndexDefinition["key"] {
   if (typeof fields !== "object" || fields === null) {
     throw badArgument(
       "fields",
-      `createIndex takes fields such as {email: 1}, not ${describeGiven(fields)}`,
+      `createIndex expects fields such as {email: 1}, but got ${describeGiven(fields)}`,
     );
   }
   if (!(Symbol.iterator in fields)) return Object.entries(fields);

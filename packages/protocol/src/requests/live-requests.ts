@@ -166,14 +166,15 @@ export function checkGroupSize(count: number): void {
   if (Number.isInteger(count) && count > 0 && count <= LIVE_GROUP_MAX) return;
   throw badArgument(
     "queries",
-    `a group has 1 to ${LIVE_GROUP_MAX} live queries, not ${count}; name each, as in db.live({ tasks: tasks.find() })`,
+    `a group must have 1 to ${LIVE_GROUP_MAX} live queries, but got ${count}; ` +
+      "pass them by name, as in db.live({ tasks: tasks.find() })",
   );
 }
 
 export function liveInTransaction(): Error {
   return protocolError(
     "BAD_OPTION",
-    "a live query does not run within a transaction; open it outside",
+    "cannot run a live query inside a transaction; open it outside the transaction",
   );
 }
 

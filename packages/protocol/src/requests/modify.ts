@@ -221,7 +221,7 @@ function* readModify(reader: FrameReader): ReadSteps<ModifyRequest> {
   const returns = oneOf(reader, RETURNS);
   const operations = yield* readList(reader, readModification);
   if (returns !== undefined && (operations.length !== 1 || operations[0]!.isMany === true)) {
-    throw reader.badField("only a write of one document returns it");
+    throw reader.badField("only a single-document write can return the document");
   }
   // Any index outside the list would do for "none", but V8 looks a negative one up in its runtime.
   const atomicity = ATOMICITIES[reader.uintIfAny() ?? ATOMICITIES.length];
@@ -231,7 +231,7 @@ function* readModify(reader: FrameReader): ReadSteps<ModifyRequest> {
 function readModification(reader: FrameReader): Modification {
   // A field that this program does not know could be a condition, so it is not passed over.
   if (reader.array() !== OPERATION_FIELDS)
-    throw reader.badField("an operation has not five fields");
+    throw reader.badField("an operation must have five fields");
   const type = oneOf(reader, TYPES);
   const flags = reader.uint();
   const [query, content] = [reader.bytesIfAny(), reader.bytesIfAny()];
@@ -239,7 +239,7 @@ function readModification(reader: FrameReader): Modification {
     (query === undefined) === (type === "insert") &&
     (content === undefined) === (type === "delete");
   if (!isWhole || flags > (FLAG_MANY | FLAG_UPSERT)) {
-    throw reader.badField(`the fields of an operation do not fit its type, ${type}`);
+    throw reader.badField(`the fields of an operation do not match its type "${type}"`);
   }
   return {
     type,
@@ -252,6 +252,7 @@ function readModification(reader: FrameReader): Modification {
 }
 
 function oneOf<T>(reader: FrameReader, choices: readonly T[], at = reader.uint()): T {
-  if (at >= choices.length) throw reader.badField(`${at} is none of ${choices.length} choices`);
+  if (at >= choices.length)
+    throw reader.badField(`an enum value must be less than ${choices.length}, but got ${at}`);
   return choices[at]!;
 }

@@ -110,7 +110,7 @@ interface BackupFailure {
   readonly message: string;
 }
 
-/** What `kvsctl backups list` shows, as of a listing at `listedMs`. The newest range ends with the newest upload. */
+/** What `kvsctl backup list` shows, as of a listing at `listedMs`. The newest range ends with the newest upload. */
 interface BackupWindow {
   readonly listedMs: number;
   readonly ranges: readonly {

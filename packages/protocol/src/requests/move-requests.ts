@@ -113,8 +113,11 @@ export const MOVE_ROWS: RequestRows<{ dump: 75; moveTenant: 76 }> = {
     },
     read(reader) {
       const [part, collection, count] = [PARTS[reader.uint()], reader.textIfAny(), reader.array()];
-      if (part === undefined) throw reader.badField("a database has no such part");
-      if (count > DUMP_KEYS_MAX) throw reader.badField(`name at most ${DUMP_KEYS_MAX} keys`);
+      if (part === undefined) throw reader.badField("unknown part of a database");
+      if (count > DUMP_KEYS_MAX)
+        throw reader.badField(
+          `the request can have at most ${DUMP_KEYS_MAX} keys, but got ${count}`,
+        );
       // The cursor outlives the frame.
       const keys = Array.from({ length: count }, () => reader.bytes().slice());
       return { type: "dump", part, collection, keys: count === 0 ? undefined : keys };
@@ -149,7 +152,7 @@ export const MOVE_ROWS: RequestRows<{ dump: 75; moveTenant: 76 }> = {
       const step = decodeDocument(reader.bytes().slice(), STEP_LIMITS) as Partial<MoveStep> | null;
       const texts = [step?.action, step?.name, step?.movedTo ?? ""];
       if (texts.some((each) => typeof each !== "string"))
-        throw reader.badField("a step of a move has an action and a name");
+        throw reader.badField("a step of a tenant move must have an action and a name");
       return { type: "moveTenant", step: step as MoveStep };
     },
     answer: documentAnswer(),

@@ -222,7 +222,7 @@ function isOfAll({ of }: { readonly of: Whose }): boolean {
 function readWhose(reader: FrameReader): Whose {
   const of = WHOSE[reader.uint()];
   if (of === undefined)
-    throw reader.badField("a list is of own (0), all (1) or allowed (2) entries");
+    throw reader.badField("the scope of the list must be 0 (own), 1 (all) or 2 (allowed)");
   return of;
 }
 

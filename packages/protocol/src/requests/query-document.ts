@@ -112,7 +112,7 @@ function unwrapped(
     return memberOf(filter, wrapper);
   throw protocolError(
     "BAD_OPTION",
-    `the filter of a query with ${option} stands within ${wrapper}`,
+    `the filter of a query with ${option} must be wrapped in ${wrapper}`,
   );
 }
 
@@ -135,23 +135,22 @@ function withOptions(query: Record<string, unknown>, document: DocumentObject): 
 /** `QUERY_BAD_OPERAND` for a filter of the wrong type, such as a function, an array or a string. */
 export function noFilter(at: string, value: unknown): KvsError {
   const what = describeValue(value);
-  const advice =
-    what === "a promise" ? "await it first" : "write an object of fields and conditions";
-  return badOperand(`at ${at}: ${what} is no filter; ${advice}`);
+  const advice = what === "a promise" ? "await it first" : "use an object of fields and conditions";
+  return badOperand(`at ${at}: ${what} is not a valid filter; ${advice}`);
 }
 
 /** `QUERY_BAD_OPERAND` for a value that documents can neither hold nor be compared with. */
 export function noDocumentValue(at: string, value: unknown): KvsError {
   const what = describeValue(value);
-  let advice = "write a JSON value, bytes or a date";
+  let advice = "use a JSON value, bytes or a Date";
   if (what === "a promise") advice = "await it first";
-  if (value instanceof Set) advice = "write [...it]";
+  if (value instanceof Set) advice = "convert it to an array with [...set]";
   if (value === undefined) {
     advice = at.startsWith("filter")
-      ? "for a field without a value write null or {$exists: false}"
-      : "leave the name out";
+      ? "to match a field without a value, use null or {$exists: false}"
+      : "omit the field";
   }
-  return badOperand(`at ${at}: ${what} is no value of documents; ${advice}`);
+  return badOperand(`at ${at}: ${what} is not a valid document value; ${advice}`);
 }
 
 /** The exact value of an instance that is no document. @throws {KvsError} `QUERY_BAD_OPERAND` if no document can hold it. */
@@ -201,13 +200,13 @@ function toQuery(document: DocumentValue | undefined): FindQuery {
     typeof document === "object" &&
     document !== null &&
     Object.getPrototypeOf(document) === Object.prototype;
-  if (!isObject) throw protocolError("PROTOCOL_BAD_REQUEST", "a query is not an object");
+  if (!isObject) throw protocolError("PROTOCOL_BAD_REQUEST", "the query must be an object");
   return readQueryDocument(document as DocumentObject);
 }
 
 /** The error of a query with more values than any database accepts. */
 function tooManyValues(): Error {
-  const message = `a query has more than the ${QUERY_VALUES_MAX} values allowed; split it into several queries`;
+  const message = `a query can have at most ${QUERY_VALUES_MAX} values; split it into several queries`;
   return new KvsError("QUERY_TOO_LARGE", message, { outcome: "none" });
 }
 
@@ -284,7 +283,7 @@ class QueryWalk {
   }
 
   #tooDeep(): Error {
-    const message = `the ${this.#member} nests deeper than any that is taken, or holds itself`;
+    const message = `the ${this.#member} is nested too deeply, or contains a circular reference`;
     return new KvsError("QUERY_TOO_DEEP", message, { outcome: "none" });
   }
 }
@@ -337,10 +336,12 @@ function toExpression(source: string, flags: string): RegExp {
   try {
     return new RegExp(source, flags);
   } catch (cause) {
-    throw protocolError("BAD_OPTION", "a regular expression of the query is none", { cause });
+    throw protocolError("BAD_OPTION", "the query contains an invalid regular expression", {
+      cause,
+    });
   }
 }
 
 function misplaced(): Error {
-  return protocolError("BAD_OPTION", "the regular expressions of a query are not well-formed");
+  return protocolError("BAD_OPTION", "the regular expressions in the query are malformed");
 }

@@ -229,21 +229,23 @@ export function checkedJob(job: AddedJob): AddedJob {
   checkJobKey(key);
   checkInteger("delayMs", delayMs, 0, TTL_MS_MAX);
   if (data.bytes.length <= DATA_BYTES_MAX) return job;
-  const message = `the data of a job take ${data.bytes.length} bytes, of at most ${DATA_BYTES_MAX}; store them in a document, and give the job its id`;
+  const message =
+    `the job data is too large (${data.bytes.length} bytes; the limit is ${DATA_BYTES_MAX}); ` +
+    "store it in a document, and pass the document's id to the job";
   throw badArgument("data", message);
 }
 
 /** @throws {KvsError} `BAD_OPTION`. */
 export function checkJobKey(key: string | undefined): void {
   if (key === undefined || isJobKey(key)) return;
-  const message = `the key of a job is a text of 1 to ${KEY_BYTES_MAX} bytes, not ${describeGiven(key)}`;
+  const message = `a job key must be a string of 1 to ${KEY_BYTES_MAX} bytes, but got ${describeGiven(key)}`;
   throw badArgument("key", message);
 }
 
 /** @throws {KvsError} `BATCH_TOO_LARGE`. */
 export function checkJobCount(count: number): void {
   if (count <= JOBS_MAX) return;
-  const message = `${count} jobs at once, of at most ${JOBS_MAX}; split them`;
+  const message = `a batch can have at most ${JOBS_MAX} jobs, but got ${count}; split it into smaller batches`;
   throw protocolError("BATCH_TOO_LARGE", message, { details: { count } });
 }
 

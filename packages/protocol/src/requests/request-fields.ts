@@ -106,7 +106,7 @@ export function writeOperation(frame: FrameWriter, operation: BatchOperation): v
 
 export function readOperation(reader: FrameReader): BatchOperation {
   const fields = reader.array();
-  if (fields < 2) throw reader.badField("an operation of a batch has too few fields");
+  if (fields < 2) throw reader.badField("a batch operation has too few fields");
   const code = reader.uint();
   if (code === OperationCode.DELETE) {
     const key = readKey(reader);
@@ -114,7 +114,7 @@ export function readOperation(reader: FrameReader): BatchOperation {
     return { type: "delete", key };
   }
   if (code !== OperationCode.PUT || fields < 3) {
-    throw reader.badField("an operation of a batch is no put and no delete");
+    throw reader.badField("a batch operation must be a put or a delete");
   }
   const key = readKey(reader);
   const value = readValue(reader);
@@ -169,11 +169,11 @@ export function readValue(reader: FrameReader): Encoded {
 /** Reads a key without validating its encoding: an invalid key is simply never found. */
 export function readKey(reader: FrameReader): Encoded {
   const key = reader.bytes();
-  if (key.length === 0) throw reader.badField("a key has no bytes");
+  if (key.length === 0) throw reader.badField("a key must not be empty");
   if (key.length <= KEY_MAX_BYTES) return new Encoded(key);
   throw protocolError(
     "PROTOCOL_BAD_REQUEST",
-    `an encoded key of ${key.length} bytes exceeds the ${KEY_MAX_BYTES} allowed`,
+    `an encoded key of ${key.length} bytes exceeds the limit of ${KEY_MAX_BYTES} bytes`,
     { details: { keyBytes: key.length, id: reader.id } },
   );
 }

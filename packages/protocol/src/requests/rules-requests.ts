@@ -114,7 +114,9 @@ export const RULES_ROWS: RequestRows<{ setRules: 87; adviseRules: 88; explainRul
 export function encodeDocumentRules(rules: DocumentRules): Encoded {
   const members = givenMembers(rules);
   if (members === undefined) {
-    const message = `rules are an object such as { read: { owner: "$$user.sub" } }, not ${describeGiven(rules)}`;
+    const message =
+      "the rules must be an object such as { read: { owner: " +
+      `"$$user.sub" } }, but got ${describeGiven(rules)}`;
     throw badArgument("rules", message);
   }
   for (const [name, member] of members) if (member !== undefined) checkMember(name, member);

@@ -105,7 +105,7 @@ function checkRules({ schema, validationLevel, validationAction }: SchemaRules):
   if (!isDocument(schema)) {
     throw badArgument(
       "schema",
-      `a schema is a zod schema or a JSON Schema, not ${describeGiven(schema)}`,
+      `the schema must be a zod schema or a JSON Schema, but got ${describeGiven(schema)}`,
     );
   }
   checkChoice("validationLevel", validationLevel, ["strict", "moderate"]);

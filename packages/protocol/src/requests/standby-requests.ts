@@ -119,7 +119,7 @@ const LIMITS = { maxBytes: MEMBERS_BYTES_MAX };
 /** One for each node of the largest cluster. */
 const DISKS = z.array(z.string().check(z.maxLength(64))).check(z.maxLength(100));
 
-const STATUS = new MessageSchema<StandbyStatus>("the status of a site", LIMITS, {
+const STATUS = new MessageSchema<StandbyStatus>("the standby status", LIMITS, {
   nodeName: z.string(),
   role: z.enum(ROLES),
   state: z.enum(STATES),

@@ -155,7 +155,7 @@ export async function resultOf<T>(
       const { items, isEnd } = await steps.next(1, CURSOR_BATCH_BYTES);
       if (items[0] !== undefined) return items[0];
       if (isEnd)
-        throw protocolError("CURSOR_EXPIRED", `the ${what} ended without a result; repeat it`);
+        throw protocolError("CURSOR_EXPIRED", `the ${what} ended without a result; run it again`);
       throwIfCanceled(context.signal);
     }
   } finally {

@@ -48,7 +48,10 @@ const CHECKS: { readonly [Name in Member]: (value: never) => AccountChange[Name]
   verifier: checkVerifier,
   isDisabled(value: unknown) {
     if (typeof value === "boolean") return value;
-    throw badArgument("isDisabled", `isDisabled is true or false, not ${describeGiven(value)}`);
+    throw badArgument(
+      "isDisabled",
+      `isDisabled must be true or false, but got ${describeGiven(value)}`,
+    );
   },
   proof: (value: unknown) => checkBytes("proof", value, HASH_BYTES),
   grants: (value: readonly Grant[]) => checkList("grants", value, GRANTS_MAX).map(checkGrant),
@@ -68,18 +71,20 @@ export function checkAccountChange(given: unknown): AccountChange {
   const { action, name, ...rest } = (given ?? {}) as AccountChange;
   const members = MEMBERS.get(action);
   if (members === undefined) {
-    throw badArgument("action", `${describeValue(action)} is no change of accounts`);
+    throw badArgument("action", `unknown account action ${describeValue(action)}`);
   }
   const isRole = action === "setRole" || action === "removeRole";
   const change = { action, name: isRole ? checkRoleName(name) : checkAccountName(name) };
   for (const [key, value] of Object.entries(rest)) {
     if (value === undefined) continue;
     const member = members.find((each) => each === key);
-    if (member === undefined) throw badArgument("change", `${action} has no ${describeValue(key)}`);
+    if (member === undefined)
+      throw badArgument("change", `the action "${action}" does not accept ${describeValue(key)}`);
     Object.assign(change, { [member]: CHECKS[member](value as never) });
   }
   const missing = NEEDED[action]?.find((member) => !Object.hasOwn(change, member));
-  if (missing !== undefined) throw badArgument(missing, `${action} needs ${missing}`);
+  if (missing !== undefined)
+    throw badArgument(missing, `the action "${action}" requires "${missing}"`);
   return change;
 }
 
@@ -96,15 +101,18 @@ function checkAccountName(given: unknown): string {
   const name = isShort ? normalAccountName(given) : "";
   if (name !== "" && name.length <= NAME_CHARACTERS_MAX && !HIDDEN.test(name)) return name;
   const rule = `1 to ${NAME_CHARACTERS_MAX} visible characters, with no space at either end`;
-  throw badArgument("name", `${describeValue(given)} is no name of a user or key; use ${rule}`);
+  throw badArgument(
+    "name",
+    `invalid user or API key name ${describeValue(given)}: it must have ${rule}`,
+  );
 }
 
 const ROLE_NAME = /^[A-Za-z0-9_.:-]{1,64}$/;
 
 function checkRoleName(name: unknown): string {
   if (typeof name === "string" && ROLE_NAME.test(name)) return name;
-  const rule = '1 to 64 letters, digits, "_", "-", ".", ":"';
-  throw badArgument("role", `${describeValue(name)} is no name of a role; use ${rule}`);
+  const rule = '1 to 64 letters, digits, "_", "-", "." or ":"';
+  throw badArgument("role", `invalid role name ${describeValue(name)}: it must consist of ${rule}`);
 }
 
 /** `write@shop` → the role `write` in the database `shop`. Without `@` it is held everywhere. */
@@ -133,7 +141,7 @@ const GRANT: KnownOptions<Grant> = new KnownOptions("a grant", {
 function checkGrant(given: Grant): Grant {
   const { access, database, collection, operations } = GRANT.read(given);
   if (!["read", "write", "ruled", "admin"].includes(access)) {
-    const message = `the access of a grant is "read", "write", "ruled" or "admin", not ${describeGiven(access)}`;
+    const message = `a grant's "access" must be "read", "write", "ruled" or "admin", but got ${describeGiven(access)}`;
     throw badArgument("access", message);
   }
   if (database !== undefined) checkDatabaseName(database);
@@ -142,7 +150,7 @@ function checkGrant(given: Grant): Grant {
   if (operations?.length === 0 || names.some((name) => typeof name !== "string")) {
     throw badArgument(
       "operations",
-      'operations are names such as ["find"]; leave them out for all',
+      '"operations" must be an array of names such as ["find"]; omit it to allow all operations',
     );
   }
   return {
@@ -168,7 +176,7 @@ export function checkVerifier(given: Partial<ScramVerifier> | null): ScramVerifi
 function checkKey(given: Partial<NewKey> | null): NewKey {
   const { id, hash, expiresAtMs } = given ?? {};
   if (typeof id !== "string" || !/^[0-9a-f]{16}$/.test(id)) {
-    throw badArgument("id", "the id of a key has 16 hexadecimal digits");
+    throw badArgument("id", "an API key id must have 16 hexadecimal digits");
   }
   checkInteger("expiresAtMs", expiresAtMs, 1, TIME_MS_MAX);
   const expiry = expiresAtMs === undefined ? {} : { expiresAtMs };
@@ -181,13 +189,16 @@ const TIME_MS_MAX = 253_402_300_799_999;
 /** Returns a copy, since the bytes may be a view of a frame. */
 function checkBytes(name: string, value: unknown, length: number): Uint8Array {
   if (value instanceof Uint8Array && value.length === length) return Uint8Array.from(value);
-  throw badArgument(name, `${name} has ${length} bytes`);
+  throw badArgument(name, `"${name}" must be a Uint8Array of ${length} bytes`);
 }
 
 function checkList<T>(name: string, list: readonly T[], lengthMax: number): readonly T[] {
   const given: unknown = list;
   if (!Array.isArray(given))
-    throw badArgument(name, `${name} is a list, not ${describeGiven(list)}`);
+    throw badArgument(name, `"${name}" must be an array, but got ${describeGiven(list)}`);
   if (list.length <= lengthMax) return list;
-  throw badArgument(name, `${list.length} ${name} are too many; the most is ${lengthMax}`);
+  throw badArgument(
+    name,
+    `"${name}" can have at most ${lengthMax} entries, but got ${list.length}`,
+  );
 }

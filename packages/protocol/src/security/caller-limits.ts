@@ -35,13 +35,16 @@ export const QUERY_MEMORY_BYTES_MIN: number = 1 << 20;
 export function checkCallerLimits(given: unknown): CallerLimits {
   const names = CALLER_LIMIT_NAMES.join(", ");
   if (typeof given !== "object" || given === null || Array.isArray(given)) {
-    throw protocolError("BAD_OPTION", `limits are an object with some of ${names}`);
+    throw protocolError(
+      "BAD_OPTION",
+      `"limits" must be an object with any of these fields: ${names}`,
+    );
   }
   const limits: { -readonly [Name in keyof CallerLimits]: number } = {};
   for (const [key, value] of Object.entries(given) as [string, unknown][]) {
     const name = CALLER_LIMIT_NAMES.find((each) => each === key);
     if (name === undefined) {
-      const message = `there is no limit ${JSON.stringify(key.slice(0, 64))}; there are ${names}`;
+      const message = `unknown limit ${JSON.stringify(key.slice(0, 64))}; valid limits: ${names}`;
       throw protocolError("BAD_OPTION", message);
     }
     if (value === undefined) continue;
@@ -51,7 +54,7 @@ export function checkCallerLimits(given: unknown): CallerLimits {
       !Number.isSafeInteger(value) ||
       (value < least && value !== 0)
     ) {
-      const message = `the limit ${name} is an integer of at least ${least}, or 0 for no limit`;
+      const message = `the limit ${name} must be an integer of at least ${least}, or 0 for no limit`;
       throw protocolError("BAD_OPTION", message);
     }
     limits[name] = value;

@@ -123,7 +123,9 @@ export class ScramClient {
     if (!isOurs || salt === undefined) throw malformed("the server's challenge");
     const iterations = Number(count);
     if (iterations < SCRAM_ITERATIONS_MIN || iterations > SCRAM_ITERATIONS_MAX) {
-      const message = `the server asks for ${iterations} iterations of the password's hash; a client does ${SCRAM_ITERATIONS_MIN} to ${SCRAM_ITERATIONS_MAX}`;
+      const message =
+        `the server requested ${iterations} password hash iterations, ` +
+        `but the client accepts only ${SCRAM_ITERATIONS_MIN} to ${SCRAM_ITERATIONS_MAX}`;
       throw protocolError("PROTOCOL_HANDSHAKE", message);
     }
     const hashes = this.#hashes;

@@ -107,7 +107,7 @@ const QUOTA_NAMES = {
 } as const;
 const QUOTAS: KnownOptions<TenantQuotas> = new KnownOptions("quotas", QUOTA_NAMES);
 
-const CHANGE: KnownOptions<TenantChange> = new KnownOptions("a change of a tenant", {
+const CHANGE: KnownOptions<TenantChange> = new KnownOptions("a tenant change", {
   action: true,
   name: true,
   verifier: true,
@@ -128,11 +128,17 @@ const ADDRESS = /^[^\s@\p{C}]{1,2000}$/u;
 /** @throws {KvsError} `BAD_OPTION`. */
 export function checkTenantName(name: unknown): string {
   if (typeof name !== "string" || !NAME.test(name)) {
-    const rule = '1 to 63 letters, digits, "_" and "-", beginning with a letter or a digit';
-    throw badArgument("name", `${describeValue(name)} is no name of a tenant; use ${rule}`);
+    const rule = '1 to 63 letters, digits, "_" or "-", and start with a letter or a digit';
+    throw badArgument(
+      "name",
+      `invalid tenant name ${describeValue(name)}: it must consist of ${rule}`,
+    );
   }
   if (!RESERVED_NAMES.includes(name)) return name;
-  throw badArgument("name", `all accounts share the database ${name}; choose another name`);
+  throw badArgument(
+    "name",
+    `the name "${name}" is reserved for a database that all accounts share; choose another name`,
+  );
 }
 
 /**
@@ -145,13 +151,13 @@ export function checkTenantChange(given: unknown): TenantChange {
     given as TenantChange,
   );
   if (!["create", "change", "drop"].includes(action)) {
-    throw badArgument("action", `${describeValue(action)} is no change of a tenant`);
+    throw badArgument("action", `unknown tenant action ${describeValue(action)}`);
   }
   if (action === "create" && verifier === undefined) {
     throw badArgument("verifier", "a new tenant needs a password");
   }
   if (adopt !== undefined && typeof adopt !== "boolean") {
-    throw badArgument("adopt", `adopt is true or false, not ${describeGiven(adopt)}`);
+    throw badArgument("adopt", `"adopt" must be true or false, but got ${describeGiven(adopt)}`);
   }
   checkState(state, movedTo);
   return {
@@ -167,16 +173,19 @@ export function checkTenantChange(given: unknown): TenantChange {
 
 function checkState(state: unknown, movedTo: unknown): void {
   if (state !== undefined && !STATES.includes(state)) {
-    const message = `the state of a tenant is one of ${STATES.join(", ")}, not ${describeGiven(state)}`;
+    const message = `a tenant's state must be one of ${STATES.join(", ")}, but got ${describeGiven(state)}`;
     throw badArgument("state", message);
   }
   if ((state === "moved") !== (movedTo !== undefined)) {
-    throw badArgument("movedTo", "the state moved needs movedTo, and no other state takes it");
+    throw badArgument(
+      "movedTo",
+      'movedTo is required for the state "moved", and is not allowed otherwise',
+    );
   }
   if (movedTo === undefined || (typeof movedTo === "string" && ADDRESS.test(movedTo))) return;
   throw badArgument(
     "movedTo",
-    "movedTo is an address without credentials, such as kvss://host:5000",
+    "movedTo must be an address without credentials, such as kvss://host:5000",
   );
 }
 

@@ -247,7 +247,7 @@ const REPLICA = objectSchema<ReadReplicaStatus>({
 });
 
 const STATUS = new MessageSchema<ClusterStatus>(
-  "the status of a cluster",
+  "the cluster status",
   { maxBytes: MEMBERS_BYTES_MAX },
   {
     clusterId: countSchema,

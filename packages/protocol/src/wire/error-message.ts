@@ -45,12 +45,12 @@ export function writeGoodbye(frame: FrameWriter, error: KvsError): void {
 export function readError(reader: FrameReader): KvsError {
   const code = reader.text();
   if (code.length > CODE_LENGTH_MAX || !CODE.test(code)) {
-    throw reader.badField("an error has no proper code");
+    throw reader.badField("the error response has an invalid code");
   }
   const text = reader.text();
   const retryable = reader.bool();
   const outcome = OUTCOMES[reader.uint()];
-  if (outcome === undefined) throw reader.badField("an error has no known outcome");
+  if (outcome === undefined) throw reader.badField("the error response has an invalid outcome");
   const details = decodeDocument(reader.bytes(), { depthMax: 1, maxBytes: DETAILS_MAX_BYTES });
   return new KvsError(code, text, { outcome, retryable, details: toDetails(details) });
 }
@@ -58,7 +58,7 @@ export function readError(reader: FrameReader): KvsError {
 /** Returns a `KvsError` unchanged. Any other error is a bug, which the client sees only as `INTERNAL`. */
 export function toKvsError(error: unknown, outcome: Outcome): KvsError {
   if (error instanceof KvsError) return error;
-  const message = "the server failed in an unforeseen way; its log says more";
+  const message = "internal server error; see the server's log for details";
   return protocolError("INTERNAL", message, { outcome, cause: error });
 }
 

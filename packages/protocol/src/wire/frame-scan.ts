@@ -15,19 +15,20 @@ import { protocolError } from "../base/protocol-error.ts";
  */
 export function checkFrame(bytes: Uint8Array): number {
   const count = readCount(bytes, 0, "a frame");
-  if (count > FRAME_MESSAGES_MAX) throw malformed(`a frame of ${count} messages`, 0);
+  if (count > FRAME_MESSAGES_MAX) throw malformed(`too many messages in a frame (${count})`, 0);
   let at = afterHeader(bytes, 0);
   for (let message = 0; message < count; message++) at = checkMessage(bytes, at);
-  if (at !== bytes.length) throw malformed("bytes after the last message", at);
+  if (at !== bytes.length) throw malformed("unexpected bytes after the last message", at);
   return count;
 }
 
 function checkMessage(bytes: Uint8Array, from: number): number {
   const fields = readCount(bytes, from, "a message");
-  if (fields < 2) throw malformed(`a message of ${fields} fields`, from);
+  if (fields < 2) throw malformed(`too few fields in a message (${fields})`, from);
   let at = afterHeader(bytes, from);
   for (let field = 0; field < fields; field++) {
-    if (field < 2 && !isUnsigned(bytes, at)) throw malformed("an id or code is no integer", at);
+    if (field < 2 && !isUnsigned(bytes, at))
+      throw malformed("a message's id or code is not an unsigned integer", at);
     at = afterValue(bytes, at, 2);
   }
   return at;
@@ -47,7 +48,7 @@ export function afterValue(bytes: Uint8Array, from: number, depth: number): numb
   if (isContainer(token)) return afterContainer(bytes, from, depth);
   const width = WIDTHS[token - 0xc0]!;
   if (width >= 0) return within(bytes, from, 1 + width);
-  if (width === REFUSED) throw malformed(`no value begins with byte ${token}`, from);
+  if (width === REFUSED) throw malformed(`invalid type byte ${token}`, from);
   return afterCounted(bytes, from, -width);
 }
 
@@ -63,7 +64,7 @@ function afterCounted(bytes: Uint8Array, from: number, width: number): number {
 /** The recursion is as deep as `WIRE_DEPTH_MAX` at most. */
 function afterContainer(bytes: Uint8Array, from: number, depth: number): number {
   if (depth >= WIRE_DEPTH_MAX) {
-    throw malformed(`nesting deeper than ${WIRE_DEPTH_MAX} levels`, from);
+    throw malformed(`a value is nested deeper than ${WIRE_DEPTH_MAX} levels`, from);
   }
   const token = bytes[from]!;
   const isMap = (token & 0xf0) === 0x80 || token >= 0xde;
@@ -95,7 +96,7 @@ function readCount(bytes: Uint8Array, at: number, what: string): number {
   const token = bytes[at];
   if (token === undefined) throw truncated(at);
   const isArray = (token & 0xf0) === 0x90 || token === 0xdc || token === 0xdd;
-  if (!isArray) throw malformed(`${what} is no array`, at);
+  if (!isArray) throw malformed(`${what} is not an array`, at);
   return countAt(bytes, at);
 }
 
@@ -138,7 +139,7 @@ const WIDTHS: readonly number[] = [
 ].flat();
 
 function truncated(offset: number): Error {
-  return malformed("a frame that ends in the middle of a value", offset);
+  return malformed("the frame ends in the middle of a value", offset);
 }
 
 function malformed(what: string, offset: number): Error {

@@ -227,7 +227,7 @@ const HELLO = new MessageSchema<Hello>("a HELLO", HANDSHAKE, {
   ),
 });
 
-const WELCOME = new MessageSchema<Welcome>("the answer to a HELLO", HANDSHAKE, {
+const WELCOME = new MessageSchema<Welcome>("the response to HELLO", HANDSHAKE, {
   version: z.number(),
   nodeId: z.string(),
   hasSessions: ifKnown(z.literal(true)),
@@ -281,8 +281,8 @@ function noCommonVersion(theirs: readonly number[]): Error {
   const list = theirs.slice(0, 8).join(", ");
   return protocolError(
     "PROTOCOL_VERSION",
-    `this side speaks version ${PROTOCOL_VERSION} of the protocol, the other ${list}; ` +
-      "bring the older of the two up to date",
+    `incompatible protocol versions: this side supports ${PROTOCOL_VERSION}, and the peer supports ${list}; ` +
+      "upgrade the older side",
     { details: { version: PROTOCOL_VERSION, theirs: list } },
   );
 }

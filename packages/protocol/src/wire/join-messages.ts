@@ -64,7 +64,7 @@ export interface JoinToken {
  */
 export function checkNodeName(name: string): void {
   if (typeof name === "string" && NODE_NAME.test(name)) return;
-  const message = `${describeValue(name)} is no name of a node; use 1 to 64 letters, digits, "_", "-", "."`;
+  const message = `invalid node name ${describeValue(name)}: it must consist of 1 to 64 letters, digits, "_", "-" or "."`;
   throw protocolError("BAD_OPTION", message);
 }
 

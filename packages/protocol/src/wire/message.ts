@@ -107,21 +107,21 @@ function showPath(path: readonly PropertyKey[]): string {
 /** Describes a wrong member. It is passed to each parse, since an application may have changed zod's global messages. */
 function describeIssue(issue: z.core.$ZodRawIssue): string {
   if (issue.input === undefined) return "is missing";
-  return `must be ${wantedBy(issue)}, not ${describeValue(issue.input)}`;
+  return `must be ${wantedBy(issue)}, but got ${describeValue(issue.input)}`;
 }
 
 function wantedBy(issue: z.core.$ZodRawIssue): string {
   if (issue.code === "invalid_value") return `one of ${issue.values.join(", ")}`;
   if (issue.code === "invalid_type") return KINDS[issue.expected] ?? issue.expected;
   if (issue.code === "too_small") return `at least ${issue.minimum}`;
-  return issue.code === "too_big" ? `at most ${issue.maximum}` : "something else";
+  return issue.code === "too_big" ? `at most ${issue.maximum}` : "a valid value";
 }
 
 const KINDS: Readonly<Record<string, string>> = {
-  array: "a list",
+  array: "an array",
   boolean: "true or false",
   int: "an integer",
   number: "a number",
   object: "an object",
-  string: "a text",
+  string: "a string",
 };

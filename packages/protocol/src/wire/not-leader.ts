@@ -15,11 +15,11 @@ export interface LeaderHint {
  */
 export function notLeader(leader: LeaderHint | undefined): KvsError<ProtocolErrorCode> {
   if (leader === undefined) {
-    const message = "no node leads the cluster at the moment; try again when one is elected";
+    const message = "the cluster currently has no leader; retry after a leader is elected";
     return protocolError("NOT_LEADER", message);
   }
   const { name, address } = leader;
-  const message = `this node does not lead the cluster; ask ${name} at ${address}`;
+  const message = `this node is not the leader; send the request to ${name} at ${address}`;
   return protocolError("NOT_LEADER", message, { details: { leader: address, leaderName: name } });
 }
 

@@ -51,7 +51,7 @@ export function withTraceNote(frame: Uint8Array, notes: TraceNotes): Uint8Array[
  */
 export function readTraceNote(reader: FrameReader, notes: TraceNotes): void {
   const count = reader.array() / 2;
-  if (count > TRACE_NOTES_MAX) throw reader.badField("a note names too many requests");
+  if (count > TRACE_NOTES_MAX) throw reader.badField("a trace note lists too many requests");
   if (notes.size + count > 2 * TRACE_NOTES_MAX) notes.clear();
   for (let left = count; left >= 1; left--) {
     const [id, traceparent] = [reader.uint(), reader.text()];

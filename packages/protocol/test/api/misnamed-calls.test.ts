@@ -7,5 +7,5 @@ test("advice does not replace a method that the class has", () => {
   adviseOnMisnamedCalls(keys, "kv");
 
   expect(keys["has"]!()).toBe(true);
-  expect(keys["set"]).toThrow("there is no kv.set; write put(key, value)");
+  expect(keys["set"]).toThrow("kv.set does not exist; use put(key, value)");
 });

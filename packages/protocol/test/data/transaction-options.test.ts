@@ -41,7 +41,7 @@ test.each([
   { timeoutMs: "1" },
 ])("options out of their range are BAD_OPTION, which names them: %j", (options) => {
   const [name] = Object.keys(options);
-  const message = new RegExp(`^BAD_OPTION: ${name} `);
+  const message = new RegExp(`^BAD_OPTION: "${name}" `);
   expect(() => checkTransactionOptions(options as TransactionOptions)).toThrow(message);
 });
 

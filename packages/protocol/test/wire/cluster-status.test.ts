@@ -85,22 +85,22 @@ test("members of later versions are ignored", () => {
 });
 
 test.each<[string, DocumentValue]>([
-  ["it must be an object, not 7", 7],
-  ["it must be an object, not a list", []],
+  ["it must be an object, but got 7", 7],
+  ["it must be an object, but got a list", []],
   ["clusterId is missing", {}],
-  ["members must be a list, not 1", { ...documentOf(LEADER), members: 1 }],
-  ["members[0] must be an object, not 1", { ...documentOf(LEADER), members: [1] }],
+  ["members must be an array, but got 1", { ...documentOf(LEADER), members: 1 }],
+  ["members[0] must be an object, but got 1", { ...documentOf(LEADER), members: [1] }],
   ["role must be one of leader, follower,", { ...documentOf(LEADER), role: "king" }],
-  ["term must be at least 0, not -1", { ...documentOf(LEADER), term: -1 }],
+  ["term must be at least 0, but got -1", { ...documentOf(LEADER), term: -1 }],
   ["term must be at most 9007199254740991", { ...documentOf(LEADER), term: 2n ** 53n }],
-  ["commitIndex must be an integer, not 1.5", { ...documentOf(LEADER), commitIndex: 1.5 }],
-  ["leaderName must be a text, not 1", { ...documentOf(LEADER), leaderName: 1 }],
+  ["commitIndex must be an integer, but got 1.5", { ...documentOf(LEADER), commitIndex: 1.5 }],
+  ["leaderName must be a string, but got 1", { ...documentOf(LEADER), leaderName: 1 }],
   ["members[0].address is missing", { ...documentOf(LEADER), members: [{ id: 1, name: "n1" }] }],
-  ['members[0].isActive must be true or false, not "yes"', withMember({ isActive: "yes" })],
-  ['members[0].matchIndex must be a number, not "all"', withMember({ matchIndex: "all" })],
+  ['members[0].isActive must be true or false, but got "yes"', withMember({ isActive: "yes" })],
+  ['members[0].matchIndex must be a number, but got "all"', withMember({ matchIndex: "all" })],
 ])("a status is refused if %s", (message, document) => {
   expect(() => readClusterStatus(encodeDocument(document))).toThrow(
-    `PROTOCOL_MALFORMED: the status of a cluster is malformed: ${message}`,
+    `PROTOCOL_MALFORMED: the cluster status is malformed: ${message}`,
   );
 });
 

@@ -160,5 +160,5 @@ test("nesting is refused where it passes the limit, whatever the depth", () => {
 test("more messages than the limit are refused before they are walked", () => {
   const frame = new Uint8Array([0xdd, 0, 0, (FRAME_MESSAGES_MAX + 1) >> 8, 1]);
 
-  expect(() => checkFrame(frame)).toThrow("4097 messages");
+  expect(() => checkFrame(frame)).toThrow("too many messages in a frame (4097)");
 });

@@ -17,13 +17,13 @@ test("a HELLO comes back as it was made; unknown members are ignored", () => {
 });
 
 test.each<[string, DocumentValue, string]>([
-  ["no object", 7, "PROTOCOL_HANDSHAKE: a HELLO is malformed: it must be an object, not 7"],
-  ["an array", [], "it must be an object, not a list"],
-  ["null", null, "it must be an object, not null"],
+  ["no object", 7, "PROTOCOL_HANDSHAKE: a HELLO is malformed: it must be an object, but got 7"],
+  ["an array", [], "it must be an object, but got a list"],
+  ["null", null, "it must be an object, but got null"],
   ["nothing in it", {}, "PROTOCOL_HANDSHAKE: a HELLO is malformed: versions is missing"],
-  ["versions that are no array", { ...hello, versions: 1 }, "versions must be a list, not 1"],
-  ["a database that is no text", { ...hello, database: 1 }, "database must be a text, not 1"],
-  ["a client that is no text", { ...hello, client: null }, "client must be a text, not null"],
+  ["versions that are no array", { ...hello, versions: 1 }, "versions must be an array, but got 1"],
+  ["a database that is no text", { ...hello, database: 1 }, "database must be a string, but got 1"],
+  ["a client that is no text", { ...hello, client: null }, "client must be a string, but got null"],
   ["a bad name of a database", { ...hello, database: "../x" }, "BAD_DATABASE_NAME"],
   ["too many bytes", { ...hello, more: "x".repeat(20_000) }, "CODEC_TOO_LARGE"],
 ])("a HELLO with %s is refused", (_what, document, message) => {
@@ -39,7 +39,7 @@ test("a name of a client is cut", () => {
 test("the version is one that both speak", () => {
   expect(chooseVersion(hello)).toBe(1);
   expect(() => chooseVersion({ ...hello, versions: [2, 3] })).toThrow(
-    "this side speaks version 1 of the protocol, the other 2, 3; bring the older of the two up to date",
+    "incompatible protocol versions: this side supports 1, and the peer supports 2, 3; upgrade the older side",
   );
   expect(readHello(encodeDocument({ ...hello, versions: ["x", 3] })).versions).toEqual([3]);
 });

@@ -81,7 +81,7 @@ test("texts of errors that an application sets for all of zod do not change ours
   z.config({ customError: () => "falsch" });
 
   expect(() => EXAMPLE.check({ id: -1, tags: [] })).toThrow(
-    "PROTOCOL_MALFORMED: an example is malformed: id must be at least 0, not -1",
+    "PROTOCOL_MALFORMED: an example is malformed: id must be at least 0, but got -1",
   );
 });
 

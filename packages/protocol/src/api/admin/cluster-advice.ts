@@ -15,7 +15,7 @@ export function survivalText({ largest, nodes, zones, regions }: Survival): stri
   };
   add("zone", zones, largest === "zone" || largest === "region");
   add("region", regions, largest === "region");
-  const also = losses.length === 0 ? "" : `, only that of ${losses.join(", or of ")}`;
+  const also = losses.length === 0 ? "" : `, but survives the loss of ${losses.join(", or of ")}`;
   if (nodes === 0) return `does not survive the loss of a voter${also}`;
   return `survives the loss of ${losses.join(", or of ")}`;
 }
@@ -26,14 +26,16 @@ export function locationAdvice(status: ClusterStatus): readonly string[] {
   const advice: string[] = [];
   if (survival !== undefined && survival.largest !== survival.possible) {
     const cure = members.some(({ isActive }) => isActive === false)
-      ? "start the nodes that do not answer"
-      : "the voters move once their nodes have been up for a while";
-    advice.push(`warning: these nodes could survive the loss of any ${survival.possible}; ${cure}`);
+      ? "start the unreachable nodes"
+      : "voters are reassigned automatically once the nodes have been up for a while";
+    advice.push(
+      `warning: the cluster could survive the loss of any ${survival.possible}, but does not yet; ${cure}`,
+    );
   }
   for (const field of ["region", "zone"] as const) {
     const without = members.filter((each) => each[field] === undefined && each.role !== "joining");
     if (without.length === 0 || members.every((each) => each[field] === undefined)) continue;
-    advice.push(`warning: start ${namesOf(without)} with --${field}, as the other nodes`);
+    advice.push(`warning: start ${namesOf(without)} with --${field}, like the other nodes`);
   }
   if (preferredRegion === undefined) return advice;
   const others = members.filter(
@@ -41,7 +43,7 @@ export function locationAdvice(status: ClusterStatus): readonly string[] {
   );
   if (others.length > 0) {
     advice.push(
-      `warning: the preferred region is ${preferredRegion}; start ${namesOf(others)} with that --preferred-region, too`,
+      `warning: the preferred region is ${preferredRegion}; start ${namesOf(others)} with the same --preferred-region`,
     );
   }
   if (!members.some(({ region, role }) => region === preferredRegion && role !== "witness")) {
@@ -61,8 +63,9 @@ export function returnNotice(
   if (preferredRegion === undefined || inside.length === 0) return undefined;
   if (inside.some(({ name }) => name === leaderName)) return undefined;
   return (
-    `${leaderName} is outside the preferred region ${preferredRegion}: leadership returns there after ten seconds or more. ` +
-    "To move it for good, change --preferred-region."
+    `${leaderName} is outside the preferred region ${preferredRegion}, ` +
+    "so leadership will move back after ten seconds or more. " +
+    "To move it permanently, change --preferred-region."
   );
 }
 
@@ -75,19 +78,19 @@ export function memberAdvice(status: ClusterStatus): readonly string[] {
     );
     const names = namesOf(missing);
     return [
-      `${nodeName} holds no data and waits for the other founders${names === "" ? "" : `: start ${names}`}`,
+      `${nodeName} has no data yet and is waiting for the other founding nodes${names === "" ? "" : `: start ${names}`}`,
     ];
   }
   if (status.leaderName === undefined) {
     return [
-      "a majority of the nodes must be up and reach each other; their logs say whom they miss",
+      "a majority of the nodes must be up and able to reach each other; check their logs for unreachable nodes",
     ];
   }
   return status.members
     .filter(({ isActive }) => isActive === false)
     .map(
       ({ name }) =>
-        `${name}: start it again; if its data are lost: kvsctl cluster add --name ${name}`,
+        `${name}: restart this node; if its data is lost, run: kvsctl cluster add --name ${name}`,
     );
 }
 

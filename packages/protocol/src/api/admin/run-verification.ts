@@ -1,5 +1,5 @@
 import { type CancelSignal, throwIfCanceled } from "@kvs/env";
-import { badArgument } from "../../base/arguments.ts";
+import { badArgument, describeGiven } from "../../base/arguments.ts";
 import { KnownOptions } from "../../base/known-options.ts";
 import type { VerifyReport } from "../../data/verification.ts";
 import { type Executor, PLAIN } from "../../executors/executor.ts";
@@ -29,9 +29,15 @@ export async function runVerification(
   const known = new KnownOptions<VerifyOptions>(call, { onProgress: true, signal: true });
   const { onProgress, signal } = known.read(options);
   if (onProgress !== undefined && typeof onProgress !== "function")
-    throw badArgument("onProgress", "onProgress is a function");
+    throw badArgument(
+      "onProgress",
+      `onProgress must be a function, but got ${describeGiven(onProgress)}`,
+    );
   if (signal !== undefined && typeof signal?.aborted !== "boolean")
-    throw badArgument("signal", "signal is an AbortSignal");
+    throw badArgument(
+      "signal",
+      `"signal" must be an AbortSignal, but got ${describeGiven(signal)}`,
+    );
   const ask = async (runId?: string): Promise<VerifyReport> =>
     (await executor.execute({ type: "verify", runId, waitMs: VERIFY_WAIT_MS }, PLAIN)).report;
   throwIfCanceled(signal);

@@ -162,7 +162,10 @@ export class ExecutorTenants implements Tenants {
   async own(): Promise<TenantDescription> {
     const [tenant] = await this.#list(true, undefined);
     if (tenant !== undefined) return tenant;
-    throw protocolError("TENANT_UNKNOWN", "this account is bound to no tenant; name a tenant");
+    throw protocolError(
+      "TENANT_UNKNOWN",
+      "this account does not belong to a tenant; specify a tenant name",
+    );
   }
 
   async setQuotas(name: string, quotas: TenantQuotas): Promise<void> {
@@ -215,7 +218,7 @@ export class ExecutorTenants implements Tenants {
 
 /** `TENANT_UNKNOWN`. */
 export function unknownTenant(name: string): Error {
-  const message = `there is no tenant called ${quote(name)}; kvsctl tenant list shows all`;
+  const message = `tenant ${quote(name)} does not exist; to see all tenants, run: kvsctl tenant list`;
   return protocolError("TENANT_UNKNOWN", message);
 }
 

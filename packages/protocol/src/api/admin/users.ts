@@ -203,7 +203,10 @@ export class ExecutorUsers implements Users {
     const verifier = await this.#verifier(newPassword);
     const [own] = await this.#list("password");
     if (own === undefined) {
-      throw protocolError("FORBIDDEN", "only a user with a password can change it; log in as one");
+      throw protocolError(
+        "FORBIDDEN",
+        "to change your password, you must be logged in as a user who has one",
+      );
     }
     const hashes = hashesOf(this.#environment);
     const { clientKey, storedKey } = scramKeys(
@@ -289,6 +292,6 @@ export function checkPassword(password: unknown): void {
   if (length > 0 && length <= PASSWORD_CHARACTERS_MAX) return;
   throw badArgument(
     "password",
-    `a password is a text of 1 to ${PASSWORD_CHARACTERS_MAX} characters`,
+    `the password must be a string of 1 to ${PASSWORD_CHARACTERS_MAX} characters`,
   );
 }

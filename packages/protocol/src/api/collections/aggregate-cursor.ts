@@ -76,7 +76,7 @@ export class PipelineCursor<T> implements AggregateCursor<T> {
   /** @returns What starts the pipeline. @throws {KvsError} `BAD_OPTION` the second time. */
   #use(aggregation = this.#aggregation): () => Batches<FoundDocument> {
     if (this.#isUsed)
-      throw protocolError("BAD_OPTION", "a cursor is used once; call aggregate again");
+      throw protocolError("BAD_OPTION", "a cursor can be used only once; call aggregate again");
     this.#isUsed = true;
     const request = aggregateRequest(this.#collection, aggregation);
     if (request.type === "aggregate")

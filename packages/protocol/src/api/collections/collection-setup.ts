@@ -62,20 +62,23 @@ export function rulesOf(options: CollectionOptions<object>): Encoded | undefined
   if (onSchemaChange !== undefined && typeof onSchemaChange !== "function") {
     throw badArgument(
       "onSchemaChange",
-      `onSchemaChange is a function, not ${describeGiven(onSchemaChange)}`,
+      `onSchemaChange must be a function, but got ${describeGiven(onSchemaChange)}`,
     );
   }
   if (schema !== undefined) return encodeRules(schema, options);
   for (const name of ["validationLevel", "validationAction", "onSchemaChange"] as const) {
     if (options[name] !== undefined)
-      throw badArgument(name, `${name} needs the option schema beside it`);
+      throw badArgument(name, `${name} requires the option "schema"`);
   }
   return undefined;
 }
 
 export function indexesOf({ indexes = [] }: CollectionOptions<object>): IndexDefinition[] {
   if (!Array.isArray(indexes) || indexes.some((index) => index?.key === undefined)) {
-    throw badArgument("indexes", "indexes is a list such as [{key: {email: 1}, unique: true}]");
+    throw badArgument(
+      "indexes",
+      '"indexes" must be an array such as [{key: {email: 1}, unique: true}]',
+    );
   }
   return indexes.map(({ key, ...rest }) => indexDefinition(key, rest));
 }
@@ -166,7 +169,7 @@ class SetupExecutor implements Executor {
       let failure: { readonly error: unknown } | undefined;
       await this.#setUp().catch(
         (error: unknown) =>
-          (failure = { error: withOutcome(error, "none", "while the collection was set up") }),
+          (failure = { error: withOutcome(error, "none", "could not set up the collection") }),
       );
       this.#isSetUp = failure === undefined;
       const drop = waiting.findIndex(({ request }) => request?.type === "drop");

@@ -126,7 +126,7 @@ export class CollectionWrites<T extends object, Id> {
     }
     const write = (): Promise<ModifyAnswer> => this.writeList(operations, options);
     return bulkResult(
-      await (wrapped ? this.#unlessWrapped("an operation of bulkWrite", wrapped, write) : write()),
+      await (wrapped ? this.#unlessWrapped("a bulkWrite operation", wrapped, write) : write()),
     );
   }
 
@@ -237,7 +237,7 @@ async function refuseWrappedFilter(
   }
   const [name = "owner"] = Object.keys(filter);
   const message =
-    `${call} takes the filter itself: {${name.slice(0, 40)}: …}, not {filter: …} as find does; ` +
-    "a member named filter is compared with {filter: {$eq: …}}";
+    `${call} takes the filter directly, as in {${name.slice(0, 40)}: …}, not wrapped in {filter: …} as for find; ` +
+    'to match a field named "filter", use {filter: {$eq: …}}';
   throw protocolError("BAD_OPTION", message);
 }

@@ -684,7 +684,7 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     if (typeof field !== "string") {
       throw badArgument(
         "field",
-        `distinct takes the name of a field first, not ${describeGiven(field)}`,
+        `the first argument of distinct must be a field name, but got ${describeGiven(field)}`,
       );
     }
     const { query, read } = queryOf("distinct", filter, options);
@@ -699,7 +699,7 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   /** @throws {KvsError} `BAD_OPTION`. */
   aggregate<R>(pipeline: readonly object[], options?: AggregateOptions): AggregateCursor<R> {
     if (!Array.isArray(pipeline)) {
-      const problem = `aggregate takes a list of stages first, not ${describeGiven(pipeline)}`;
+      const problem = `the first argument of aggregate must be an array of stages, but got ${describeGiven(pipeline)}`;
       throw badArgument("pipeline", problem);
     }
     const {
@@ -730,7 +730,10 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
 
   #search(query: object, options: object = {}): Promise<object[]> {
     if (typeof options !== "object")
-      throw badArgument("options", `the options are an object, not ${describeGiven(options)}`);
+      throw badArgument(
+        "options",
+        `the options must be an object, but got ${describeGiven(options)}`,
+      );
     const given: DocumentReadOptions = { ...options, ...query };
     const { exact, consistency, maxStalenessMs, ...rest } = given;
     const read = { exact, consistency, maxStalenessMs } as DocumentReadOptions;
@@ -739,7 +742,7 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   }
 
   watch(filter?: object, options?: WatchOptions): ChangeFeed<DocumentChange<T, Id>> {
-    this.#refuseTransaction("changes are not watched");
+    this.#refuseTransaction("cannot watch changes");
     const find = (): Cursor<Stored<T, Id>> => this.find(filter === undefined ? {} : { filter });
     const watched = { name: this.name, filter, find };
     return new ExecutorFeed(this.#executor, options, watched, this.#readers?.loginEnd?.());
@@ -826,7 +829,7 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   }
 
   async createIndex(fields: IndexFields, options?: IndexOptions): Promise<string> {
-    this.#refuseTransaction("an index is not created");
+    this.#refuseTransaction("cannot create an index");
     const collection = this.name;
     const definition = new Encoded(
       encodeDocument(indexDefinition(fields, options) as unknown as DocumentObject),
@@ -843,11 +846,11 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   }
 
   async dropIndex(name: string): Promise<boolean> {
-    this.#refuseTransaction("an index is not dropped");
+    this.#refuseTransaction("cannot drop an index");
     if (typeof name !== "string") {
       throw badArgument(
         "name",
-        `dropIndex takes a name that indexes() lists, not ${describeGiven(name)}`,
+        `the argument of dropIndex must be an index name, as listed by indexes(), but got ${describeGiven(name)}`,
       );
     }
     return this.#executor.execute({ type: "dropIndex", collection: this.name, name }, PLAIN);
@@ -863,14 +866,18 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   }
 
   async setSchema(schema: JsonSchema, options?: ValidationOptions): Promise<SchemaReport<Id>> {
-    this.#refuseTransaction("a schema is not set");
+    this.#refuseTransaction("cannot set a schema");
     const rules = encodeRules(schema, VALIDATION_OPTIONS.read(options));
     await this.#executor.execute(
       { type: "setSchema", collection: this.name, rules, isExplicit: true },
       PLAIN,
     );
     return checkAgainst<Id>(this.#executor, this.name, rules).catch((error: unknown) => {
-      throw withOutcome(error, "applied", "the schema is set, and its report failed");
+      throw withOutcome(
+        error,
+        "applied",
+        "the schema was set, but the existing documents could not be checked",
+      );
     });
   }
 
@@ -887,12 +894,15 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
       return checkAgainst(this.#executor, this.name, encodeRules(schema, {}));
     const found = await this.#executor.execute({ type: "schema", collection: this.name }, PLAIN);
     if (found === undefined)
-      throw badArgument("schema", `${this.name} has no schema; give the one to check`);
+      throw badArgument(
+        "schema",
+        `collection "${this.name}" has no schema; pass a schema to check against`,
+      );
     return checkAgainst(this.#executor, this.name, new Encoded(found.data));
   }
 
   async dropSchema(): Promise<boolean> {
-    this.#refuseTransaction("a schema is not dropped");
+    this.#refuseTransaction("cannot drop a schema");
     return this.#executor.execute(
       { type: "setSchema", collection: this.name, rules: undefined },
       PLAIN,
@@ -924,7 +934,7 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   }
 
   async #storeRules(rules: Encoded | undefined): Promise<boolean> {
-    this.#refuseTransaction("rules are not changed");
+    this.#refuseTransaction("cannot change rules");
     return this.#executor.execute({ type: "setRules", collection: this.name, rules }, PLAIN);
   }
 
@@ -943,7 +953,10 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
 
   #refuseTransaction(what: string): void {
     if (!this.#isInTransaction) return;
-    throw protocolError("BAD_OPTION", `${what} within a transaction; do it outside`);
+    throw protocolError(
+      "BAD_OPTION",
+      `${what} inside a transaction; make this call outside the transaction`,
+    );
   }
 }
 
@@ -962,7 +975,10 @@ function queryOf(
   options: object | undefined,
 ): { readonly query: FindQuery; readonly read: DocumentReadOptions | undefined } {
   if (isQueryForFilter(filter)) {
-    throw protocolError("BAD_OPTION", `${call} takes the filter itself, not {filter: …}`);
+    throw protocolError(
+      "BAD_OPTION",
+      `${call} takes the filter directly, not wrapped in {filter: …}`,
+    );
   }
   const query: Record<string, unknown> = filter === undefined ? {} : { filter };
   if (typeof options !== "object" || options === null) return { query, read: options };

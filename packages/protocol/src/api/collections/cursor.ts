@@ -361,7 +361,8 @@ export class ExecutorCursor<T> implements Cursor<T> {
   }
 
   #requireUnused(): void {
-    if (this.#isUsed) throw protocolError("BAD_OPTION", "a cursor is used once; call find again");
+    if (this.#isUsed)
+      throw protocolError("BAD_OPTION", "a cursor can be used only once; call find again");
   }
 
   /** Returns at once: after an `await`, later calls would be sent before the first step. */

@@ -31,12 +31,12 @@ export function idArgument(id: unknown): DocumentValue {
   }
   const advice =
     describeValue(id) === "an object"
-      ? "to search by other members write find({filter: …})"
+      ? "to search by other fields, use find({filter: …})"
       : undefined;
-  const shown = id === "" ? "an empty text" : describeGiven(id, advice);
+  const shown = id === "" ? "an empty string" : describeGiven(id, advice);
   throw protocolError(
     "QUERY_BAD_ID",
-    `an _id is a text, a number, an ObjectId or another single value, not ${shown}`,
+    `_id must be a string, a number, an ObjectId or another scalar value, but got ${shown}`,
   );
 }
 
@@ -60,7 +60,10 @@ export function givenId(document: object): unknown {
  */
 export function checkDocumentInput(call: string, document: unknown): asserts document is object {
   if (isDocument(document) && !isTyped(document) && !(document instanceof Promise)) return;
-  throw protocolError("BAD_OPTION", `${call} takes an object, not ${describeGiven(document)}`);
+  throw protocolError(
+    "BAD_OPTION",
+    `${call} expects an object, but got ${describeGiven(document)}`,
+  );
 }
 
 /**
@@ -73,8 +76,11 @@ export function listOf<T>(what: string, items: readonly T[]): readonly T[] {
   const given: unknown = items;
   const isObject = typeof given === "object" && given !== null;
   if (isObject && Symbol.iterator in given) return [...items];
-  const advice = isObject ? "write [ … ] around it" : undefined;
-  throw protocolError("BAD_OPTION", `${what} takes a list, not ${describeGiven(given, advice)}`);
+  const advice = isObject ? "wrap it in [ … ]" : undefined;
+  throw protocolError(
+    "BAD_OPTION",
+    `${what} expects an array, but got ${describeGiven(given, advice)}`,
+  );
 }
 
 /** Operators of MongoDB's updates. */
@@ -132,8 +138,8 @@ export function checkReplacement(document: object): void {
 
 function updateUnsupported(name: string): Error {
   const message =
-    `a replacement takes the place of the whole document, and does not execute ${JSON.stringify(name.slice(0, 40))}; ` +
-    "to change some members use updateOne with operators such as $set";
+    `a replacement document cannot contain the update operator ${JSON.stringify(name.slice(0, 40))}; ` +
+    "to change individual fields, use updateOne with operators such as $set";
   return new KvsError("QUERY_UNSUPPORTED", message, { outcome: "none" });
 }
 
@@ -164,7 +170,7 @@ export function checkCountFilter(filter: unknown): void {
   if (!isQueryForFilter(filter)) return;
   const [name = "owner"] = Object.keys((filter as { readonly filter: object }).filter);
   const message =
-    `count takes the filter itself: count({${name.slice(0, 40)}: …}), and find(…).count() a query; ` +
-    "a member named filter is compared with {filter: {$eq: …}}";
+    `count takes the filter directly, as in count({${name.slice(0, 40)}: …}); to count a query, use find(…).count(); ` +
+    'to match a field named "filter", use {filter: {$eq: …}}';
   throw protocolError("BAD_OPTION", message);
 }

@@ -89,7 +89,7 @@ export function afterParts(error: unknown, written: number): unknown {
   // The part that has failed may have had parts of its own.
   if (typeof details["written"] === "number")
     return afterParts(cause, written + details["written"]);
-  const text = `${message.replace(`${code}: `, "")}. ${written} documents were written before, and stay so`;
+  const text = `${message.replace(`${code}: `, "")}. ${written} documents were already written and were not rolled back`;
   const outcome = error.outcome === "unknown" ? "unknown" : "applied";
   return new KvsError(code, text, { outcome, cause: error, details: { ...details, written } });
 }

@@ -23,7 +23,7 @@ const STORING: ReadonlySet<string> = new Set([
  */
 export function refuseUndefined(call: string, update: unknown, arrayFilters: unknown): void {
   if (typeof update !== "object" || update === null) {
-    const message = `${call} takes an update such as {$set: {…}}, not ${describeGiven(update)}`;
+    const message = `${call} expects an update such as {$set: {…}}, but got ${describeGiven(update)}`;
     throw protocolError("BAD_OPTION", message);
   }
   for (const [name, operand] of membersOf(update)) {

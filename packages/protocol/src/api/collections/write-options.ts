@@ -132,7 +132,7 @@ export class BulkWriteError<Id = string> extends KvsError<"BULK_WRITE_FAILED"> {
     const more = writeErrors.length > 1 ? ` and ${writeErrors.length - 1} more` : "";
     super(
       "BULK_WRITE_FAILED",
-      `operation ${index}${more} failed, and result counts what was written; ${message}`,
+      `operation ${index}${more} failed (error.result counts what was written); ${message}`,
       {
         outcome: hasModified(answer) ? "applied" : "none",
         details: { index, code, count: writeErrors.length },
@@ -238,7 +238,7 @@ export class WriteMethod {
     if (returnDocument !== undefined && returnDocument !== "before" && returnDocument !== "after") {
       throw badArgument(
         "returnDocument",
-        `returnDocument is "before" or "after", not ${describeGiven(returnDocument)}`,
+        `returnDocument must be "before" or "after", but got ${describeGiven(returnDocument)}`,
       );
     }
     const content = this.#content(change, arrayFilters);
@@ -281,7 +281,7 @@ const IN_BULK = ["updateOne", "updateMany", "replaceOne", "deleteOne", "deleteMa
 
 type WriteMethodName = (typeof IN_BULK)[number] | `findOneAnd${"Update" | "Replace" | "Delete"}`;
 
-export const BULK_OPTIONS: KnownOptions<BulkOptions> = new KnownOptions("a list of writes", {
+export const BULK_OPTIONS: KnownOptions<BulkOptions> = new KnownOptions("a bulk write", {
   ordered: true,
   bypassValidation: true,
 });
@@ -316,7 +316,7 @@ function writeInBulk(
 
 function noOperation(): Error {
   const message =
-    "an operation of bulkWrite is {insertOne: {document}}, {updateOne or updateMany: {filter, update}}, " +
+    "a bulkWrite operation must be {insertOne: {document}}, {updateOne or updateMany: {filter, update}}, " +
     "{replaceOne: {filter, replacement}} or {deleteOne or deleteMany: {filter}}";
   return protocolError("BAD_OPTION", message);
 }
@@ -330,11 +330,11 @@ export function insertion(call: string, document: unknown): Modification {
 function encodedDocument(document: object): Uint8Array {
   const bytes = encodeDocument(document as DocumentValue);
   if (isEncodedObject(bytes)) return bytes;
-  throw protocolError("BAD_OPTION", "a document is an object, with names and values");
+  throw protocolError("BAD_OPTION", "a document must be an object");
 }
 
 /** @throws {KvsError} `BAD_OPTION` for a value such as "false", which would count as true. */
 export function checkFlag(name: string, value: unknown): void {
   if (value === undefined || typeof value === "boolean") return;
-  throw badArgument(name, `${name} is true or false, not ${describeGiven(value)}`);
+  throw badArgument(name, `"${name}" must be true or false, but got ${describeGiven(value)}`);
 }

@@ -212,11 +212,12 @@ function checkFenced(body: unknown, options: RetryOptions): void {
   if (typeof body !== "function")
     throw badArgument(
       "body",
-      `the body of a transaction is a function, not ${describeGiven(body)}`,
+      `the transaction body must be a function, but got ${describeGiven(body)}`,
     );
   checkRetryOptions(options);
   if (typeof options !== "object" || (options.isolation ?? "serializable") !== "serializable") {
-    const message = "only a serializable transaction can be fenced; leave the isolation out";
+    const message =
+      'a transaction under a lease or job must be serializable; remove the option "isolation"';
     throw badArgument("isolation", message);
   }
 }

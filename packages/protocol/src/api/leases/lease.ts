@@ -365,7 +365,9 @@ export class HeldLease implements Lease {
     this.#failure = undefined;
     this.#expiry?.cancel();
     this.#expiry = after(limitMs, () => {
-      const cause = this.#failure ? withoutCode(this.#failure) : "a pause, or no answer";
+      const cause = this.#failure
+        ? withoutCode(this.#failure)
+        : "the process was paused, or the database did not respond";
       void this.#end(`was not renewed for ${limitMs} ms (${cause})`);
     });
     this.#renewal = after(heartbeatMs(this.#ttlMs), () => void this.#renew());
@@ -401,7 +403,7 @@ export class HeldLease implements Lease {
     const own = { _id: { $in: [holderId(name), heartbeatId(name)] }, holder: this.holder };
     const forget = (): void => void closers.delete(this.release);
     this.#ending = database.collection(LEASES).deleteMany(own).catch(ignoreFailure).then(forget);
-    const message = `the lease ${quote(name)} ${how}; stop its work, or acquire it again`;
+    const message = `the lease ${quote(name)} ${how}; stop the work that depends on it, or acquire it again`;
     this.#controller.abort(protocolError("LEASE_LOST", message, { details: { lease: name } }));
     return this.#ending;
   }
@@ -434,9 +436,12 @@ function isSame(found: Heartbeat, other: Heartbeat | undefined): boolean {
 
 function checkArguments(name: string, { signal }: LeaseOptions): void {
   if (typeof name !== "string" || name === "" || utf8Length(name) > NAME_BYTES_MAX) {
-    const message = `the name of a lease is a text of 1 to ${NAME_BYTES_MAX} bytes, not ${describeGiven(name)}`;
+    const message = `a lease name must be a string of 1 to ${NAME_BYTES_MAX} bytes, but got ${describeGiven(name)}`;
     throw badArgument("name", message);
   }
   if (signal !== undefined && typeof signal?.addEventListener !== "function")
-    throw badArgument("signal", `signal is an AbortSignal, not ${describeGiven(signal)}`);
+    throw badArgument(
+      "signal",
+      `"signal" must be an AbortSignal, but got ${describeGiven(signal)}`,
+    );
 }

@@ -160,12 +160,12 @@ function queriesOf(cursors: object | undefined, { executor }: LiveReaders): Name
     if (source?.readers.executor === executor) return { name, source, latest: [], given: [] };
     throw badArgument(
       name,
-      `${name} is no cursor of this handle; write db.live({ ${name}: db.collection(…).find(…) })`,
+      `"${name}" must be a cursor from this database handle, as in db.live({ ${name}: db.collection(…).find(…) })`,
     );
   });
   if (queries.every(({ source }) => isSameConsistency(source, queries[0]!.source))) return queries;
   throw badArgument(
     "consistency",
-    "the queries of a group are read together; give all the same consistency",
+    "all live queries in a group must have the same consistency, because they are read together",
   );
 }

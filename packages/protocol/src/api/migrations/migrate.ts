@@ -247,7 +247,7 @@ class Migrator {
         if (isKvsError(refusal, "LEASE_LOST") && this.#mayRepeat(refusal)) throw refusal;
         ignoreFailure(refusal);
       });
-      const message = `${text}. What was committed stays; mend the cause, and migrate resumes`;
+      const message = `migrate failed ${text}. Committed work is kept; fix the cause, and call migrate again to resume`;
       throw protocolError("MIGRATION_FAILED", message, { outcome: "applied", cause: error });
     }
   }
@@ -261,8 +261,8 @@ class Migrator {
     if (migrated === undefined) return;
     await writer.confirmHeld(); // a successor may have migrated since the record was read
     throw mismatch(
-      `${quote(migrated.name)} was migrated, but ${MIGRATIONS} has no record of that; restore that collection, ` +
-        "or run kvsctl migrations undeclare to have all migrations run again",
+      `${quote(migrated.name)} was migrated, but ${MIGRATIONS} has no record of it; restore ${MIGRATIONS}, ` +
+        "or run kvsctl migration undeclare so that all migrations run again",
     );
   }
 
@@ -270,8 +270,9 @@ class Migrator {
     const revision = this.#migrations.length;
     if (record.revision > revision) {
       throw mismatch(
-        `a newer program has begun revision ${record.revision}, and revision ${revision} of this one was never completed; ` +
-          "let the newer program finish, or run kvsctl migrations undeclare",
+        `a newer version of the application has started migrating to revision ${record.revision}, ` +
+          `and this version's revision ${revision} was never completed; ` +
+          "let the newer version finish, or run kvsctl migration undeclare",
       );
     }
     const updatedAtMs = this.#database.environment.clock.wallMs();
@@ -352,7 +353,7 @@ async function complete(
   if (found === undefined)
     throw protocolError(
       "COLLECTION_MOVED",
-      `${quote(name)} was dropped or renamed meanwhile; try again`,
+      `${quote(name)} was dropped or renamed during the migration; try again`,
     );
   const { capped, collation, timeseries } = found.options;
   if (hasLayout(collection) || (capped ?? collation ?? timeseries) !== undefined)
@@ -396,8 +397,9 @@ async function requireValid(
   } = await checkAgainst<DocumentValue>(executor, name, rules);
   if (first === undefined) return;
   const message =
-    `${invalidCount} of ${checkedCount} documents break the schema, such as ${toJson(first.id)}: ${first.message}; ` +
-    "add a migration that changes them, or widen the schema";
+    `${invalidCount} of ${checkedCount} documents violate the ` +
+    `schema, for example ${toJson(first.id)}: ${first.message}; ` +
+    "add a migration that fixes them, or relax the schema";
   throw new KvsError("SCHEMA_VIOLATION", message, { outcome: "none" });
 }
 
@@ -442,12 +444,13 @@ function requireSameHistory(record: MigrationRecord, migrations: readonly Migrat
       hasCommitted(recorded) || (at < record.revision && recorded.state !== "pending");
     if (own === undefined && recorded.breaking && hasBegun)
       throw mismatch(
-        `the database has the breaking migration ${name}, which this program lacks; start a newer program`,
+        `the database has the breaking migration ${name}, ` +
+          "which is missing from this definition; run a newer version of the application",
       );
     if (own === undefined || own.name === recorded.name || !hasCommitted(recorded)) continue;
     throw mismatch(
-      `migration ${at + 1} is ${name} in the database, and ${quote(own.name)} in the definition; ` +
-        "keep the names and the order of migrations that have run, and add new ones at the end",
+      `migration ${at + 1} is ${name} in the database, but ${quote(own.name)} in the definition; ` +
+        "do not rename or reorder migrations that have run, and add new ones at the end",
     );
   }
 }
@@ -485,7 +488,7 @@ function checkedMigrations(migrations: readonly Migration[]): readonly Migration
   if (!Array.isArray(migrations))
     throw badArgument(
       "migrations",
-      `migrations is a list of {name, run}, not ${describeGiven(migrations)}`,
+      `"migrations" must be an array of {name, run}, but got ${describeGiven(migrations)}`,
     );
   const names = new Set<string>();
   for (const migration of migrations as readonly Migration[]) {
@@ -493,7 +496,7 @@ function checkedMigrations(migrations: readonly Migration[]): readonly Migration
     if (typeof name !== "string" || name === "" || name.length > NAME_CHARACTERS_MAX)
       throw badArgument(
         "name",
-        `the name of a migration has 1 to ${NAME_CHARACTERS_MAX} characters, and is not ${describeGiven(name)}`,
+        `a migration name must be a string of 1 to ${NAME_CHARACTERS_MAX} characters, but got ${describeGiven(name)}`,
       );
     if (names.has(name))
       throw badArgument(
@@ -503,7 +506,7 @@ function checkedMigrations(migrations: readonly Migration[]): readonly Migration
     if (run !== undefined && typeof run !== "function")
       throw badArgument(
         "run",
-        `run of the migration ${quote(name)} is a function, not ${describeGiven(run)}`,
+        `"run" of the migration ${quote(name)} must be a function, but got ${describeGiven(run)}`,
       );
     checkFlag("breaking", breaking);
     names.add(name);
@@ -516,7 +519,9 @@ function untyped(call: string, database: AnyDatabase): ExecutorDatabase {
   // A bundler may give each route its own copy of this package, so `instanceof` would not do.
   const { environment, executor } = (database ?? {}) as Partial<ExecutorDatabase>;
   if (environment === undefined || executor === undefined) {
-    const message = `${call} takes a database first, as await open(…) or await connect(…) of kvsdb gives it, not ${describeGiven(database)}`;
+    const message =
+      `the first argument of ${call} must be a database from kvsdb's await ` +
+      `open(…) or await connect(…), but got ${describeGiven(database)}`;
     throw badArgument("database", message);
   }
   return handleOver(database as ExecutorDatabase, executor);

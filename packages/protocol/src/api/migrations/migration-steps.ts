@@ -155,13 +155,16 @@ export class MigrationSteps {
       if (earlier !== undefined) this.#failure ??= { error: notAwaited() };
       if (this.#failure !== undefined) throw this.#failure.error;
       if (typeof body !== "function")
-        throw badArgument("body", `${description} needs a function, not ${describeGiven(body)}`);
+        throw badArgument(
+          "body",
+          `${description} requires a function, but got ${describeGiven(body)}`,
+        );
       this.#requireRecorded(description);
       const count = this.#steps.push(description);
       if (count > STEPS_MAX)
         throw badArgument(
           "run",
-          `a migration has at most ${STEPS_MAX} steps; use step.walk for many documents`,
+          `a migration can have at most ${STEPS_MAX} steps; use step.walk for many documents`,
         );
       const { steps, walk } = this.#recorded;
       if (count > steps.length || (count === steps.length && walk !== undefined)) await work();
@@ -183,8 +186,8 @@ export class MigrationSteps {
     const recorded = this.#recorded.steps[this.#steps.length];
     if (recorded === undefined || recorded === next) return;
     throw mismatch(
-      `step ${this.#steps.length + 1} was committed as ${recorded}, and is ${next ?? "missing"} in this run; ` +
-        "keep the steps that have begun in their order, and put conditions inside them",
+      `step ${this.#steps.length + 1} was committed as ${recorded}, but is ${next ?? "missing"} in this run; ` +
+        "do not reorder or skip steps that have started, and put conditions inside the steps",
     );
   }
 
@@ -333,7 +336,9 @@ export class MigrationSteps {
     const { documents, next } = await this.#readIds(collection, after, visited.length);
     if (next !== undefined && compareBytes(lastKeyIn(documents), lastKeyIn(visited)) === 0)
       return next;
-    const message = `another client has inserted or deleted documents in a batch of ${quote(collection)}`;
+    const message =
+      "another client inserted or deleted documents in the " +
+      `current batch of step.walk on ${quote(collection)}`;
     throw new KvsError("TXN_CONFLICT", message, { outcome: "none", retryable: true });
   }
 }
@@ -381,7 +386,8 @@ function rewriting(id: DocumentValue, shownId: unknown, changed: object): Modifi
   const members = new Map(givenMembers(changed));
   if (members.get("_id") === undefined) {
     const message =
-      "the function of a walk returns operators such as {$set: …}, the whole document with its _id, or nothing";
+      "the callback of step.walk must return update operators such as {$set: " +
+      "…}, the whole document with its _id, or nothing";
     throw badArgument("change", message);
   }
   if (members.get("_id") === shownId) members.set("_id", id);
@@ -408,7 +414,7 @@ function withTypesOf(stored: DocumentValue | undefined, given: unknown): unknown
 function notAwaited(): Error {
   return badArgument(
     "run",
-    "steps run one after the other; await each step, and begin none within another",
+    "migration steps must run one at a time; await each step, and do not start a step inside another",
   );
 }
 
@@ -443,7 +449,7 @@ class Unvalidated implements TransactionExecutor {
     if (type === "commit" || type === "prepare")
       throw badArgument(
         "body",
-        `a step must not call ${type}; it commits together with its progress when it returns`,
+        `a step must not call ${type}; the step is committed automatically, with its progress, when it returns`,
       );
     if (type !== "insert" && type !== "update" && type !== "modify")
       return this.#inner.execute(request, context);
@@ -463,7 +469,9 @@ class Unvalidated implements TransactionExecutor {
   /** Writes what the function of a walk has returned for the documents as they were at the start of the batch. */
   async writeResults(collection: string, operations: readonly Modification[]): Promise<void> {
     if (this.#updated.has(collection) && operations.some(({ type }) => type === "replace")) {
-      const message = `a whole document could overwrite what the walk has updated in ${quote(collection)} through tx; return operators such as {$set: …}`;
+      const message =
+        "the callback of step.walk cannot return a whole document, which could overwrite its " +
+        `updates to ${quote(collection)} through tx; return update operators such as {$set: …}`;
       throw badArgument("change", message);
     }
     if (operations.length > 0)

@@ -111,7 +111,7 @@ export class ClaimedJob implements Claim {
 
   lose(why: string): void {
     if (this.#isFinished) return;
-    const message = `the worker has lost the job ${describeValue(this.job.key)}, because ${why}; stop its work`;
+    const message = `the worker has lost the job ${describeValue(this.job.key)}, because ${why}; stop working on the job`;
     this.#lost.cancel(protocolError("LEASE_LOST", message));
   }
 
@@ -127,13 +127,16 @@ export class ClaimedJob implements Claim {
   async #finish<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R> {
     const [{ context, collection }, { signal }] = [this.#queue, this.#lost];
     if (this.#isFinished || this.#hasReturned || this.#finishing !== undefined)
-      throw badArgument("finish", "a job is finished once, and before its handler returns");
+      throw badArgument(
+        "finish",
+        "job.finish can be called only once, and only before the handler returns",
+      );
     const own = { _id: this.job.key, claim: this.claim };
     const read = (tx: Transaction): Promise<unknown> => tx.collection(collection).findOne(own);
     // The job is removed first, so that the body can add its key again.
     const enter = async (tx: Transaction): Promise<void> => {
       const { deletedCount } = await tx.collection(collection).deleteOne(own);
-      if (deletedCount === 0) this.lose("it was taken over or removed");
+      if (deletedCount === 0) this.lose("the job was taken over or removed");
       throwIfCanceled(signal);
     };
     const finishing = runFenced(

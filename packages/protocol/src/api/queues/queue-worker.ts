@@ -171,7 +171,7 @@ export class RunningWorker implements QueueWorker {
     if (timeoutMs !== undefined) {
       await within(this.#queue.context.clock, timeoutMs, this.closed);
       progress.phase = "abandoned";
-      this.#loseAll("it was closed", ({ claim }) => ({ claim, outcome: "unstarted" }));
+      this.#loseAll("the worker was closed", ({ claim }) => ({ claim, outcome: "unstarted" }));
     }
     return this.closed;
   }
@@ -199,7 +199,7 @@ export class RunningWorker implements QueueWorker {
         }
       }
     } finally {
-      for (const job of this.#running.values()) job.lose("it has stopped");
+      for (const job of this.#running.values()) job.lose("the worker has stopped");
       this.#expiry?.cancel();
       this.#closing.cancel();
       await this.#deadWorkers.stop(this.#id);
@@ -322,7 +322,8 @@ export class RunningWorker implements QueueWorker {
     const [running, results, stored] = [this.#running, this.#results, new Set(held)];
     for (const claim of results.keys()) if (!stored.has(claim)) results.delete(claim);
     for (const [claim, job] of running) {
-      if (!stored.has(claim) && running.delete(claim)) job.lose("it was taken over or removed");
+      if (!stored.has(claim) && running.delete(claim))
+        job.lose("the job was taken over or removed");
     }
     if (jobs.length > 0 && this.#progress.phase === "working") this.#start({ held, jobs });
     for (const claim of held) {

@@ -170,7 +170,9 @@ export class ExecutorQueueWriter<Data> implements QueueWriter<Data> {
   /** @throws {KvsError} `BAD_OPTION`. */
   constructor(executor: Executor, name: string) {
     if (!isQueueName(name)) {
-      const message = `the name of a queue has 1 to ${NAME_BYTES_MAX} bytes without "$" and control characters, unlike ${describeGiven(name)}`;
+      const message =
+        `a queue name must be 1 to ${NAME_BYTES_MAX} bytes long, ` +
+        `without "$" or control characters, but got ${describeGiven(name)}`;
       throw badArgument("name", message);
     }
     this.name = name;
@@ -184,7 +186,10 @@ export class ExecutorQueueWriter<Data> implements QueueWriter<Data> {
 
   async addMany(jobs: readonly (JobOptions & { readonly data: Data })[]): Promise<void> {
     if (!Array.isArray(jobs) || jobs.some((job) => job?.data === undefined))
-      throw badArgument("jobs", "addMany takes a list such as [{ data, key, delayMs }]");
+      throw badArgument(
+        "jobs",
+        "the argument of addMany must be an array such as [{ data, key, delayMs }]",
+      );
     checkJobCount(jobs.length);
     if (jobs.length > 0) await this.#send(jobs.map(({ data, ...rest }) => encodedJob(data, rest)));
   }
@@ -210,7 +215,9 @@ export class ExecutorQueue<Data> extends ExecutorQueueWriter<Data> implements Qu
   work(first: WorkOptions | JobHandler<Data>, second?: JobHandler<Data>): QueueWorker {
     const [options, handler] = second === undefined ? [{}, first] : [first as WorkOptions, second];
     if (typeof handler !== "function") {
-      const message = `work takes a function last: work({ concurrency: 8 }, async (job) => { … }), not ${describeGiven(handler)}`;
+      const message =
+        "the last argument of work must be a function, as in work({ concurrency: 8 }, " +
+        `async (job) => { … }), but got ${describeGiven(handler)}`;
       throw badArgument("handler", message);
     }
     const queue = { context: this.#context, executor: this.executor, collection: this.collection };
@@ -275,7 +282,7 @@ export class ExecutorQueue<Data> extends ExecutorQueueWriter<Data> implements Qu
     const given = new KnownOptions<JobSelection<string>>(call, SELECTION).read(selection);
     const { key, state = key === undefined ? "failed" : undefined } = given;
     if ("key" in given && key === undefined)
-      throw badArgument("key", `the key is undefined; leave it out to ${call} all jobs`);
+      throw badArgument("key", `"key" must not be undefined; omit it to ${call} all jobs`);
     checkJobKey(key);
     if (state !== undefined) checkState(state, states);
     const chosen = states.filter((each) => each === (state ?? each));
@@ -348,7 +355,7 @@ function checkState(state: string, states: readonly string[]): void {
   if (states.includes(state)) return;
   throw badArgument(
     "state",
-    `the state is one of ${states.join(", ")}, not ${describeGiven(state)}`,
+    `"state" must be one of ${states.join(", ")}, but got ${describeGiven(state)}`,
   );
 }
 

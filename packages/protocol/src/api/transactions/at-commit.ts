@@ -141,11 +141,12 @@ export class NotedWrites implements Executor {
     if (this.#commits === undefined)
       throw badArgument(
         "atCommit",
-        "an older copy of this package runs the transaction, and has no atCommit; upgrade it",
+        "the transaction was started by an older copy of this package, " +
+          "which does not support atCommit; upgrade that copy",
       );
     if (this.#isClosed) {
       const transaction = this.#inner.id;
-      const message = `transaction ${transaction} has ended; begin another`;
+      const message = `transaction ${transaction} has ended; start a new transaction`;
       throw new KvsError("TXN_ENDED", message, { outcome: "none", details: { transaction } });
     }
     if (this.#writes.length === BATCH_OPERATIONS_MAX) throw batchTooLarge(BATCH_OPERATIONS_MAX + 1);
@@ -293,7 +294,9 @@ class NotedWrite implements Executor {
       if (!isKvsError(error)) throw error;
       const { code, retryable } = error;
       const place = this.#collection === undefined ? "" : ` in ${quote(this.#collection)}`;
-      const message = `write ${this.index} of atCommit (${this.#method}${place}) failed, and nothing is committed: ${withoutCode(error)}`;
+      const message =
+        `write ${this.index} of atCommit (${this.#method}${place}) failed, ` +
+        `so nothing was committed: ${withoutCode(error)}`;
       const details = { ...error.details, atCommit: this.index };
       throw new KvsError(code, message, { outcome: "none", retryable, details, cause: error });
     }

@@ -94,16 +94,20 @@ async function resolvePart(
 ): Promise<AcrossOutcome | { readonly reason: string }> {
   const decision = await askAll(homes, { type: "askDecision", id, secret, timeline: home });
   if (typeof decision === "object") {
-    const causes = "it is not among them, cannot be reached, or was restored or promoted";
+    const causes =
+      "it is not among the given databases, is unreachable, or was restored or promoted";
     const asked = decision.failures.map((failure) => `; ${failure}`).join("");
-    return { reason: `no store that was asked is its home: ${causes}${asked}` };
+    return {
+      reason: `the transaction's home store, which decides its outcome, was not found: ${causes}${asked}`,
+    };
   }
   // A restored participant may have lost its commit, after which the home has removed the decision.
   const isCommit = decision === "committed";
   const apply = { id, secret, participant, isCommit, timeline: isCommit ? undefined : timeline };
   const applied = await askAll([party], { type: "applyDecision", ...apply });
   if (typeof applied !== "object") return applied;
-  const restored = "this store was restored or promoted, and the home has no decision, or no more";
+  const restored =
+    "this store was restored or promoted, and the transaction's home store has no record of the outcome";
   return { reason: applied.failures[0] ?? restored };
 }
 
@@ -168,8 +172,8 @@ export function partyOf({ executor }: ExecutorDatabase, index: number): AcrossPa
 /** @throws {KvsError} `BAD_OPTION`. */
 export function checkDatabases(call: string, databases: unknown): readonly ExecutorDatabase[] {
   if (!Array.isArray(databases) || databases.length === 0) {
-    const expected = `${call} takes a list of one or more databases first, such as [a, b]`;
-    throw badArgument("databases", `${expected}, not ${describeGiven(databases)}`);
+    const expected = `the first argument of ${call} must be an array of one or more databases, such as [a, b]`;
+    throw badArgument("databases", `${expected}, but got ${describeGiven(databases)}`);
   }
   // A bundler may give each route its own copy of this package, so `instanceof` would not do.
   const wrong = databases.findIndex((each?: Partial<ExecutorDatabase>) => !each?.environment);
@@ -177,7 +181,7 @@ export function checkDatabases(call: string, databases: unknown): readonly Execu
   const given: unknown = databases[wrong];
   const message =
     given instanceof Promise
-      ? `databases[${wrong}] is a promise; write await before open or connect`
-      : `databases[${wrong}] is no database from open or connect of kvsdb; those of kvsdb/web cannot take part`;
+      ? `databases[${wrong}] is a promise; add await before open or connect`
+      : `databases[${wrong}] must be a database from kvsdb's open or connect; kvsdb/web databases are not supported`;
   throw badArgument("databases", message);
 }

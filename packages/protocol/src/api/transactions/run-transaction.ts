@@ -43,8 +43,9 @@ export async function runTransaction<R, T extends Attempt = Transaction>(
   options: RetryOptions = {},
 ): Promise<R> {
   if (typeof body !== "function") {
-    const expected = "transaction takes a function first: transaction(async (tx) => { … })";
-    throw badArgument("body", `${expected}, not ${describeGiven(body)}`);
+    const expected =
+      "the first argument of transaction must be a function, as in transaction(async (tx) => { … })";
+    throw badArgument("body", `${expected}, but got ${describeGiven(body)}`);
   }
   const { deadlineMs = DEADLINE_MS_DEFAULT, attempts, begin } = checkRetryOptions(options);
   const endMs = runner.clock.monotonicMs() + deadlineMs;
@@ -125,8 +126,9 @@ function waitedForItself(error: unknown, { id }: Attempt): KvsError | undefined 
   if (!isKvsError(wait, "TXN_LOCK_TIMEOUT") || wait.details["holder"] !== id) return undefined;
   const { code, outcome, details } = error;
   const message =
-    `the body of transaction ${id} waited for a write of ${wait.details["key"]} outside of that transaction, which has it locked; ` +
-    "within the body, use tx in place of the database: tx.put(…), tx.collection(…)" +
+    `transaction ${id} blocked itself: its body waited for a write to ${wait.details["key"]} ` +
+    "that was made outside the transaction, while the transaction held the lock; " +
+    "inside the body, use tx instead of the database: tx.put(…), tx.collection(…)" +
     (outcome === "none" ? "" : ". That write may still take effect");
   return new KvsError(code, message, { outcome, retryable: false, details, cause: error });
 }

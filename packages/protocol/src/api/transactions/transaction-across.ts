@@ -114,14 +114,16 @@ export async function transactionAcross<const Databases extends readonly AnyData
 
 function checkArguments(all: readonly Database[], body: unknown, options?: RetryOptions): void {
   if (new Set(all).size > PARTICIPANTS_MAX)
-    throw badArgument("databases", `a transaction spans at most ${PARTICIPANTS_MAX} databases`);
+    throw badArgument("databases", `a transaction can span at most ${PARTICIPANTS_MAX} databases`);
   if (typeof body !== "function") {
-    const expected = "transactionAcross takes a function second: async ([ta, tb]) => { … }";
-    throw badArgument("body", `${expected}, not ${describeGiven(body)}`);
+    const expected =
+      "the second argument of transactionAcross must be a function, such as async ([ta, tb]) => { … }";
+    throw badArgument("body", `${expected}, but got ${describeGiven(body)}`);
   }
   if (options?.readOnly === true) {
     const message =
-      "stores have no common snapshot; leave readOnly out, and the commit checks that the reads were consistent";
+      "transactionAcross does not support readOnly, because stores have no common snapshot; " +
+      "remove the option, and the commit will check that the reads were consistent";
     throw badArgument("readOnly", message);
   }
 }
@@ -170,8 +172,8 @@ function firstOfSame(all: readonly Participant[], one: Participant): Participant
   const copy = ofStore.find(({ engine }) => engine !== one.engine);
   if (copy === undefined) return ofStore.find(({ database }) => database === one.database)!;
   const message =
-    `${one.party.name} and ${copy.party.name} are copies of the same files, so neither could be told from the other ` +
-    "after a crash; make a copy with kvsctl backup and kvsctl restore";
+    `${one.party.name} and ${copy.party.name} are copies of the same files, so they could not be told apart ` +
+    "after a crash; make a copy with kvsctl backup create and kvsctl backup restore";
   // Two handles of one store look the same while its leader or its owner changes.
   throw new KvsError("BAD_OPTION", message, { outcome: "none", retryable: true });
 }
@@ -301,8 +303,9 @@ class Attempt {
     }
     this.#resolveLater();
     const message =
-      `it is unknown whether transaction across-${this.#key.id} is committed, because its home ${party.name} did not say: ` +
-      `${withoutCode(cause)}. All databases will agree; read the data before you repeat it`;
+      `it is unknown whether transaction across-${this.#key.id} was committed, ` +
+      `because its home store ${party.name} did not confirm it: ` +
+      `${withoutCode(cause)}. All databases will reach the same outcome; read the data before you retry`;
     throw protocolError("TXN_IN_DOUBT", message, { outcome: "unknown", cause });
   }
 
@@ -342,9 +345,10 @@ class Attempt {
     const globalId = acrossGlobalId(this.#key.id, this.#others.indexOf(other));
     const why =
       typeof outcome === "object"
-        ? `has not confirmed it: ${withoutCode(outcome)}. It commits when it can ask the home, or at resolveAcross`
-        : "has lost its part, to a restore, a promotion or a rollback by hand; repair the data there";
-    const message = `transaction ${globalId} is committed and must not be repeated, but ${other.party.name} ${why}`;
+        ? `has not confirmed it: ${withoutCode(outcome)}. That database will commit when ` +
+          "it can reach the transaction's home store, or when you call resolveAcross"
+        : "lost its part in a restore, a promotion or a manual rollback; repair the data there";
+    const message = `transaction ${globalId} is committed and must not be retried, but ${other.party.name} ${why}`;
     const cause = typeof outcome === "object" ? outcome : undefined;
     const options = { outcome: "applied", details: { globalId }, cause } as const;
     return protocolError("TXN_IN_DOUBT", message, options);
@@ -397,7 +401,7 @@ function withoutCommit({ executor, constructor }: ExecutorTransaction): Executor
 function beforeDecision(error: unknown): unknown {
   if (!isKvsError(error) || error.outcome === "none") return error;
   const { code, details } = error;
-  const message = `the transaction is rolled back in all databases, after this failure: ${withoutCode(error)}`;
+  const message = `the transaction was rolled back in all databases because of this error: ${withoutCode(error)}`;
   const retryable = isTransient(error) && code !== "DEADLINE_EXCEEDED";
   return new KvsError(code, message, { outcome: "none", retryable, details, cause: error });
 }

@@ -244,7 +244,9 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
     checkSavepoint(savepoint);
     const { transaction, mark, atCommit = 0 } = savepoint;
     if (transaction !== this.id) {
-      const message = `transaction ${this.id} has no such savepoint, or left it before; begin another`;
+      const message =
+        `transaction ${this.id} has no such savepoint, ` +
+        "or has already rolled back past it; start a new transaction";
       const details = { transaction: this.id };
       throw new KvsError("TXN_ENDED", message, { outcome: "none", details });
     }
@@ -276,6 +278,8 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
 export function checkSavepoint(savepoint: unknown): void {
   const { transaction, mark } = (savepoint ?? {}) as Partial<Savepoint>;
   if (typeof transaction === "string" && Number.isSafeInteger(mark)) return;
-  const message = `rollbackTo takes what savepoint returned, not ${describeGiven(savepoint)}`;
+  const message =
+    "the argument of rollbackTo must be a value returned by savepoint(), " +
+    `but got ${describeGiven(savepoint)}`;
   throw badArgument("savepoint", message);
 }

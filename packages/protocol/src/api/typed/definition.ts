@@ -158,12 +158,12 @@ export function checkDefinition(definition: DatabaseDefinition): void {
     if (!isStandardSchema(given.schema) && Object.values(given.schema ?? {}).some(isStandardSchema))
       throw badArgument(
         "schema",
-        "its schema is an object of schemas; write z.object({ … }) around them",
+        "the schema must be a single schema, not a plain object of schemas; wrap it in z.object({ … })",
       );
   });
   checkEach("queue", queues, (given) => {
     if (!isStandardSchema(QUEUE.read(given).schema))
-      throw badArgument("schema", "its schema must be a Standard Schema, such as one of zod");
+      throw badArgument("schema", "the schema must be a Standard Schema, such as a zod schema");
   });
 }
 
@@ -173,13 +173,13 @@ function checkEach<T>(
   check: (given: T, name: string) => void,
 ): void {
   if (!isRecord(byName)) {
-    const message = `${kind}s is an object such as {orders: {schema: Order}}, not ${describeGiven(byName)}`;
+    const message = `"${kind}s" must be an object such as {orders: {schema: Order}}, but got ${describeGiven(byName)}`;
     throw badArgument(`${kind}s`, message);
   }
   for (const [name, given] of Object.entries(byName)) {
     within(`${kind} ${quote(name)}`, () => {
       if (!isRecord(given) || isStandardSchema(given))
-        throw badArgument(`${kind}s`, "write its options as {schema: …}");
+        throw badArgument(`${kind}s`, "the options must be an object such as {schema: …}");
       check(given, name);
     });
   }

@@ -21,7 +21,9 @@ export class SchemaParser {
     if ("then" in result) {
       result.catch(() => undefined); // the error below is the one to report
       // A write that waited for its schema would be overtaken by later ones, and even by the commit of its transaction.
-      const message = `the schema of ${this.#owner} is asynchronous, or a function in it has thrown; run such checks before the write`;
+      const message =
+        `the schema of ${this.#owner} is asynchronous, or one of its functions threw an error; ` +
+        "run such checks yourself before the write";
       throw badArgument("schema", message);
     }
     if (result.issues === undefined) return result.value;
@@ -31,7 +33,7 @@ export class SchemaParser {
       String(typeof step === "object" ? step.key : step),
     ).join(".");
     const what = index === undefined ? "the value" : `the item at index ${index}`;
-    const text = `the schema of ${this.#owner} refuses ${what}: ${path && `${path}: `}${message}`;
+    const text = `the schema of ${this.#owner} rejected ${what}: ${path && `${path}: `}${message}`;
     const details = { path, ...(index !== undefined && { index }) };
     throw new KvsError("SCHEMA_VIOLATION", text, {
       outcome: "none",

@@ -39,7 +39,7 @@ test("the status says in one sentence what the cluster survives", () => {
     survivalText({ ...ZONES, largest: "node", nodes: 2, zones: ["b", "c"], regions: [] }),
   ).toBe("survives the loss of any 2 nodes, or of zone b or c");
   expect(survivalText({ ...ZONES, largest: "none", nodes: 0, zones: ["c"], regions: [] })).toBe(
-    "does not survive the loss of a voter, only that of zone c",
+    "does not survive the loss of a voter, but survives the loss of zone c",
   );
 });
 
@@ -55,9 +55,9 @@ test("the status warns of reduced survival, missing locations, and a preferred r
   });
 
   expect(locationAdvice(status)).toEqual([
-    "warning: these nodes could survive the loss of any zone; start the nodes that do not answer",
-    "warning: start n3 with --region, as the other nodes",
-    "warning: the preferred region is ue; start n2 with that --preferred-region, too",
+    "warning: the cluster could survive the loss of any zone, but does not yet; start the unreachable nodes",
+    "warning: start n3 with --region, like the other nodes",
+    "warning: the preferred region is ue; start n2 with the same --preferred-region",
     "warning: no node with data is in the preferred region ue",
   ]);
   expect(locationAdvice(statusOf([{}, {}]))).toEqual([]);
