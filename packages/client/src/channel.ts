@@ -340,7 +340,11 @@ export class Channel extends ManyFields implements SiteState {
     this.#timedMs = this.#environment.clock.monotonicMs();
     this.#connection.send(this.#helloFrame(credentials));
     this.#greetingTimer = this.#environment.clock.schedule(this.#target!.timeoutMs, () => {
-      this.abandon(new KvsError("NET_TIMEOUT", "no answer to a HELLO", { outcome: "none" }));
+      this.abandon(
+        new KvsError("NET_TIMEOUT", "timed out waiting for the server's handshake response", {
+          outcome: "none",
+        }),
+      );
     });
   }
 
@@ -554,7 +558,10 @@ export class Channel extends ManyFields implements SiteState {
 }
 
 function notWelcomed(): Error {
-  return protocolError("PROTOCOL_HANDSHAKE", "the server did not answer the HELLO first");
+  return protocolError(
+    "PROTOCOL_HANDSHAKE",
+    "the server's first message was not a handshake response",
+  );
 }
 
 function brokenBy(reason: CloseReason): KvsError {

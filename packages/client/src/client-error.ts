@@ -7,9 +7,9 @@ import { describeGiven } from "@kvs/protocol";
  * - `BAD_URL`: the URL is not of the form `kvs://host:port,host:port/database`.
  * - `CLIENT_CLOSED`: the client is closed; connect again.
  * - `CONNECTION_FAILED` (retryable): no server could be reached, and nothing happened; check the URL and the servers.
- * - `CONNECTION_LOST`: the connection broke during a request; check `outcome` before you repeat it. If the only effect was
+ * - `CONNECTION_LOST`: the connection broke during a request; check `outcome` before you retry. If the only effect was
  *   to roll back a transaction, the error is retryable.
- * - `LOGIN_CHANGED`: `db.reauthenticate` has ended a call of the earlier user; `outcome` tells whether a write may have happened.
+ * - `LOGIN_CHANGED`: `db.reauthenticate` canceled a call of the previous user; `outcome` tells whether a write may have happened.
  */
 export type ClientErrorCode =
   | "BAD_URL"
@@ -27,7 +27,7 @@ export function badUrl(url: string, what: string): KvsError<ClientErrorCode> {
   const safe = url.replace(/^([^:@]*:?\/\/)?.*@/s, "$1…@");
   const isLong = safe.length > URL_CHARACTERS_MAX;
   const shown = JSON.stringify(isLong ? `${safe.slice(0, URL_CHARACTERS_MAX)}…` : safe);
-  const message = `${shown}: ${what}; write kvs://host:port/database`;
+  const message = `invalid URL ${shown}: ${what}; expected kvs://host:port/database`;
   return new KvsError("BAD_URL", message, { outcome: "none" });
 }
 
@@ -36,16 +36,18 @@ export function noUrl(given: unknown): KvsError<ClientErrorCode> {
   const isUnset = given === undefined || given === null || given === "";
   const shown = describeGiven(
     given,
-    isUnset ? "is the variable set that it comes from?" : undefined,
+    isUnset
+      ? "if it comes from an environment variable, check that the variable is set"
+      : undefined,
   );
-  const message = `connect takes the URL of a server, "kvs://host:port/database", not ${shown}`;
+  const message = `connect expects a server URL such as "kvs://host:port/database", but got ${shown}`;
   return new KvsError("BAD_URL", message, { outcome: "none" });
 }
 
 /** `BAD_URL` for a path, which belongs to `open`. */
 export function folderGiven(path: string): KvsError<ClientErrorCode> {
   const shown = quote(path);
-  const message = `${shown} is no server; for data in the own process write open(${shown})`;
+  const message = `${shown} is not a server URL; for an embedded database, use open(${shown})`;
   return new KvsError("BAD_URL", message, { outcome: "none" });
 }
 
@@ -56,7 +58,7 @@ export function clientClosed(): KvsError<ClientErrorCode> {
 
 export function loginChanged(outcome: Outcome): KvsError<ClientErrorCode> {
   const message =
-    "the call was ended by db.reauthenticate, because it belongs to the earlier login";
+    "the call was canceled by db.reauthenticate, because it was made under the previous login";
   return new KvsError("LOGIN_CHANGED", message, { outcome });
 }
 
@@ -71,7 +73,7 @@ export function connectionFailed(
 ): KvsError<ClientErrorCode> {
   const message = isKvsError(cause)
     ? (explainer?.(address, cause) ?? explain(address, cause))
-    : `no connection to ${address}`;
+    : `cannot connect to ${address}`;
   const details = isKvsError(cause) ? { address, reported: cause.code } : { address };
   const options = { outcome: "none", retryable: true, cause, details } as const;
   return new KvsError("CONNECTION_FAILED", message, options);
@@ -96,7 +98,7 @@ export function everyHostFailed(failures: ReadonlyMap<string, KvsError>): KvsErr
   );
   const others = [...failures]
     .filter(([each]) => each !== address)
-    .map(([each, { code, details }]) => `${each} with ${details["reported"] ?? code}`);
+    .map(([each, { code, details }]) => `${each} failed with ${details["reported"] ?? code}`);
   if (others.length === 0) return error;
   const message = `${withoutCode(error)} (also tried: ${others.join(", ")})`;
   return new KvsError(error.code, message, error);
@@ -104,8 +106,10 @@ export function everyHostFailed(failures: ReadonlyMap<string, KvsError>): KvsErr
 
 /** `CONNECTION_FAILED`: the node is of a standby, or of a primary that a promotion has replaced. */
 export function notPrimary(address: string, isStandby: boolean): KvsError<ClientErrorCode> {
-  const what = isStandby ? "a standby" : "a cluster that a promotion has replaced";
-  const message = `${address} is a node of ${what}; the URL needs a host of the primary that answers`;
+  const what = isStandby
+    ? "a standby cluster"
+    : "a former primary that was replaced by a promotion";
+  const message = `${address} belongs to ${what}; the URL must include a reachable host of the primary`;
   const options = { outcome: "none", retryable: true, details: { address } } as const;
   return new KvsError("CONNECTION_FAILED", message, options);
 }
@@ -113,8 +117,8 @@ export function notPrimary(address: string, isStandby: boolean): KvsError<Client
 /** `CONNECTION_FAILED`: only a standby answers, and the URL names a host that is not known to belong to it. */
 export function primaryMissing(standby: string, address: string): KvsError<ClientErrorCode> {
   const message =
-    `${standby} is a node of a standby, and no primary answers at ${address}; ` +
-    "to read from the standby or to promote it, name only its hosts";
+    `${standby} belongs to a standby cluster, and no primary is reachable at ${address}; ` +
+    "to read from the standby or to promote it, list only its hosts in the URL";
   const options = { outcome: "none", retryable: true, details: { address } } as const;
   return new KvsError("CONNECTION_FAILED", message, options);
 }
@@ -122,21 +126,21 @@ export function primaryMissing(standby: string, address: string): KvsError<Clien
 /** A platform's WebSocket hides the cause, and its error has advice of its own. */
 function explain(address: string, { code, details, message }: KvsError): string {
   if (code === "NET_TIMEOUT")
-    return `${address} did not answer in time; check host and port, and firewalls between`;
-  return `no connection to ${address}: ${details["advice"] ?? message}`;
+    return `the connection to ${address} timed out; check the host, the port and any firewalls`;
+  return `cannot connect to ${address}: ${details["advice"] ?? message}`;
 }
 
 /** For a network that tells its failures apart, as the sockets of Node.js do. */
 export function explainSocketFailure(address: string, cause: KvsError): string | undefined {
   switch (cause.code) {
     case "NET_REFUSED":
-      return `no server answers at ${address}; start one with \`npm start\`, or check host and port`;
+      return `no server is listening at ${address}; start one with \`npm start\`, or check the host and port`;
     case "NET_UNREACHABLE":
-      return `no way leads to ${address}; check the name of the host, and the network`;
+      return `${address} is unreachable; check the host name and the network`;
     case "NET_TLS":
       return cause.details["isPlainPort"] === true
-        ? `the server at ${address} does not speak TLS; write kvs://, or turn its network.encryption on`
-        : `no TLS with ${address}: ${cause.details["reason"] ?? cause.message}`;
+        ? `the server at ${address} does not use TLS; connect with kvs://, or turn on network.encryption on the server`
+        : `the TLS handshake with ${address} failed: ${cause.details["reason"] ?? cause.message}`;
     case "NET_REJECTED":
       return explainRejection(address, cause);
     default:
@@ -145,17 +149,16 @@ export function explainSocketFailure(address: string, cause: KvsError): string |
 }
 
 function explainRejection(address: string, { details: { status, reason } }: KvsError): string {
-  if (status === 426)
-    return `the server at ${address} takes only TLS; write kvss:// in place of kvs://`;
+  if (status === 426) return `the server at ${address} requires TLS; use kvss:// instead of kvs://`;
   if (reason !== undefined) return `the server at ${address} refused the connection: ${reason}`;
   if (status === 403) {
-    return `the server or proxy at ${address} refuses this client (status 403); check network.allow and network.deny`;
+    return `the server or proxy at ${address} rejected this client (status 403); check network.allow and network.deny`;
   }
   if (status === 502 || status === 504)
-    return `the proxy at ${address} reaches no server; try again later`;
+    return `the proxy at ${address} cannot reach the server; try again later`;
   return status === 503
-    ? `the server at ${address} has as many connections as it takes; try again later`
-    : `what answers at ${address} is no KVS server, or is just closing; check host and port`;
+    ? `the server at ${address} has reached its connection limit; try again later`
+    : `the service at ${address} is not a KVS server, or is shutting down; check the host and port`;
 }
 
 /**
@@ -170,9 +173,9 @@ export function connectionLost(
 ): KvsError<ClientErrorCode> {
   const known =
     outcome === "unknown"
-      ? "whether it happened is not known: read before you repeat it"
-      : "it had no effect and can be repeated";
-  const message = `the connection broke before the server answered the request "${what}"; ${known}`;
+      ? "it may or may not have taken effect, so check the data before you retry"
+      : "it had no effect and can be retried";
+  const message = `the connection was lost before the server responded to the request "${what}"; ${known}`;
   const isRepeatable = outcome === "none";
   const options = { outcome, retryable: isRepeatable, cause, details: { request: what } };
   return new KvsError("CONNECTION_LOST", message, options);
@@ -180,7 +183,8 @@ export function connectionLost(
 
 /** The reason for abandoning a silent connection whose node answers over a new one. */
 export function deadConnection(): KvsError<ClientErrorCode> {
-  const message = "nothing came over the connection, while the server answers over a new one";
+  const message =
+    "the connection stopped responding, although the server responds on a new connection";
   return new KvsError("CONNECTION_LOST", message, { outcome: "none" });
 }
 
@@ -192,13 +196,13 @@ export function noMember(): KvsError<ClientErrorCode> {
 
 /** The reason for abandoning a silent node that has lost its leadership. */
 export function anotherLeads(): KvsError<ClientErrorCode> {
-  const message = "the node did not answer, and another one leads the cluster now";
+  const message = "the node did not respond, and another node is now the leader";
   return new KvsError("CONNECTION_LOST", message, { outcome: "none" });
 }
 
 /** `CONNECTION_LOST`: a cursor was lost with its connection. */
 export function cursorLost(cause: unknown): KvsError<ClientErrorCode> {
-  const message = "the connection that held the cursor broke; begin the walk again";
+  const message = "the cursor's connection was lost; run the query again";
   return new KvsError("CONNECTION_LOST", message, { outcome: "none", cause });
 }
 
@@ -206,9 +210,9 @@ export function cursorLost(cause: unknown): KvsError<ClientErrorCode> {
 export function transactionLost(
   id: string,
   cause: unknown,
-  reason: string = `the connection that held transaction ${id} broke`,
+  reason: string = `the connection of transaction ${id} was lost`,
 ): KvsError<ClientErrorCode> {
-  const message = `${reason}, so it is rolled back; begin it again`;
+  const message = `${reason}, so the transaction was rolled back; retry it`;
   const details = { transaction: id };
   return new KvsError("CONNECTION_LOST", message, {
     outcome: "none",
@@ -221,7 +225,9 @@ export function transactionLost(
 /** `TXN_ENDED`, as an embedded database reports it. */
 export function transactionEnded(id: string, how: string, preparedAs?: string): KvsError {
   const isPrepared = preparedAs !== undefined;
-  const next = isPrepared ? "commitPrepared or rollbackPrepared decides it" : "begin another";
+  const next = isPrepared
+    ? "finish it with commitPrepared or rollbackPrepared"
+    : "start a new transaction";
   const message = `transaction ${id} ${how}; ${next}`;
   const details = isPrepared ? { transaction: id, preparedAs } : { transaction: id };
   return new KvsError("TXN_ENDED", message, { outcome: "none", details });

@@ -87,8 +87,8 @@ export interface LoginSteps {
 const REFUSED_MS = 30_000;
 /** With the rest of a HELLO it fits the first frame. */
 const SECRET_MAX: number = 14 << 10;
-const JWT_FUNCTION = "the function of the option jwt ";
-const NO_JWT = "gave no JWT; is the user signed in?";
+const JWT_FUNCTION = 'the "jwt" callback ';
+const NO_JWT = "did not return a JWT; is the user signed in?";
 const ANONYMOUS: Identity = { type: "anonymous", name: "", method: "none", roles: [] };
 
 interface Refusal {
@@ -278,16 +278,17 @@ export class ClientLogin {
     if (typeof jwt !== "function") return jwt!.trim();
     const late = Promise.withResolvers<never>();
     const timer = this.#environment.clock.schedule(this.#timeoutMs, () => late.reject());
-    let what = `failed, or gave no JWT within ${this.#timeoutMs} ms`;
+    let what = `failed, or did not return a JWT within ${this.#timeoutMs} ms`;
     let cause: unknown;
     try {
       const text: unknown = await Promise.race([jwt(), late.promise]);
       if (isSecret(text)) return text.trim();
       if (!text && !this.#hasJwt) return undefined;
       if (!text) what = NO_JWT;
-      else if (typeof text === "object") what = "gave an object; return the text of the JWT";
+      else if (typeof text === "object")
+        what = "returned an object, but must return the JWT as a string";
       else if (typeof text === "string" && text.length > SECRET_MAX)
-        what = `gave ${text.length} characters, but a JWT must have at most ${SECRET_MAX}; remove claims from it`;
+        what = `returned ${text.length} characters, but a JWT must have at most ${SECRET_MAX}; remove claims from it`;
     } catch (error) {
       cause = error;
     } finally {
@@ -305,10 +306,10 @@ function checkCredentials(options: CredentialOptions): CredentialOptions {
   const texts = { user, password, apiKey, jwt: typeof jwt === "function" ? undefined : jwt };
   for (const [name, value] of Object.entries(texts)) {
     if (value === undefined || isSecret(value)) continue;
-    throw badArgument(name, `${name} is a text of 1 to ${SECRET_MAX} characters`);
+    throw badArgument(name, `"${name}" must be a string of 1 to ${SECRET_MAX} characters`);
   }
   if (typeof (options.allowPlainCredentials ?? false) !== "boolean") {
-    throw badArgument("allowPlainCredentials", "allowPlainCredentials is true or false");
+    throw badArgument("allowPlainCredentials", "allowPlainCredentials must be true or false");
   }
   checkCombination(options);
   // A key that was read from a file ends with a line break.
@@ -317,16 +318,17 @@ function checkCredentials(options: CredentialOptions): CredentialOptions {
 
 function checkCombination({ user, password, apiKey, jwt, setupCode }: CredentialOptions): void {
   if ((user === undefined) !== (password === undefined)) {
-    const message = "user and password go together; a certificate, a key or a JWT needs neither";
+    const message =
+      '"user" and "password" must be specified together; omit both to log in with a certificate, an API key or a JWT';
     throw badArgument(user === undefined ? "user" : "password", message);
   }
   if ([user, apiKey, jwt].filter((each) => each !== undefined).length > 1) {
-    throw badArgument("user", "give one of user, apiKey and jwt");
+    throw badArgument("user", 'specify only one of "user", "apiKey" and "jwt"');
   }
   if (setupCode !== undefined && (user === undefined || typeof setupCode !== "string")) {
     throw badArgument(
       "setupCode",
-      "setupCode is a text, and needs the user and password to create",
+      'setupCode must be a string, and requires the "user" and "password" of the account to create',
     );
   }
 }
@@ -348,24 +350,27 @@ function retryable(error: KvsError): KvsError {
 
 function overheard(address: string): KvsError {
   const message =
-    `the credentials were not sent, for others could read them on their way to ${address}; ` +
+    `the credentials were not sent, because the connection to ${address} is not encrypted; ` +
     "use kvss://, or allowPlainCredentials (--allow-plain-credentials) if the network is trusted";
   return protocolError("UNAUTHENTICATED", message, { details: { address } });
 }
 
 function ignored(): KvsError {
   const message =
-    "the server did not check the credentials: it is of a release without logins, and lets everybody in; " +
+    "the server did not check the credentials, because its version does not support logins and accepts every client; " +
     "upgrade it, or connect without credentials";
   return protocolError("UNAUTHENTICATED", message);
 }
 
 function impostor(): KvsError {
   const message =
-    "the server did not prove that it knows this user's password; it may be another than the one that was meant";
+    "the server did not prove that it knows this user's password; you may be connected to the wrong server";
   return protocolError("UNAUTHENTICATED", message);
 }
 
 function needlessChallenge(): KvsError {
-  return protocolError("PROTOCOL_HANDSHAKE", "the server sent a challenge where none is due");
+  return protocolError(
+    "PROTOCOL_HANDSHAKE",
+    "the server sent an unexpected authentication challenge",
+  );
 }

@@ -107,7 +107,7 @@ const CLIENT_OPTIONS: KnownOptions<ClientOptions> = new KnownOptions(
     maxStalenessMs: true,
   },
   (name) =>
-    name === "database" ? "the URL names the database: kvs://host:port/database" : undefined,
+    name === "database" ? "specify the database in the URL: kvs://host:port/database" : undefined,
 );
 
 /** @param inUrl Counts where the options say nothing. @throws {KvsError} `BAD_OPTION`. */
@@ -133,7 +133,7 @@ export function resolveClientOptions(given: ClientOptions, inUrl?: ClientLocatio
   checkInteger("bytesMax", settings.bytesMax, 1);
   checkListener("onEvent", options.onEvent);
   if (typeof settings.name !== "string") {
-    throw badArgument("name", `name is a text, not ${describeGiven(settings.name)}`);
+    throw badArgument("name", `"name" must be a string, but got ${describeGiven(settings.name)}`);
   }
   checkFlag("compression", settings.compression);
   checkFlag("directConnection", settings.directConnection);
@@ -151,5 +151,5 @@ function resolveLocation(options: ClientLocation, inUrl: ClientLocation = {}): C
 function locationName(option: string, given: unknown): string | undefined {
   if (given === undefined || given === "") return undefined;
   if (typeof given === "string") return given;
-  throw badArgument(option, `${option} is a text, not ${describeGiven(given)}`);
+  throw badArgument(option, `"${option}" must be a string, but got ${describeGiven(given)}`);
 }

@@ -25,7 +25,7 @@ export type TlsSource = () => ClientTls | undefined;
 const TLS_OPTIONS: KnownOptions<TlsOptions> = new KnownOptions(
   "tls",
   { authority: true, certificate: true, key: true, revoked: true, serverName: true },
-  (name) => (name === "ca" ? "write authority" : undefined),
+  (name) => (name === "ca" ? 'use "authority" instead' : undefined),
 );
 const FILES = ["authority", "certificate", "key", "revoked"] as const;
 
@@ -40,7 +40,10 @@ export function tlsSource(
 ): TlsSource {
   if (!isEncrypted) {
     if (given === undefined) return () => undefined;
-    throw badArgument("tls", "a kvs:// URL is not encrypted; write kvss://, or leave tls out");
+    throw badArgument(
+      "tls",
+      'the option "tls" cannot be used with an unencrypted kvs:// URL; use kvss://, or remove the option',
+    );
   }
   const first = readTls(typeof given === "function" ? given() : given);
   return typeof given === "function" ? () => readTls(given()) : () => first;
@@ -54,17 +57,18 @@ function readTls(given: TlsOptions | undefined): ClientTls {
     const value = options[name];
     if (value === undefined) continue;
     const text = value instanceof Uint8Array ? decodeUtf8(value) : value;
-    if (typeof text !== "string") throw badArgument("tls", `tls.${name} is a text or bytes`);
+    if (typeof text !== "string")
+      throw badArgument("tls", `tls.${name} must be a string or a Uint8Array`);
     if (/^[^\n]*\.(?:pem|crt|cer|key|crl)$/i.test(text)) {
-      throw badArgument("tls", `tls.${name} is the content of a PEM file, not its name`);
+      throw badArgument("tls", `tls.${name} must be the contents of a PEM file, not a file name`);
     }
     tls[name] = text;
   }
   if ((tls.certificate === undefined) !== (tls.key === undefined)) {
-    throw badArgument("tls", "tls.certificate and tls.key belong together; give both");
+    throw badArgument("tls", "tls.certificate and tls.key must be specified together");
   }
   const { serverName } = options;
   if (serverName === undefined) return tls;
   if (typeof serverName === "string" && serverName !== "") return { ...tls, serverName };
-  throw badArgument("tls", "tls.serverName is the name of a host");
+  throw badArgument("tls", "tls.serverName must be a host name");
 }

@@ -25,7 +25,7 @@ export interface HostAddress {
 
 /** The most hosts in one URL: the size of the largest cluster. */
 const HOSTS_MAX = 100;
-const NO_MEANING = "the URL has parts that have no meaning here";
+const NO_MEANING = "it contains unsupported parts";
 
 /**
  * Parses `kvs://[user[:password]@]host[:port][,host[:port]…][/database][?region=R&zone=Z&prefix=/P]`, or the same with `kvss://` for
@@ -42,7 +42,7 @@ export function parseConnectionUrl(given: string): ConnectionTarget {
   if (match === null || match[4]?.includes("@") === true) throw badUrl(url, reasonFor(url));
   const [, scheme, login, authority = "", path = "", query = ""] = match;
   const names = authority.split(",");
-  if (names.length > HOSTS_MAX) throw badUrl(url, `more than ${HOSTS_MAX} hosts`);
+  if (names.length > HOSTS_MAX) throw badUrl(url, `it has more than ${HOSTS_MAX} hosts`);
   const { prefix, ...location } = parseQuery(query, url);
   const hosts = names.map((name) => ({
     ...parseHost(name, url),
@@ -65,7 +65,10 @@ function parseQuery(query: string, url: string): Query {
     }
     const [, name, value] = /^(region|zone)=([\w.-]*)$/.exec(part) ?? [];
     if (name === undefined)
-      throw badUrl(url, `${NO_MEANING}; after ? stand region=NAME&zone=NAME&prefix=/PATH`);
+      throw badUrl(
+        url,
+        `${NO_MEANING} (the only query parameters are region=NAME, zone=NAME and prefix=/PATH)`,
+      );
     if (value !== "") values[name as "region" | "zone"] = value!;
   }
   return values;
@@ -75,26 +78,26 @@ function parseQuery(query: string, url: string): Query {
 function parsePrefix(text: string, url: string): string {
   const path = text.replaceAll(/%2f/gi, "/");
   if (path !== "" && /^(?:\/\w[\w.~-]*)*\/?$/.test(path)) return path.replace(/\/$/, "");
-  throw badUrl(url, "the prefix of a proxy is a path such as /kvs, or / for none");
+  throw badUrl(url, "the proxy prefix must be a path such as /kvs, or / for none");
 }
 
 function parseDatabase(path: string, url: string): string {
   try {
     return decodeURIComponent(path);
   } catch {
-    throw badUrl(url, "a % in the name of a database is written %25");
+    throw badUrl(url, "a % in the database name must be encoded as %25");
   }
 }
 
 function parseLogin(text: string, url: string): Pick<ConnectionTarget, "user" | "password"> {
   const colon = text.indexOf(":");
-  if (text === "" || colon === 0) throw badUrl(url, "the name of a user is missing before the @");
+  if (text === "" || colon === 0) throw badUrl(url, "the user name is missing before the @");
   try {
     if (colon === -1) return { user: decodeURIComponent(text) };
     const user = decodeURIComponent(text.slice(0, colon));
     return { user, password: decodeURIComponent(text.slice(colon + 1)) };
   } catch {
-    throw badUrl(url, "a % in user or password is written %25");
+    throw badUrl(url, "a % in the user name or password must be encoded as %25");
   }
 }
 
@@ -124,10 +127,10 @@ function withoutBrackets(name: string): string {
 
 function parseHost(text: string, url: string): HostAddress {
   const match = HOST.exec(text);
-  if (match === null) throw badUrl(url, `"${text}" is no host`);
+  if (match === null) throw badUrl(url, `"${text}" is not a valid host`);
   const [, name = "", digits] = match;
   const port = digits === undefined ? DEFAULT_PORT : Number(digits);
-  if (port < 1 || port > 65_535) throw badUrl(url, `${digits} is no port`);
+  if (port < 1 || port > 65_535) throw badUrl(url, `${digits} is not a valid port`);
   return { host: withoutBrackets(name), port };
 }
 
@@ -144,8 +147,8 @@ function textOf(given: unknown): string {
 }
 
 function reasonFor(url: string): string {
-  if (!/^kvss?:\/\//.test(url))
-    return "the URL of a database begins with kvs://, or kvss:// for TLS";
-  if (/\/\/.*[/?#].*@/s.test(url)) return "in user and password, write / ? # as %2F %3F %23";
+  if (!/^kvss?:\/\//.test(url)) return "it must start with kvs://, or kvss:// for TLS";
+  if (/\/\/.*[/?#].*@/s.test(url))
+    return "in the user name and password, / ? # must be encoded as %2F %3F %23";
   return NO_MEANING;
 }

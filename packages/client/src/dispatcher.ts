@@ -64,7 +64,7 @@ import { WriteSession } from "./write-session.ts";
 const STATUS: RequestKind = { ...requestKind(RequestCode.CLUSTER_STATUS)!, isBound: true };
 /** Why a write waits for a session that it never gets. */
 const ONLY_STANDBY = new Error(
-  "the URL names only a standby, which takes no writes; add the hosts of the primary",
+  "the URL lists only a standby cluster, which does not accept writes; add the hosts of the primary",
 );
 const OPEN_SESSION = requestKind(RequestCode.OPEN_SESSION)!;
 const CURSOR_CODES: ReadonlySet<number> = new Set([

@@ -227,7 +227,7 @@ export class RemoteCluster implements Cluster {
 
   async promote(options?: PromoteOptions): Promise<PromotionResult> {
     const { force: isForced = false } = PROMOTE_OPTIONS.read(options);
-    if (typeof isForced !== "boolean") throw badArgument("force", "force is true or false");
+    if (typeof isForced !== "boolean") throw badArgument("force", '"force" must be true or false');
     const isBack = (await this.standbyStatus()).role === "fenced";
     return this.#calls.execute({ type: "promote", isForced, isBack }, {});
   }

@@ -94,7 +94,9 @@ export class RemoteExecutor implements DatabaseExecutor {
     } catch (error) {
       if (!isKvsError(error)) throw error;
       if (UNKNOWN_LIVE.test(error.message)) {
-        const message = `the server knows no ${request.type === "live" ? "" : "groups of "}live queries; use a newer server`;
+        const message =
+          `the server does not support ${request.type === "live" ? "" : "groups of "}live queries; ` +
+          "upgrade the server";
         throw protocolError("PROTOCOL_UNKNOWN_CODE", message);
       }
       // `TXN_CLOSED` is about the node's store, not about this handle.

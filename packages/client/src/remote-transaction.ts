@@ -388,7 +388,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
 
   #failed(kind: RequestKind, error: unknown): void {
     if (!isKvsError(error) || !LEAVES_DOUBT.has(error.code) || !this.isOpen) return;
-    this.#end(`was aborted, since the request "${kind.name}" was not answered`);
+    this.#end(`was aborted, because the request "${kind.name}" got no response`);
     this.#letGo();
   }
 

@@ -17,7 +17,7 @@ export function overdue(
   const cause = lastError ?? connectError;
   const why = channel === undefined && cause instanceof Error ? ` (${cause.message})` : "";
   const known = describe(request, outcome);
-  const message = `no answer to the request "${kind.name}" within ${timeoutMs} ms; ${known}${why}`;
+  const message = `the request "${kind.name}" timed out after ${timeoutMs} ms; ${known}${why}`;
   const details = { request: kind.name, timeoutMs };
   return protocolError("DEADLINE_EXCEEDED", message, { outcome, details, cause });
 }
@@ -44,7 +44,8 @@ const UNKNOWN_AS = /^PROTOCOL_.* request with code 77\b/;
 /** A server's refusal as its caller gets it. An older server takes a newer request for a damaged one, and names no remedy. */
 export function explained(error: KvsError): KvsError {
   if (UNKNOWN_AS.test(error.message)) {
-    const message = "the server knows no rules for documents, which db.as needs; upgrade it";
+    const message =
+      "the server does not support document rules, which db.as requires; upgrade the server";
     return protocolError("PROTOCOL_UNKNOWN_CODE", message, { cause: error });
   }
   const found = error.code === "PROTOCOL_BAD_REQUEST" && UNKNOWN_INNER.exec(error.message);
@@ -57,7 +58,7 @@ export function explained(error: KvsError): KvsError {
 /** The error of a request whose answer cannot be decoded. */
 export function unreadable({ kind }: PendingRequest, cause: unknown): KvsError {
   const outcome = kind.isWrite ? "applied" : "none";
-  const message = `the answer to the request "${kind.name}" cannot be read`;
+  const message = `the response to the request "${kind.name}" cannot be decoded`;
   return protocolError("PROTOCOL_MALFORMED", message, { outcome, cause });
 }
 
@@ -69,13 +70,14 @@ export function lostBefore(transaction: string | undefined, cause: KvsError | un
 /** The error of a request beyond `requestsMax` or `bytesMax`. */
 export function tooMuchWaits(requests: number, bytes: number): Error {
   const message =
-    `${requests} requests of ${bytes} bytes wait for their answers; ` +
-    "await some before you ask for more";
+    `too many pending requests (${requests} requests, ${bytes} bytes); ` +
+    "await some of them before you send more";
   return protocolError("OVERLOADED", message, { details: { requests, bytes } });
 }
 
 function describe({ transaction }: PendingRequest, outcome: "none" | "unknown"): string {
-  if (outcome === "unknown") return "whether it happened is not known: read before you repeat it";
-  if (transaction === undefined) return "it had no effect and can be repeated";
-  return `transaction ${transaction} is rolled back`;
+  if (outcome === "unknown")
+    return "it may or may not have taken effect, so check the data before you retry";
+  if (transaction === undefined) return "it had no effect and can be retried";
+  return `transaction ${transaction} was rolled back`;
 }

@@ -21,7 +21,7 @@ export async function connectWeb(
   // oxlint-disable-next-line typescript/no-unnecessary-condition -- JavaScript may pass null.
   if (options?.tls !== undefined) {
     const message =
-      "the platform's WebSocket takes no option tls; for a kvss:// URL, install the authority and any client " +
+      'the web client does not support the option "tls"; for a kvss:// URL, install the CA certificate and any client ' +
       "certificate in the browser or system, or connect from Node.js";
     throw badArgument("tls", message);
   }
@@ -52,6 +52,6 @@ class DataOnlyDatabase extends ClientDatabase {
 }
 
 function notOnWeb(method: string): Error {
-  const message = `the web client has no db.${method}(); use the HTTP API under /v1, or connect from Node.js`;
+  const message = `the web client does not support db.${method}(); use the HTTP API under /v1, or connect from Node.js`;
   return protocolError("BAD_OPTION", message);
 }

@@ -13,17 +13,17 @@ test("without a server the first connection fails, and says what to do", async (
       outcome: "none",
       retryable: true,
       message:
-        "CONNECTION_FAILED: no server answers at server:5000; start one with `npm start`, or check host and port",
+        "CONNECTION_FAILED: no server is listening at server:5000; start one with `npm start`, or check the host and port",
       cause: { code: "NET_REFUSED" },
     });
     expect(await failureOf(connect({}, "kvs://nowhere/app"))).toMatchObject({
       message:
-        "CONNECTION_FAILED: no way leads to nowhere:5000; check the name of the host, and the network",
+        "CONNECTION_FAILED: nowhere:5000 is unreachable; check the host name and the network",
     });
     simulation.network.clogHost("server");
     expect(await failureOf(connect({ connectTimeoutMs: 300 }))).toMatchObject({
       message:
-        "CONNECTION_FAILED: server:5000 did not answer in time; check host and port, and firewalls between",
+        "CONNECTION_FAILED: the connection to server:5000 timed out; check the host, the port and any firewalls",
     });
   });
 });
@@ -46,7 +46,7 @@ test("a server that is full, or is none of ours, is named as such", async () => 
     const db = await connect();
     expect(await failureOf(connect())).toMatchObject({
       message:
-        "CONNECTION_FAILED: the server at server:5000 has as many connections as it takes; try again later",
+        "CONNECTION_FAILED: the server at server:5000 has reached its connection limit; try again later",
     });
     await db.close();
   });

@@ -32,7 +32,7 @@ describe("passwords", () => {
       const identity = { type: "user", name: "root", method: "password", roles: ["admin"] };
       expect([byOptions.whoami(), byUrl.whoami()]).toEqual([identity, identity]);
       expect(failure).toMatchObject(REFUSED);
-      expect(String(failure)).toContain("needs a login");
+      expect(String(failure)).toContain("requires a login");
     });
   });
 
@@ -112,7 +112,7 @@ describe("passwords", () => {
 
       await failureOf(world.connect({ user, password: "x" }));
 
-      const refusals = world.log.filter(({ message }) => message === "a login is refused");
+      const refusals = world.log.filter(({ message }) => message === "a login was refused");
       expect(refusals).toMatchObject([{ fields: { user } }]);
     });
   });
@@ -270,7 +270,7 @@ describe("the first administrator", () => {
 
       expect(told.map(({ node }) => node)).toEqual([world.leader]);
       expect(await admin.users().list()).toMatchObject([{ name: "root", roles: ["admin"] }]);
-      expect(String(again)).toContain("has an administrator already");
+      expect(String(again)).toContain("already has an administrator");
     });
   });
 
@@ -281,7 +281,7 @@ describe("the first administrator", () => {
 
       await using admin = await world.connect({ ...ADMIN, ...PLAIN, setupCode: "" });
 
-      expect(String(before)).toContain("checks no credentials");
+      expect(String(before)).toContain("does not check credentials");
       expect([anybody.whoami().type, admin.whoami().name]).toEqual(["anonymous", "root"]);
       expect(await failureOf(world.connect())).toMatchObject(REFUSED);
     });

@@ -37,5 +37,5 @@ test("an unknown option is refused, with the one that was meant", () => {
 
   expect(() => resolveClientOptions(options)).toThrow("did you mean timeoutMs?");
   const withDatabase = { database: "shop" } as ClientOptions;
-  expect(() => resolveClientOptions(withDatabase)).toThrow("the URL names the database");
+  expect(() => resolveClientOptions(withDatabase)).toThrow("specify the database in the URL");
 });

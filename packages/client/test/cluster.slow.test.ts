@@ -88,7 +88,7 @@ test.each([300, 5000])(
 
       const elapsedMs = await simulatedMsOf(world, () =>
         expect(world.connect("kvs://x1,x2,x3/app", { connectTimeoutMs })).rejects.toThrow(
-          /did not answer in time.*with NET_TIMEOUT, .*with NET_TIMEOUT/,
+          /timed out; check the host.*with NET_TIMEOUT, .*with NET_TIMEOUT/,
         ),
       );
 
@@ -167,7 +167,7 @@ test("if no host can be reached, the error has the most telling cause and names 
 
     expect(error).toMatchObject({ code: "CONNECTION_FAILED", details: { address: "n1:5000" } });
     expect(String(error)).toMatch(
-      /n1:5000 did not answer .*\(also tried: n2:5000 with NET_REFUSED, n3:5000 with NET_REFUSED\)/,
+      /the connection to n1:5000 timed out; .*\(also tried: n2:5000 failed with NET_REFUSED, n3:5000 failed with NET_REFUSED\)/,
     );
   });
 });

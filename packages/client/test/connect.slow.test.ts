@@ -110,6 +110,6 @@ test("over real sockets: no server, and what to do", async () => {
   expect(await failureOf(connect("kvs://127.0.0.1:1/app"))).toMatchObject({
     code: "CONNECTION_FAILED",
     message:
-      "CONNECTION_FAILED: no server answers at 127.0.0.1:1; start one with `npm start`, or check host and port",
+      "CONNECTION_FAILED: no server is listening at 127.0.0.1:1; start one with `npm start`, or check the host and port",
   });
 });

@@ -41,25 +41,28 @@ test.each(["ann:sec/ret", "ann:sec?ret", "ann:sec%ret", ":secret", "ann:sec\nret
 );
 
 test.each([
-  ["http://localhost:5000/app", "the URL of a database begins with kvs://"],
-  ["localhost:5000", "begins with kvs://"],
-  ["", 'not ""; is the variable set that it comes from?'],
-  [undefined, "not undefined; is the variable set that it comes from?"],
-  [null, "not null; is the variable set that it comes from?"],
-  [5000, 'connect takes the URL of a server, "kvs://host:port/database", not 5000'],
-  ["./data", '"./data" is no server; for data in the own process write open("./data")'],
-  ["/var/lib/shop", 'write open("/var/lib/shop")'],
-  [":memory:", 'write open(":memory:")'],
-  ["kvs://localhost/app/more", "parts that have no meaning here"],
-  ["kvs://localhost/app?x=1", "parts that have no meaning here"],
-  ["kvs://@localhost/app", "the name of a user is missing"],
-  ["kvs:///app", '"" is no host'],
-  ["kvs://a,,b/app", '"" is no host'],
-  ["kvs://a b/app", '"a b" is no host'],
-  ["kvs://::1/app", '"::1" is no host'],
-  ["kvs://a:0/app", "0 is no port"],
-  ["kvs://a:70000/app", "70000 is no port"],
-  ["kvs://a:x/app", '"a:x" is no host'],
+  ["http://localhost:5000/app", "it must start with kvs://"],
+  ["localhost:5000", "must start with kvs://"],
+  ["", 'but got ""; if it comes from an environment variable, check that the variable is set'],
+  [
+    undefined,
+    "but got undefined; if it comes from an environment variable, check that the variable is set",
+  ],
+  [null, "but got null; if it comes from an environment variable, check that the variable is set"],
+  [5000, 'connect expects a server URL such as "kvs://host:port/database", but got 5000'],
+  ["./data", '"./data" is not a server URL; for an embedded database, use open("./data")'],
+  ["/var/lib/shop", 'use open("/var/lib/shop")'],
+  [":memory:", 'use open(":memory:")'],
+  ["kvs://localhost/app/more", "it contains unsupported parts"],
+  ["kvs://localhost/app?x=1", "it contains unsupported parts"],
+  ["kvs://@localhost/app", "the user name is missing"],
+  ["kvs:///app", '"" is not a valid host'],
+  ["kvs://a,,b/app", '"" is not a valid host'],
+  ["kvs://a b/app", '"a b" is not a valid host'],
+  ["kvs://::1/app", '"::1" is not a valid host'],
+  ["kvs://a:0/app", "0 is not a valid port"],
+  ["kvs://a:70000/app", "70000 is not a valid port"],
+  ["kvs://a:x/app", '"a:x" is not a valid host'],
   [`kvs://${"a,".repeat(100)}a/app`, "more than 100 hosts"],
 ])("%s is refused", (url, what) => {
   expect(() => parseConnectionUrl(url as string)).toThrow(what);
@@ -87,7 +90,9 @@ test("a URL may be an object, as of the class URL", () => {
 
 test("messages about a URL have no password", () => {
   const url = `kvs://user:sec/ret@localhost/${"x".repeat(500)}`;
-  expect(() => parseConnectionUrl(url)).toThrow(/^BAD_URL: "kvs:\/\/…@localhost\/x+…": /);
+  expect(() => parseConnectionUrl(url)).toThrow(
+    /^BAD_URL: invalid URL "kvs:\/\/…@localhost\/x+…": /,
+  );
 });
 
 test("a bad name of a database is refused as such", () => {

@@ -105,7 +105,8 @@ test("answers to what nobody asked are ignored", async () => {
     code: "DEADLINE_EXCEEDED",
     outcome: "unknown",
     message:
-      'DEADLINE_EXCEEDED: no answer to the request "put" within 2000 ms; whether it happened is not known: read before you repeat it',
+      'DEADLINE_EXCEEDED: the request "put" timed out after 2000 ms; ' +
+      "it may or may not have taken effect, so check the data before you retry",
   });
   expect(get).toMatchObject({ code: "DEADLINE_EXCEEDED", outcome: "none" });
 });
@@ -257,7 +258,7 @@ test("without a server requests wait until their deadline, and tell why", async 
       outcome: "none",
       cause: { code: "CONNECTION_FAILED" },
     });
-    expect(String(put)).toContain("no server answers at server:5000");
+    expect(String(put)).toContain("no server is listening at server:5000");
     expect(get).toMatchObject({ code: "DEADLINE_EXCEEDED", outcome: "none" });
     await db.close();
   });

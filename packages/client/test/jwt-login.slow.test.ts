@@ -122,13 +122,13 @@ test("a JWT that is a text works until it expires, and a function that fails say
   state.nowS += 2;
 
   await expect(database.kv.get("key")).rejects.toThrow(/the JWT has expired/);
-  await expect(open({})).rejects.toThrow(/needs a login/);
+  await expect(open({})).rejects.toThrow(/requires a login/);
   await expect(open({ jwt: () => Promise.reject(cause) })).rejects.toMatchObject({ cause });
 });
 
 test.each([
-  [undefined, "gave no JWT; is the user signed in?"],
-  [{ data: { token: "secret" } }, "gave an object; return the text of the JWT"],
+  [undefined, "did not return a JWT; is the user signed in?"],
+  [{ data: { token: "secret" } }, "returned an object, but must return the JWT as a string"],
 ])("a function that gives %j in place of a JWT is told so", async (given, message) => {
   const { connect: open } = await newWorld();
 

@@ -119,10 +119,10 @@ test.each([
     const db = await connectWith(environment, SERVER_URL, {});
 
     await expect(db.collection("c").find().live().next()).rejects.toThrow(
-      "PROTOCOL_UNKNOWN_CODE: the server knows no live queries; use a newer server",
+      "PROTOCOL_UNKNOWN_CODE: the server does not support live queries; upgrade the server",
     );
     await expect(db.live({ c: db.collection("c").find() }).next()).rejects.toThrow(
-      "PROTOCOL_UNKNOWN_CODE: the server knows no groups of live queries",
+      "PROTOCOL_UNKNOWN_CODE: the server does not support groups of live queries",
     );
   });
 });

@@ -218,10 +218,10 @@ test.each<[string, (text: string, count: number) => Partial<Welcome>, RegExp]>([
       count === 0 ? challengeOf(text) : { login: { ...LOGIN, signature: "v=AA==" } },
     /did not prove/,
   ],
-  ["wants a cheap proof", (text) => challengeOf(text, 4095), /4095 iterations/],
-  ["wants an endless one", (text) => challengeOf(text, 2e9), /2000000000 iterations/],
+  ["wants a cheap proof", (text) => challengeOf(text, 4095), /4095 password hash iterations/],
+  ["wants an endless one", (text) => challengeOf(text, 2e9), /2000000000 password hash iterations/],
   ["repeats the challenge of another", () => challengeOf("r=old"), /does not follow SCRAM/],
-  ["challenges twice", (text) => challengeOf(text), /where none is due/],
+  ["challenges twice", (text) => challengeOf(text), /unexpected authentication challenge/],
 ])("a client refuses a server that %s", async (_what, answer, message) => {
   await withScript(
     (connection, frame, count) => {

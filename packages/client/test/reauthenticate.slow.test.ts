@@ -297,6 +297,6 @@ test("a JWT that is too long is refused with its length and the limit", async ()
   const { open } = await newPage();
 
   await expect(open({ jwt: () => "x".repeat(15_000) })).rejects.toThrow(
-    "gave 15000 characters, but a JWT must have at most 14336",
+    "returned 15000 characters, but a JWT must have at most 14336",
   );
 });

@@ -179,7 +179,7 @@ test("a request that is not answered in time gives the transaction up, here and 
     await tx.put("b", 1);
     const error = await failureOf(tx.put("a", 2));
     expect(error).toMatchObject({ code: "DEADLINE_EXCEEDED", outcome: "none" });
-    expect(String(error)).toContain(`${tx.id} is rolled back`);
+    expect(String(error)).toContain(`${tx.id} was rolled back`);
     expect(await failureOf(tx.commit())).toMatchObject({ code: "TXN_ENDED" });
     await holder.commit();
     await sleep(10);

@@ -56,7 +56,7 @@ test("a standby does not stand in for a primary that is down", () =>
 
     expect(await failureOf(before.kv.get("site"))).toMatchObject({ outcome: "none" });
     await expect(world.connect(BOTH)).rejects.toThrow(
-      "s1:5000 is a node of a standby, and no primary answers at p1:5000",
+      "s1:5000 belongs to a standby cluster, and no primary is reachable at p1:5000",
     );
   }));
 
@@ -72,7 +72,7 @@ test("a client does not settle for a standby while both sites are one", () =>
   withBoth(async (world) => {
     world.states[0] = { timelineStart: 10, isStandby: true };
 
-    await expect(world.connect(BOTH)).rejects.toThrow("no primary answers at p1:5000");
+    await expect(world.connect(BOTH)).rejects.toThrow("no primary is reachable at p1:5000");
   }));
 
 test("a write whose answer was lost with the primary is unknown, and later ones go to the new primary", () =>

@@ -33,7 +33,9 @@ test("the transaction of a single request uses the share of its tenant", () =>
     const open = await loud.begin();
     for (let at = 0; at < 26; at++) await open.put(at, TEXT);
 
-    await expect(copy(loud)).rejects.toThrow('the tenant "loud" need more than its share');
+    await expect(copy(loud)).rejects.toThrow(
+      'the tenant "loud" need more memory for writes than its limit',
+    );
 
     expect(await codeOf(copy(quiet))).toBe("ok");
   }));
@@ -48,7 +50,9 @@ test("the searches in the transactions of a tenant hold only its share of their 
       return logs.search("a");
     };
 
-    await expect(searchOwn(loud, 100)).rejects.toThrow(`take more than ${3 << 19} bytes`);
+    await expect(searchOwn(loud, 100)).rejects.toThrow(
+      `exceeds the memory limit of ${3 << 19} bytes`,
+    );
 
     expect(await codeOf(searchOwn(quiet, 50))).toBe("ok");
   }));
@@ -68,7 +72,9 @@ test("the open searches of a tenant keep only its share of pending documents", (
     await leaveOpen(loud);
     await leaveOpen(loud);
 
-    await expect(leaveOpen(loud)).rejects.toThrow('the open searches of the tenant "loud" keep');
+    await expect(leaveOpen(loud)).rejects.toThrow(
+      'the open searches of the tenant "loud" would hold',
+    );
 
     expect(await codeOf(leaveOpen(quiet))).toBe("ok");
     expect(memory.usedBytes).toBeGreaterThan(3 << 20);

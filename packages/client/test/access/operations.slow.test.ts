@@ -91,7 +91,7 @@ test("killing an idle transaction frees its locks, and its commit says why it fa
 
     const failure = await failureOf(forgotten.commit());
     expect(failure).toMatchObject(KILLED);
-    expect(failure!.message).toContain('killed by "root", and its transaction is rolled back');
+    expect(failure!.message).toContain('killed by "root", and its transaction was rolled back');
     expect(await world.root.kv.get("k")).toBe(2);
   }));
 

@@ -56,7 +56,7 @@ test("the open transactions of a tenant hold only its share of their memory", ()
 
     expect([count, tooLarge]).toEqual([27, expect.stringContaining("TXN_TOO_LARGE")]);
     expect(refusal).toMatch(
-      /TXN_OVERLOADED.*the tenant "loud" need more than its share of \d+ bytes/,
+      /TXN_OVERLOADED.*the tenant "loud" need more memory for writes than its limit of \d+ bytes/,
     );
     await quiet.transaction((transaction) => transaction.put("report", TEXT.repeat(6)));
     await first.rollback();
@@ -232,9 +232,7 @@ test("the live queries of a tenant hold only its share of their memory", () =>
 
     const [, refusal] = await untilRefused((at) => follow(loud, at));
 
-    expect(refusal).toContain(
-      'the live queries of the tenant "loud" together may hold 524288 bytes',
-    );
+    expect(refusal).toContain('the live queries of the tenant "loud" are limited to 524288 bytes');
     expect(await codeOf(follow(quiet, 0))).toBe("ok");
     for (const reader of readers) await reader.return?.();
   }));

@@ -105,20 +105,20 @@ test("a change that cannot be meant is refused, and says why", () =>
     const many = Array.from({ length: 32 }, (_, at) => `read@d${at}`);
 
     const refusals: [() => Promise<unknown>, RegExp][] = [
-      [() => users.grant("bob", "read"), /ACCOUNT_UNKNOWN: there is no user called "bob"/],
-      [() => users.grant("ada", "raed"), /ACCOUNT_UNKNOWN: there is no role called "raed"/],
-      [() => users.grant("ada", "backup@app"), /a copy holds all databases/],
+      [() => users.grant("bob", "read"), /ACCOUNT_UNKNOWN: the user "bob" does not exist/],
+      [() => users.grant("ada", "raed"), /ACCOUNT_UNKNOWN: the role "raed" does not exist/],
+      [() => users.grant("ada", "backup@app"), /the role "backup" applies to all databases/],
       [() => users.grant("ada", ...many), /at most 32 roles/],
-      [() => users.revoke("ada", "held"), /does not hold held; its roles are: held@app/],
-      [() => users.removeRole("held"), /ACCOUNT_NEEDED: "ada" holds the role held/],
-      [() => users.setRole("read", []), /built in/],
+      [() => users.revoke("ada", "held"), /does not have the role held; its roles are: held@app/],
+      [() => users.removeRole("held"), /ACCOUNT_NEEDED: the role held is still granted to "ada"/],
+      [() => users.setRole("read", []), /built-in role/],
       [() => users.revokeApiKey("ci"), /ACCOUNT_UNKNOWN/],
-      [() => users.createApiKey("ci", { expiresAtMs: 3600 }), /expired already/],
-      [() => users.create("bob", { password: "" }), /a password is a text/],
+      [() => users.createApiKey("ci", { expiresAtMs: 3600 }), /must be a time in the future/],
+      [() => users.create("bob", { password: "" }), /the password must be a string/],
       [() => role({ access: "read", colection: "a" }), /collection/],
-      [() => role({ access: "read", operations: [] }), /leave them out for all/],
-      [() => role({ access: "read", operations: ["select"] }), /no operation "select"/],
-      [() => role({ access: "read", operations: ["insert"] }), /insert needs write access/],
+      [() => role({ access: "read", operations: [] }), /omit it to allow all operations/],
+      [() => role({ access: "read", operations: ["select"] }), /unknown operation "select"/],
+      [() => role({ access: "read", operations: ["insert"] }), /insert requires write access/],
       [() => role({ access: "admin", database: "a", operations: ["copy"] }), /all databases/],
     ];
 
@@ -190,7 +190,7 @@ test("a user changes its own password by proving the old one, and no other user'
     const { executor } = ada as unknown as ExecutorDatabase;
 
     const foreign = executor.execute({ type: "changeAccounts", change }, {});
-    await expect(foreign).rejects.toThrow(/FORBIDDEN: only a user with a password/);
+    await expect(foreign).rejects.toThrow(/FORBIDDEN: only a user's own password/);
     await expect(ada.users().changePassword("guess", "new")).rejects.toThrow(
       /old password is wrong/,
     );
@@ -225,5 +225,5 @@ test("a database in this process has no users, and says where there are some", (
   withAccess({}, async (world) => {
     const local = (await world.node("n1").open("app")) as ExecutorDatabase;
 
-    expect(() => local.users()).toThrow(/BAD_OPTION: .* write connect in place of open/);
+    expect(() => local.users()).toThrow(/BAD_OPTION: .* use connect instead of open/);
   }));

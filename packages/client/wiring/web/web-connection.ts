@@ -36,7 +36,7 @@ export function connectWebSocket(
     }
     socket.binaryType = "arraybuffer";
     const timer = clock.schedule(timeoutMs, () => {
-      const message = `${url} did not open within ${timeoutMs} ms`;
+      const message = `the connection to ${url} timed out after ${timeoutMs} ms`;
       reject(new KvsError("NET_TIMEOUT", message, { outcome: "none", retryable: true }));
       socket.close();
     });
@@ -127,20 +127,19 @@ class WebConnection implements Connection {
 function notOpened(url: string, cause: unknown): KvsError {
   const { origin } = globalThis as { readonly origin?: string };
   const isEncrypted = url.startsWith("wss:");
-  const checks = ["a server listens there"];
+  const checks = ["a server is listening at this address"];
   if (origin !== undefined) {
     checks.push(
-      `its network.allowed_origins names ${origin}`,
+      `its network.allowed_origins includes ${origin}`,
       "the page's Content-Security-Policy allows the address",
     );
   }
-  if (isEncrypted)
-    checks.push("it speaks TLS, with a certificate for this host that is trusted here");
+  if (isEncrypted) checks.push("the server uses TLS, with a trusted certificate for this host");
   else if (origin?.startsWith("https:") === true) {
     checks.unshift("the URL begins with kvss://, since an https page blocks mixed content");
-  } else checks.push("it takes connections without TLS (else write kvss://)");
+  } else checks.push("the server accepts connections without TLS (otherwise use kvss://)");
   const { message = "" } = cause as { readonly message?: string };
-  const advice = `${message || "the platform gives no reason"}. Check that ${checks.join("; that ")}`;
+  const advice = `${message || "the platform did not report a reason"}. Check that ${checks.join("; that ")}`;
   const options = { outcome: "none", retryable: true, details: { advice } } as const;
-  return new KvsError("NET_REFUSED", `${url} did not open`, options);
+  return new KvsError("NET_REFUSED", `cannot connect to ${url}`, options);
 }
