@@ -102,8 +102,8 @@ export async function readTexts<Name extends string>(
 async function readText(path: string, isUtf8: boolean): Promise<string | Error> {
   try {
     const found = await stat(path);
-    if (!found.isFile()) return new Error("it is no file"); // a pipe would never end
-    if (found.size > FILE_MAX_BYTES) return new Error("it is longer than 1 MiB");
+    if (!found.isFile()) return new Error("it is not a regular file"); // a pipe would never end
+    if (found.size > FILE_MAX_BYTES) return new Error("it is larger than 1 MiB");
     const bytes = await readFile(path);
     const isUtf16 = !isUtf8 && bytes[0] === 0xff && bytes[1] === 0xfe; // as PowerShell writes
     return bytes.toString(isUtf16 ? "utf16le" : "utf8");

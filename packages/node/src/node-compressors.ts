@@ -188,8 +188,8 @@ function damaged(
 ): KvsError<"CODEC_COMPRESSED"> {
   return new KvsError(
     "CODEC_COMPRESSED",
-    `${packed.length} bytes packed by "${name}" do not restore to ${plainBytes} bytes; ` +
-      "they are damaged, or were packed otherwise: read them from another copy",
+    `${packed.length} bytes compressed with "${name}" do not decompress to the expected ${plainBytes} bytes; ` +
+      "the data is damaged or was compressed differently, so read it from another copy",
     {
       outcome: "none",
       details: { method: name, packedBytes: packed.length, plainBytes },

@@ -20,19 +20,21 @@ const CODES: ReadonlyMap<string, DiskErrorCode> = new Map([
 ]);
 
 const ADVICE: Readonly<Record<DiskErrorCode, string>> = {
-  DISK_NOT_FOUND: "nothing has this name: check the path",
-  DISK_EXISTS: "the name is taken: choose another, or remove what has it",
-  DISK_DENIED: "the system refuses it: check owner, permissions and kind of the file",
+  DISK_NOT_FOUND: "no such file or directory: check the path",
+  DISK_EXISTS: "the path already exists: choose another, or remove the existing file or directory",
+  DISK_DENIED: "access was denied: check the file's owner, permissions and type",
   DISK_FULL: "no space is left, or a quota or size limit is reached: free space, then try again",
-  DISK_IO: "the device or file system failed: check the kernel's log",
-  DISK_SYNC_FAILED: "what was written is perhaps not on disk: close the file, recover from the log",
+  DISK_IO: "the device or file system failed: check the kernel log",
+  DISK_SYNC_FAILED:
+    "recent writes may not have reached the disk: close and reopen the store to recover from the log",
   DISK_READ_ONLY: "the file or its file system is read-only: open or mount it for writing",
   DISK_TOO_MANY_FILES: "too many files are open: raise the limit (ulimit -n)",
-  DISK_LOCKED: "another process uses it: stop that process first",
+  DISK_LOCKED: "another process is using it: stop that process first",
   DISK_LOCK_LOST:
-    "the lock's file was removed or replaced, or another process had it: close the store, look for that process, and reopen the store",
-  DISK_NOT_EMPTY: "the directory still holds names: remove them first",
-  DISK_CLOSED: "the file was closed by its user: open it again",
+    "the lock file was removed or replaced, or another process took the lock: " +
+    "close the store, check for such a process, and reopen the store",
+  DISK_NOT_EMPTY: "the directory is not empty: remove its contents first",
+  DISK_CLOSED: "the file has already been closed: open it again",
 };
 
 /** Windows reports a file in use as EBUSY or as EPERM, which is also its word for missing permissions. */

@@ -353,7 +353,9 @@ class OpenLock implements HeldLock {
   lostError(fault: DiskFault): KvsError<DiskErrorCode> {
     const folder = dirname(this.#path);
     if (existsSync(folder)) return diskError("DISK_LOCK_LOST", fault);
-    const advice = `the folder "${folder}" was removed or moved while it was open: close the store, and open the folder where it is now, or restore a backup`;
+    const advice =
+      `the folder "${folder}" was removed or moved while it was open: ` +
+      "close the store, then open the folder at its new location, or restore a backup";
     return diskError("DISK_LOCK_LOST", { ...fault, advice });
   }
 

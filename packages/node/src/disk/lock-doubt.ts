@@ -25,10 +25,13 @@ export async function lockDoubtOf(path: string): Promise<string | undefined> {
 export function lockDoubtIn(table: string, path: string): string | undefined {
   const { type = "", options = [] } = mountOf(() => table, path) ?? {};
   if (type === "fakeowner")
-    return "Docker Desktop shares it with the host, and lets two processes hold one lock there; use a named volume";
+    return (
+      "Docker Desktop shares this folder with the host, " +
+      "and lets two processes hold the same lock there; use a named volume"
+    );
   const option = options.find((each) => LOCAL_LOCKS.has(each));
   if (option === undefined) return undefined;
-  return `it is mounted with ${option}, so other machines do not see its locks; use a local disk`;
+  return `the folder is mounted with ${option}, so other machines do not see its locks; use a local disk`;
 }
 
 /** The options with which NFS and SMB keep locks of byte ranges on their own machine. */

@@ -163,7 +163,7 @@ export class NodeDisk implements Disk {
       if (errnoOf(error) === "EINVAL" && !(await mayChangeNames(place))) return;
       const failed = diskError("DISK_SYNC_FAILED", { ...fault, outcome: "unknown" }, error);
       this.#poisoned.set(place, failed);
-      this.#trace.event("error", "node.disk", "a directory's sync failed", { path });
+      this.#trace.event("error", "node.disk", "failed to sync a directory", { path });
       throw failed;
     } finally {
       await handle.close();
@@ -179,7 +179,8 @@ export class NodeDisk implements Disk {
       this.#locks.set(place, held);
       const { reach } = held;
       if (reach !== "everybody") {
-        const message = "copying the lock's file in this process may let others in: install perl";
+        const message =
+          "the folder's lock may be lost if this process copies the lock file: install perl to prevent this";
         this.#trace.event("info", "node.disk", message, { path, keepsOut: reach });
       }
       await this.#warnOfDoubt(place);
@@ -196,7 +197,9 @@ export class NodeDisk implements Disk {
     const doubt = await lockDoubtOf(place);
     if (doubt === undefined || this.#hasWarnedOfLocks) return;
     this.#hasWarnedOfLocks = true;
-    const message = `a second process that opens "${dirname(place)}" may not be kept out, and would damage the data: ${doubt}`;
+    const message =
+      "file locking is unreliable, so a second process could open " +
+      `the folder and damage the data ("${dirname(place)}"): ${doubt}`;
     this.#trace.event("warn", "node.disk", message, {});
     process.emitWarning(message, { type: "KvsLockWarning" });
   }

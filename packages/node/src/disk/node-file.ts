@@ -332,7 +332,7 @@ class NodeFile extends ManyFields implements File {
 
   #poisonBy(operation: string, cause: unknown): KvsError<DiskErrorCode> {
     this.#poison ??= diskError("DISK_SYNC_FAILED", this.#fault(operation, "unknown"), cause);
-    this.#trace.event("error", "node.file", "a sync failed, the file is closed for good", {
+    this.#trace.event("error", "node.file", "failed to sync a file, which can no longer be used", {
       path: this.path,
       operation,
       errno: errnoOf(cause),

@@ -70,10 +70,10 @@ async function isReadableFile(path: string): Promise<boolean> {
  */
 export function problemOfName(name: string): string | undefined {
   const character = /[<>:"|?*]/u.exec(name)?.[0];
-  if (character !== undefined) return `Windows allows no ${character} in a name`;
+  if (character !== undefined) return `Windows does not allow ${character} in a file name`;
   if (/\p{Cc}/u.test(name)) {
-    return String.raw`the name has a control character, as "C:\new" has in JavaScript (write "C:/new")`;
+    return String.raw`the name contains a control character, such as the \n of "C:\new" in JavaScript (use "C:/new")`;
   }
-  if (/[. ]$/u.test(name)) return "Windows allows no dot or space at the end of a name";
+  if (/[. ]$/u.test(name)) return "Windows does not allow a file name to end with a dot or a space";
   return DEVICE.test(name) ? "Windows reserves this name for a device" : undefined;
 }

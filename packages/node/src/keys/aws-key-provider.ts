@@ -56,12 +56,12 @@ interface Answer {
 export function awsKeyProvider(source: AwsKeySource): KeyProvider {
   const { key: KeyId, endpoint, sdkDir, timeoutMs = KEY_TIMEOUT_MS } = source;
   if (!/^[\w:/-]{1,2048}$/.test(KeyId)) {
-    throw badSource("a key of AWS KMS is named by its id, its ARN, or alias/NAME");
+    throw badSource("the AWS KMS key must be a key id, an ARN, or alias/NAME");
   }
   const region = source.region ?? /^arn:[^:]+:kms:([^:]+):/.exec(KeyId)?.[1];
   const config = {
     ...(region !== undefined && { region }),
-    ...(endpoint !== undefined && { endpoint: serviceAddress("the endpoint of KMS", endpoint) }),
+    ...(endpoint !== undefined && { endpoint: serviceAddress("the KMS endpoint", endpoint) }),
   };
   const name = `AWS KMS (key ${KeyId})`;
   const kms = { name, config, sdkDir, timeoutMs };
@@ -105,7 +105,7 @@ async function call(
   // The SDK's search for credentials does not look at the signal.
   const late = Promise.withResolvers<never>();
   const timer = setTimeout(() => {
-    const what = `has not answered within ${timeoutMs} ms; check the network and the credentials`;
+    const what = `did not respond within ${timeoutMs} ms; check the network and the credentials`;
     late.reject(keyError("KEY_UNAVAILABLE", name, what));
     patience.abort();
   }, timeoutMs);
@@ -131,7 +131,7 @@ function loadSdk({ name, sdkDir }: Kms): Sdk {
   } catch (error) {
     const { code = "unknown" } = error as NodeJS.ErrnoException;
     const where = sdkDir === undefined ? "where kvsdb is installed" : `in ${sdkDir}`;
-    const what = `needs the SDK of AWS, which cannot be loaded (${code}); run ${where}: npm install ${SDK}`;
+    const what = `requires the AWS SDK, which cannot be loaded (${code}); run this ${where}: npm install ${SDK}`;
     throw keyError("KEY_UNAVAILABLE", name, what);
   }
 }
@@ -150,18 +150,23 @@ function explain(name: string, error: NodeJS.ErrnoException): KvsError {
   const reason = quoted(error.name === "Error" ? (error.code ?? error.name) : error.name);
   const details = { reason };
   if (reason === "IncorrectKeyException") {
-    const what = `is not the key that protects the data (${reason}); "kvsctl keys list" shows the right key: name it as the other source`;
+    const what =
+      `is not the key that protects the data (${reason}); find the right key with "kvsctl encryption-key list", ` +
+      "and set it as the other key source (storage.encryption.other_key_source)";
     return keyError("KEY_UNKNOWN_MASTER", name, what, details);
   }
   if (reason === "InvalidCiphertextException") {
-    const what = `has not wrapped this data key for this store (${reason}); check the key and the region`;
+    const what = `did not encrypt this store's data key (${reason}); check the key and the region`;
     return keyError("KEY_REFUSED", name, what, details);
   }
   const advice = ADVICE.get(reason);
-  let what = `cannot be used (${reason}); check endpoint, region, credentials and this machine's clock`;
-  if (advice !== undefined) what = `refuses (${reason}: ${quoted(error.message)}); ${advice}`;
+  let what = `cannot be used (${reason}); check the endpoint, the region, the credentials and this machine's clock`;
+  if (advice !== undefined)
+    what = `rejected the request (${reason}: ${quoted(error.message)}); ${advice}`;
   else if (reason === "CredentialsProviderError") {
-    what = "needs credentials, and the SDK finds none; give the process a role or AWS_PROFILE";
-  } else if (error.message.includes("Region is missing")) what = "needs a region; name it";
+    what =
+      "requires credentials, but the AWS SDK found none; give the process an IAM role, or set AWS_PROFILE";
+  } else if (error.message.includes("Region is missing"))
+    what = 'requires a region; set "region" in the key source';
   return keyError("KEY_UNAVAILABLE", name, what, details);
 }

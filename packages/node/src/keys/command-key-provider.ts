@@ -39,7 +39,7 @@ function start(command: readonly string[], name: string): ChildProcess {
 }
 
 function notStarted({ code = "unknown" }: NodeJS.ErrnoException): string {
-  return `cannot be started (${code}); check its path and rights`;
+  return `cannot be started (${code}); check its path and permissions`;
 }
 
 function run(source: CommandKeySource, name: string): Promise<string> {
@@ -60,18 +60,18 @@ function run(source: CommandKeySource, name: string): Promise<string> {
       for (const chunk of chunks) chunk.fill(0);
     };
     let timer = setTimeout(() => {
-      end(`has not ended within ${timeoutMs} ms; see what it waits for`);
+      end(`did not finish within ${timeoutMs} ms; check what it is waiting for`);
     }, timeoutMs);
     child.on("error", (error) => end(notStarted(error)));
     // Without descriptors left there is no pipe, and an error follows.
     child.stdout?.on("data", (chunk: Buffer) => {
       chunks.push(chunk);
       bytes += chunk.length;
-      if (bytes > OUTPUT_BYTES_MAX) end("prints more than 64 KiB; let it print the keys alone");
+      if (bytes > OUTPUT_BYTES_MAX) end("printed more than 64 KiB; it must print only the keys");
     });
     child.on("exit", (code, signal) => {
-      const how = code === null ? `by ${signal}` : `with exit code ${code}`;
-      if (code !== 0) end(`ended ${how}; run it by hand, as the same user, to see why`);
+      const how = code === null ? `with signal ${signal}` : `with exit code ${code}`;
+      if (code !== 0) end(`failed ${how}; run it manually, as the same user, to see why`);
       if (isOver) return;
       clearTimeout(timer);
       timer = setTimeout(() => setImmediate(end), AFTER_EXIT_MS);

@@ -16,7 +16,7 @@ const SECRETS_OF_CONTAINERS = /^\/run\/secrets\/|\/\.\.\d{4}(?:_\d\d){5}\.\d+\//
 
 /**
  * Master keys from a text file: a name and 32 bytes in base64 on each line, the newest last.
- * `kvsctl keys new` prints such a line. Keep old lines as long as data are sealed under them.
+ * `kvsctl encryption-key create` prints such a line. Keep old lines as long as data are sealed under them.
  *
  * The file is read for every call. One that others on this machine may read is refused, unless it is a container's
  * secret: who starts the container decides who is in it.
@@ -43,10 +43,10 @@ export async function readKeyFile(path: string, name: string): Promise<string> {
     const isOpenToOthers = process.platform !== "win32" && (mode & RIGHTS_OF_OTHERS) !== 0;
     if (isOpenToOthers && !isSecretOfContainer(await realpath(path))) {
       const what =
-        "is open to every user of this machine; run: chmod 600 on it, or give a secret the mode 0440";
+        "is accessible to all users of this machine; run chmod 600 on it, or use mode 0440 for a mounted secret";
       throw unavailable(name, what, { path, mode: (mode & 0o777).toString(8) });
     }
-    if (size > FILE_BYTES_MAX) throw unavailable(name, "is too long to be a key file", { path });
+    if (size > FILE_BYTES_MAX) throw unavailable(name, "is too large to be a key file", { path });
     return await file.readFile("utf8").catch((error: NodeJS.ErrnoException) => {
       throw unavailable(name, `cannot be read (${error.code ?? "unknown"})`, { path });
     });

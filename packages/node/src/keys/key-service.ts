@@ -92,12 +92,14 @@ export function badSource(what: string): KvsError<KeyProviderErrorCode> {
 /** The data key was wrapped by a master key that is elsewhere. */
 function otherMaster(source: string, wrapped: WrappedKey): KvsError<KeyProviderErrorCode> {
   const name = quoted(wrapped.masterKeyName);
-  const what = `does not have the master key ${name} that protects the data; name its source as the other one`;
+  const what =
+    `does not have the master key ${name} that protects the data; ` +
+    "set that key's source as the other key source (storage.encryption.other_key_source)";
   return keyError("KEY_UNKNOWN_MASTER", source, what, { name });
 }
 
 export function strangeAnswer(source: string): KvsError<KeyProviderErrorCode> {
-  const what = "gave an answer that is not the one asked for; check its address";
+  const what = "returned an unexpected response; check its address";
   return keyError("KEY_UNAVAILABLE", source, what);
 }
 
@@ -119,7 +121,7 @@ export function serviceAddress(member: string, text: string): string {
   const isSafe = url?.protocol === "https:" || (url?.protocol === "http:" && isNear);
   if (url === null || !isSafe || `${url.username}${url.password}${url.search}${url.hash}` !== "") {
     throw badSource(
-      `${member} is https://host:port, or http:// on this machine, without a password or query`,
+      `${member} must have the form https://host:port (or http:// for this machine), without a password or query string`,
     );
   }
   return url.href.replace(/\/+$/, "");

@@ -80,7 +80,7 @@ export function parseKeySource(
     return [name, isPath ? resolvePath(value) : value] as const;
   });
   if (new Set(members.map(([name]) => name)).size < members.length) {
-    throw badSource("a key source names something twice");
+    throw badSource("the key source has a duplicate option");
   }
   const source = { ...Object.fromEntries(members), type } as KeySource;
   checkMembers(source, (name) => name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
@@ -97,7 +97,9 @@ function membersOf(type: string, words: readonly string[]): readonly Member[] {
     return [...options, ["command", words.slice(options.length)]];
   }
   if (MEMBERS.has(type) && words.length > 1) {
-    throw badSource(`one word follows "${type}"; put quotes around one with blanks`);
+    throw badSource(
+      `the key source "${type}" takes only one argument; quote the argument if it contains spaces`,
+    );
   }
   return [[type === "file" ? "path" : "name", words[0]]];
 }
@@ -112,7 +114,8 @@ function toMember(word: string): Member {
 
 function splitWords(text: string): string[] {
   const word = /(?:[^\s"']|"[^"]*"|'[^']*')+/g;
-  if (text.replaceAll(word, "").trim() !== "") throw badSource("a key source has an open quote");
+  if (text.replaceAll(word, "").trim() !== "")
+    throw badSource("the key source has an unclosed quote");
   return (text.match(word) ?? []).map((each) => each.replaceAll(/"([^"]*)"|'([^']*)'/g, "$1$2"));
 }
 
@@ -129,17 +132,19 @@ function checkMembers(source: KeySource, spell: (name: string) => string): void 
   const { type, ...members } = { ...source };
   const [needed, optional] = MEMBERS.get(type) ?? [];
   if (needed === undefined || optional === undefined) {
-    throw badSource(`a key source is one of ${[...MEMBERS.keys()].join(", ")}`);
+    throw badSource(`the key source type must be one of ${[...MEMBERS.keys()].join(", ")}`);
   }
   const known = [...needed, ...optional];
   const given = new Map(Object.entries(members).filter(([, value]) => value !== undefined));
   if ([...given.keys()].some((name) => !known.includes(name))) {
-    throw badSource(`the key source "${type}" takes only ${known.map(spell).join(", ")}`);
+    throw badSource(
+      `the key source "${type}" accepts only these options: ${known.map(spell).join(", ")}`,
+    );
   }
   for (const name of new Set([...needed, ...given.keys()])) {
     const wanted = wantedInstead(name, given.get(name));
     if (wanted !== undefined) {
-      throw badSource(`the key source "${type}" needs ${wanted} as its ${spell(name)}`);
+      throw badSource(`"${spell(name)}" of the key source "${type}" must be ${wanted}`);
     }
   }
 }
@@ -148,9 +153,9 @@ function checkMembers(source: KeySource, spell: (name: string) => string): void 
 function wantedInstead(name: string, value: unknown): string | undefined {
   if (name === "timeoutMs") {
     const isGood = Number.isInteger(value) && Number(value) > 0 && Number(value) <= TIMEOUT_MS_MAX;
-    return isGood ? undefined : `1 to ${TIMEOUT_MS_MAX}`;
+    return isGood ? undefined : `an integer from 1 to ${TIMEOUT_MS_MAX}`;
   }
-  if (name !== "command") return isText(value) && value !== "" ? undefined : "a text";
+  if (name !== "command") return isText(value) && value !== "" ? undefined : "a non-empty string";
   const isGood = Array.isArray(value) && value.every(isText) && (value[0] ?? "") !== "";
   return isGood ? undefined : "a program and its arguments";
 }
@@ -165,6 +170,8 @@ function bothFailed(one: unknown, two: unknown): unknown {
   if (!isKvsError(two)) return two;
   const { code, retryable, details } =
     two.retryable || one.code === "KEY_UNKNOWN_MASTER" ? two : one;
-  const message = `neither source opens a data key. First: ${withoutCode(one)}. Other: ${withoutCode(two)}`;
+  const message =
+    "neither key source can decrypt the data key. First source: " +
+    `${withoutCode(one)}. Other source: ${withoutCode(two)}`;
   return new KvsError(code, message, { outcome: "none", retryable, details });
 }

@@ -39,7 +39,7 @@ export function masterKeyProvider(source: MasterKeySource): KeyProvider {
     async wrap(dataKey: Uint8Array): Promise<WrappedKey> {
       assert(dataKey.length === KEY_BYTES, "a data key has 32 bytes");
       const newest = parseMasterKeys(await source.read(), source.name).at(-1);
-      if (newest === undefined) throw unavailable(source.name, "holds no master key");
+      if (newest === undefined) throw unavailable(source.name, "contains no master key");
       const bytes = new Uint8Array(WRAPPED_BYTES);
       bytes[0] = FORMAT;
       bytes.set(randomBytes(NONCE_BYTES), 1);
@@ -82,7 +82,7 @@ export function unavailable(
   what: string,
   details: ErrorDetails = {},
 ): KvsError<KeyProviderErrorCode> {
-  const message = `${source} ${what}; make a line for it with: kvsctl keys new`;
+  const message = `${source} ${what}; to generate a master key, run: kvsctl encryption-key create`;
   return new KvsError("KEY_UNAVAILABLE", message, { outcome: "none", retryable: true, details });
 }
 
@@ -121,25 +121,27 @@ function messageOf(
 
 /** Never says what stands in the line: it may be a key. */
 function badLine(source: string, line: number): KvsError<KeyProviderErrorCode> {
-  const what = `has a line ${line} that is not a name and a key of 32 bytes in base64`;
+  const what = `is invalid at line ${line}: expected a name and a 32-byte key in base64`;
   return unavailable(source, what, { line });
 }
 
 function doubleName(source: string, line: number, name: string): KvsError<KeyProviderErrorCode> {
-  return unavailable(source, `names two keys ${name}, the second in line ${line}`, { line });
+  return unavailable(source, `has two keys named ${name} (the second is at line ${line})`, {
+    line,
+  });
 }
 
 function badName(name: string): KvsError<KeyProviderErrorCode> {
   const message =
-    `"${name.slice(0, 64)}" is no name for a master key; ` +
-    "use 1 to 64 letters, digits, dots, hyphens and underscores";
+    `invalid master key name "${name.slice(0, 64)}": ` +
+    "it must consist of 1 to 64 letters, digits, dots, hyphens or underscores";
   return new KvsError("KEY_UNAVAILABLE", message, { outcome: "none" });
 }
 
 function unknownMaster(source: string, name: string): KvsError<KeyProviderErrorCode> {
   const message =
-    `the data are protected by the master key ${name}, which ${source} does not have; ` +
-    "put its line back, or use the source that has it";
+    `the data is protected by the master key ${name}, which ${source} does not have; ` +
+    "add that key back, or use the key source that has it";
   return new KvsError("KEY_UNKNOWN_MASTER", message, { outcome: "none", details: { name } });
 }
 

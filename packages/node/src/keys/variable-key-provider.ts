@@ -9,7 +9,7 @@ const VARIABLE_DEFAULT = "KVS_MASTER_KEY";
  * stands for the end of a line too. Whoever can look at the process can read them: prefer a file.
  */
 export function variableKeyProvider(variable: string = VARIABLE_DEFAULT): KeyProvider {
-  const name = `the variable ${variable}`;
+  const name = `the environment variable ${variable}`;
   return masterKeyProvider({
     name,
     read() {

@@ -67,15 +67,17 @@ const PATH_PATTERN = /^\w[\w.-]*(?:\/\w[\w.-]*)*\/?$/;
 /** @throws {KvsError} `KEY_UNAVAILABLE`, not retryable, if the source is described wrongly. */
 export function vaultKeyProvider(source: VaultKeySource): KeyProvider {
   const { key, mount = "transit", namespace } = source;
-  const address = serviceAddress("the address of Vault", source.address);
+  const address = serviceAddress("the Vault address", source.address);
   if (!KEY_PATTERN.test(key)) {
-    throw badSource("a key of Vault has a name of 1 to 48 letters, digits, dots and hyphens");
+    throw badSource("the Vault key name must consist of 1 to 48 letters, digits, dots or hyphens");
   }
   if (!PATH_PATTERN.test(mount) || (namespace !== undefined && !PATH_PATTERN.test(namespace))) {
-    throw badSource("mount and namespace of Vault are paths such as team/transit");
+    throw badSource("the Vault mount and namespace must be paths such as team/transit");
   }
   if ((source.tokenFile === undefined) === (source.tokenVariable === undefined)) {
-    throw badSource("the token for Vault is in a file or in a variable: name one of them");
+    throw badSource(
+      "the Vault key source must specify either a token file or a token variable, but not both",
+    );
   }
   const base = `${address}/v1/${mount.replace(/\/$/, "")}`;
   const name = `Vault at ${address} (key ${key})`;
@@ -157,7 +159,11 @@ async function readToken(vault: Vault): Promise<string> {
   const token = text?.trim() ?? "";
   if (/^[!-~]{1,4096}$/.test(token)) return token;
   const place = tokenFile === undefined ? `the variable ${tokenVariable}` : `the file ${tokenFile}`;
-  throw keyError("KEY_UNAVAILABLE", vault.name, `needs a token, and ${place} holds none`);
+  throw keyError(
+    "KEY_UNAVAILABLE",
+    vault.name,
+    `requires a token, but ${place} does not contain one`,
+  );
 }
 
 /** An agent that renews a file may remove or empty it first, so such a file is read once more. */
@@ -170,7 +176,7 @@ async function readText(vault: Vault, path: string): Promise<string> {
 
 /** Looks first, because reading a pipe or a device may never end. */
 async function readOnce({ name }: Vault, path: string): Promise<string> {
-  let reason = "it is no short file";
+  let reason = "not a regular file, or too large";
   try {
     const found = await stat(path);
     if (found.isFile() && found.size <= FILE_BYTES_MAX) return await readFile(path, "utf8");
@@ -185,11 +191,11 @@ async function readOnce({ name }: Vault, path: string): Promise<string> {
 function unreached({ name, source }: Vault, error: KvsError): KvsError {
   if (error.code === "NET_TOO_LARGE" || error.code === "NET_REJECTED") return strangeAnswer(name);
   const reason = quoted((error.cause as NodeJS.ErrnoException | undefined)?.code ?? error.code);
-  let what = `cannot be reached (${reason}); check its address, and that it runs`;
+  let what = `cannot be reached (${reason}); check its address, and that it is running`;
   if (error.code === "NET_TIMEOUT") {
-    what = `has not answered within ${source.timeoutMs ?? KEY_TIMEOUT_MS} ms; try again`;
+    what = `did not respond within ${source.timeoutMs ?? KEY_TIMEOUT_MS} ms; try again`;
   } else if (error.code === "NET_TLS") {
-    what = `is not trusted (${reason}); check its address, and name the authority of its certificate`;
+    what = `is not trusted (${reason}); check its address, and specify the authority that signed its certificate`;
   }
   return keyError("KEY_UNAVAILABLE", name, what, { reason });
 }
@@ -198,21 +204,30 @@ function refusal({ name }: Vault, status: number, words: string): KvsError {
   const said = words === "" ? `(status ${status})` : `(status ${status}: ${words})`;
   const details = { status };
   if (status === 400 && /key not found|too old|too new/.test(words)) {
-    const what = `lacks the key, or the version, that protects the data ${said}; check the mount, or lower min_decryption_version`;
+    const what =
+      `does not have the key or key version that protects the data ${said}; ` +
+      "check the mount, or lower min_decryption_version";
     return keyError("KEY_UNKNOWN_MASTER", name, what, details);
   }
   if (status === 400 && /authentication failed|invalid ciphertext/.test(words)) {
-    const what = `has not wrapped this data key for this store ${said}; check address, namespace and mount`;
+    const what = `did not encrypt this store's data key ${said}; check the address, namespace and mount`;
     return keyError("KEY_REFUSED", name, what, details);
   }
-  return keyError("KEY_UNAVAILABLE", name, `refuses ${said}; ${adviceFor(status, words)}`, details);
+  return keyError(
+    "KEY_UNAVAILABLE",
+    name,
+    `rejected the request ${said}; ${adviceFor(status, words)}`,
+    details,
+  );
 }
 
 function adviceFor(status: number, words: string): string {
-  if (words.includes("sealed")) return "unseal it";
-  if (status === 403) return "renew the token, or let its policy encrypt and decrypt with the key";
-  if (status === 404) return "check mount and namespace";
-  if (status >= 300 && status < 400) return "it is a standby: name the active node";
+  if (words.includes("sealed")) return "unseal Vault";
+  if (status === 403)
+    return "renew the token, or allow encrypt and decrypt with this key in its policy";
+  if (status === 404) return "check the mount and namespace";
+  if (status >= 300 && status < 400)
+    return "this is a Vault standby node, so use the address of the active node";
   if (words.includes("non-AEAD")) return "use a key of the type aes256-gcm96";
   return status >= 429 ? "try again" : "check the address and the key";
 }

@@ -247,7 +247,7 @@ export function failedAnswer(
   request: Pick<HttpRequest, "method" | "path">,
   error: unknown,
 ): HttpResponse {
-  trace.event("error", "node.http", "the handler of a request failed", {
+  trace.event("error", "node.http", "an HTTP request handler failed", {
     method: request.method,
     path: request.path,
     error: describe(error),

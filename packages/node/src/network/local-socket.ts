@@ -243,7 +243,9 @@ async function requirePrivate(directory: string): Promise<void> {
   const found = await lstat(directory);
   const isOwn = found.uid === process.geteuid!();
   if (found.isDirectory() && isOwn && (found.mode & RIGHTS_OF_OTHERS) === 0) return;
-  const message = `${directory} is no private directory of this user; run all processes as the same user`;
+  const message =
+    `${directory} must be a directory that only this user owns and can access; ` +
+    "run all processes as the same user";
   throw new KvsError("NET_DENIED", message, { outcome: "none", details: { target: directory } });
 }
 
@@ -260,7 +262,7 @@ async function newAddress(): Promise<string> {
       cause ??= error;
     }
   }
-  const message = `no directory for a socket can be made in ${places.join(" or ")}; set TMPDIR to a short path that is writable`;
+  const message = `cannot create a socket directory in ${places.join(" or ")}; set TMPDIR to a short, writable path`;
   throw new KvsError("NET_DENIED", message, { outcome: "none", cause });
 }
 

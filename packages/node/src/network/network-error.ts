@@ -17,17 +17,21 @@ const TLS_ERROR =
   /^(ERR_TLS|ERR_SSL|ERR_OSSL|CERT_|SELF_SIGNED|DEPTH_ZERO|UNABLE_TO|HOSTNAME_|INVALID_|EPROTO)/;
 
 const ADVICE: Readonly<Record<NetworkErrorCode, string>> = {
-  NET_ADDRESS_IN_USE: "another process listens there: stop it, or choose another port",
+  NET_ADDRESS_IN_USE:
+    "another process is listening on this address: stop it, or choose another port",
   NET_DENIED:
     process.platform === "win32"
-      ? "the system refuses it: the port may be reserved (netsh int ipv4 show excludedportrange tcp); choose another, or check the firewall"
-      : "the system refuses it: ports below 1024 need a privilege; check the firewall",
-  NET_REFUSED: "nobody listens there, or the peer hung up: check address and port, then try again",
-  NET_UNREACHABLE: "there is no way to this address: check its name and the network",
-  NET_TIMEOUT: "no answer came in time: the peer is slow, stopped or cut off; try again",
-  NET_TLS: "certificate, key or authority do not fit: check the TLS settings of both sides",
-  NET_REJECTED: "the server answered, but opened no connection: check path, status and version",
-  NET_TOO_LARGE: "the answer is longer than the limit of the request: ask for less",
+      ? "permission denied: the port may be reserved (netsh int ipv4 show excludedportrange tcp); " +
+        "choose another, or check the firewall"
+      : "permission denied: ports below 1024 require privileges; also check the firewall",
+  NET_REFUSED:
+    "the connection was refused or closed by the peer: check the address and port, then try again",
+  NET_UNREACHABLE: "the address is unreachable: check the host name and the network",
+  NET_TIMEOUT: "timed out: the peer is slow, stopped or unreachable; try again",
+  NET_TLS: "TLS failed: check the certificate, key and authority settings on both sides",
+  NET_REJECTED:
+    "the server responded, but rejected the connection: check the URL path, the response status and the server version",
+  NET_TOO_LARGE: "the response exceeds the size limit: request less data",
 };
 
 const RETRYABLE: readonly NetworkErrorCode[] = ["NET_REFUSED", "NET_UNREACHABLE", "NET_TIMEOUT"];

@@ -56,7 +56,7 @@ export async function openPort(
   server.removeAllListeners("error");
   server.on("error", (error) => {
     const code = "code" in error ? String(error.code) : error.name; // EMFILE on accept, mostly
-    trace.event("warn", "node.listener", "the port reports an error", { target, code });
+    trace.event("warn", "node.listener", "error on the listening socket", { target, code });
   });
   return (server.address() as AddressInfo).port;
 }

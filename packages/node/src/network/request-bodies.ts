@@ -113,8 +113,8 @@ export class RequestBodies {
       return { type: "whole", bytes: reader.takeBytes(), release };
     const reason =
       owner === undefined
-        ? `the bodies of all HTTP requests under way may have ${BODIES_MAX_BYTES} bytes`
-        : `the bodies of the HTTP requests of ${owner} need more than its share of ${this.#long.shareOf(owner)} bytes`;
+        ? `the bodies of all HTTP requests in progress exceed the total limit of ${BODIES_MAX_BYTES} bytes`
+        : `the HTTP request bodies of ${owner} exceed its limit of ${this.#long.shareOf(owner)} bytes`;
     release();
     await reader.dropRest(this.#nextDropTurn);
     const length = reader.seenBytes;

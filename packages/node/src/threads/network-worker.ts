@@ -118,7 +118,7 @@ class NetworkWorker implements WorkerCalls {
     if (streamNumber === undefined) return response;
     const next = async (): Promise<Uint8Array | undefined> => {
       const part = await this.#channel.ask("nextPart", streamNumber);
-      if (part === "failed") throw new Error("the stream of an answer has failed");
+      if (part === "failed") throw new Error("the response stream failed");
       return part;
     };
     const close = (): void => this.#channel.tell("closeStream", streamNumber);

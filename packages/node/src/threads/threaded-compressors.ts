@@ -73,7 +73,7 @@ export class WorkerThread implements CompressionThread {
     worker.on("message", (answer: Answer) => {
       if (this.#running === undefined) {
         this.#running = { worker, memory };
-        this.#trace.event("info", "node.network", "the compression thread runs");
+        this.#trace.event("info", "node.network", "the compression thread started");
       } else this.#answer(memory, answer);
       if (this.#waiting.length === 0) worker.unref();
     });
@@ -93,7 +93,7 @@ export class WorkerThread implements CompressionThread {
 
   #fail(cause: unknown): void {
     this.#running = undefined;
-    const message = "the compression thread does not run; the main thread compresses";
+    const message = "the compression thread is not running; compressing on the main thread instead";
     this.#trace.event("warn", "node.network", message, { error: String(cause) });
     for (const { done } of this.#waiting.splice(0)) done([]);
   }

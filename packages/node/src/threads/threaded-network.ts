@@ -117,8 +117,9 @@ export class ThreadedNetwork extends WsNetwork {
     this.#worker = undefined;
     this.#started.resolve();
     const error = String(cause);
-    if (this.#ports.size > 0) throw new Error(`the network thread has ended: ${error}`, { cause });
-    const message = "the network thread does not run; the main thread serves the sockets";
+    if (this.#ports.size > 0) throw new Error(`the network thread exited: ${error}`, { cause });
+    const message =
+      "the network thread is not running; handling sockets on the main thread instead";
     this.#trace.event("warn", "node.network", message, { error });
   }
 

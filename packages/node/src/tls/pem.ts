@@ -17,10 +17,12 @@ export function pemBlocks(text: string, label: string): Buffer[] {
   const blocks = [...text.matchAll(BLOCK)].filter((match) => match[1] === label);
   const begunCount = text.split(`-----BEGIN ${label}-----`).length - 1;
   if (blocks.length < begunCount || /-----B[^\n]*[^-\s]\s*$/.test(text)) {
-    throw new Error("it is cut off, or still being written");
+    throw new Error("the file is truncated, or is still being written");
   }
   if (blocks.length === 0) {
-    throw new Error(text.trim() === "" ? "it is empty" : `it has no "BEGIN ${label}" (PEM)`);
+    throw new Error(
+      text.trim() === "" ? "the file is empty" : `the file has no PEM block "BEGIN ${label}"`,
+    );
   }
   return blocks.map((match) => Buffer.from(match[2]!, "base64"));
 }
@@ -31,7 +33,7 @@ export function readCertificates(text: string): X509Certificate[] {
     try {
       return new X509Certificate(bytes);
     } catch (cause) {
-      throw new Error("it has a damaged certificate", { cause });
+      throw new Error("the file contains a damaged certificate", { cause });
     }
   });
 }
@@ -39,15 +41,17 @@ export function readCertificates(text: string): X509Certificate[] {
 /** The private key that belongs to a certificate. @throws {Error} that shows nothing of the text. */
 export function readPrivateKey(text: string, certificate: X509Certificate): KeyObject {
   if (/BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: 4,ENCRYPTED/.test(text)) {
-    throw new Error("it is encrypted with a passphrase; decrypt it: openssl pkey -in KEY -out NEW");
+    throw new Error(
+      "the key is encrypted with a passphrase; decrypt it with: openssl pkey -in KEY -out NEW",
+    );
   }
   let key: KeyObject;
   try {
     key = createPrivateKey(cleanPem(text));
   } catch (cause) {
-    throw new Error("it has no whole private key (PEM)", { cause });
+    throw new Error("the file does not contain a complete private key in PEM format", { cause });
   }
-  if (!certificate.checkPrivateKey(key)) throw new Error("it does not match the certificate");
+  if (!certificate.checkPrivateKey(key)) throw new Error("the key does not match the certificate");
   return key;
 }
 

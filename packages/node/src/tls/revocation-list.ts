@@ -76,5 +76,5 @@ function elementAt(bytes: Buffer, at: number): Element {
 }
 
 function damaged(): Error {
-  return new Error("its encoding is damaged");
+  return new Error("the revocation list is malformed");
 }

@@ -184,7 +184,7 @@ export class TlsFiles {
   }
 
   #nameOf(part: Part): string {
-    const what = part === "revoked" ? "list of revoked certificates" : part;
+    const what = part === "revoked" ? "certificate revocation list" : part;
     return `the ${what} ${this.#paths[part]}`;
   }
 }
@@ -214,7 +214,7 @@ function peerProblemOf(
 ): string | undefined {
   const isRoot = (each: X509Certificate): boolean =>
     each.subject === each.issuer && trusted.some(({ raw }) => raw.equals(each.raw));
-  if (!chain.some(isRoot)) return "it is not signed by one of the authorities";
+  if (!chain.some(isRoot)) return "it is not signed by a trusted authority";
   const usages: readonly string[] | undefined = chain[0]!.keyUsage; // the extended ones, despite the name
   if (usages === undefined || NODE_USAGES.every((usage) => usages.includes(usage)))
     return undefined;
@@ -225,7 +225,7 @@ function peerProblemOf(
 function harmOf(before: TlsCredentials, after: TlsCredentials): string | undefined {
   const name = nodeNamesIn(before);
   if (name === "") return undefined;
-  if (nodeNamesIn(after) !== name) return `it lacks the name of this node, ${name}`;
+  if (nodeNamesIn(after) !== name) return `it does not contain this node's name, ${name}`;
   return before.peerProblem === undefined ? after.peerProblem : undefined;
 }
 
@@ -240,7 +240,7 @@ function differ(one: TlsCredentials, other: TlsCredentials): boolean {
 
 function checkDates(shown: readonly X509Certificate[]): readonly X509Certificate[] {
   const { validFromDate: from, validToDate: to } = shown[0]!;
-  if (to.getTime() < Date.now()) throw new Error(`it has expired, at ${to.toISOString()}`);
+  if (to.getTime() < Date.now()) throw new Error(`it expired at ${to.toISOString()}`);
   if (from.getTime() > Date.now()) throw new Error(`it is not valid before ${from.toISOString()}`);
   return shown;
 }

@@ -19,7 +19,7 @@ const HANDSHAKE_RECORD = 22;
  * version must follow: 3, then 1 to 3. As the lowest bytes of a length these mean more than 64 KiB, which no greeting has.
  */
 const RECORD_HEAD_BYTES = 3;
-const ONLY_TLS = "this port takes only TLS: use kvss:// or https://\n";
+const ONLY_TLS = "this port requires TLS: use kvss:// or https://\n";
 const ONLY_TLS_ANSWER: string =
   "HTTP/1.1 426 Upgrade Required\r\nConnection: close\r\nContent-Type: text/plain\r\n" +
   `Content-Length: ${ONLY_TLS.length}\r\n\r\n${ONLY_TLS}`;

@@ -9,9 +9,9 @@ const UNKNOWN_AUTHORITY = "is not signed by a known authority";
 /** What OpenSSL's codes say about a certificate: "X509 certificate error codes", nodejs.org/api/tls.html. */
 const PROBLEMS: ReadonlyMap<string, string> = new Map([
   ["CERT_HAS_EXPIRED", "has expired"],
-  ["CERT_NOT_YET_VALID", "is not valid yet; compare the clocks"],
-  ["INVALID_PURPOSE", "is not made for this use (extended key usage)"],
-  ["DEPTH_ZERO_SELF_SIGNED_CERT", "is signed by itself, not by a known authority"],
+  ["CERT_NOT_YET_VALID", "is not valid yet; check the clocks of both machines"],
+  ["INVALID_PURPOSE", "is not valid for this purpose (extended key usage)"],
+  ["DEPTH_ZERO_SELF_SIGNED_CERT", "is self-signed, not signed by a known authority"],
   ["SELF_SIGNED_CERT_IN_CHAIN", UNKNOWN_AUTHORITY],
   ["UNABLE_TO_GET_ISSUER_CERT", UNKNOWN_AUTHORITY],
   ["UNABLE_TO_GET_ISSUER_CERT_LOCALLY", UNKNOWN_AUTHORITY],
@@ -35,18 +35,20 @@ export function certificateProblemOf(socket: object): string | undefined {
 export function explainTls(error: unknown): { reason?: string; isPlainPort?: boolean } {
   if (!isError(error)) return {};
   if (PLAIN_ANSWER.test(error.message)) {
-    return { reason: "the server does not speak TLS", isPlainPort: true };
+    return { reason: "the server does not use TLS", isPlainPort: true };
   }
   const code = "code" in error ? String(error.code) : "";
   const problem = PROBLEMS.get(code);
   if (problem !== undefined) return { reason: `the server's certificate ${problem}` };
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID" && "reason" in error) {
     return {
-      reason: printable(`the server's certificate is for another name: ${String(error.reason)}`),
+      reason: printable(
+        `the server's certificate does not match the host name: ${String(error.reason)}`,
+      ),
     };
   }
   if (/protocol version|unsupported protocol/.test(error.message)) {
-    return { reason: "the server speaks neither TLS 1.2 nor a later version" };
+    return { reason: "the server does not support TLS 1.2 or later" };
   }
   return { reason: printable(error.message) };
 }

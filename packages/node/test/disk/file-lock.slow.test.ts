@@ -282,7 +282,7 @@ test.skipIf(!isLinux)("without a helper, who lost the lock to another stops", as
       holder.child.stdin.write(`make ${path}-made\n`);
       return holder.line();
     };
-    await expect.poll(answer).toMatch("another process had it");
+    await expect.poll(answer).toMatch("another process took the lock");
   }
 });
 

@@ -48,9 +48,9 @@ async function liveThrough(endpoint: string, sdkDir: string): Promise<string[]> 
 }
 
 const LIFE = [
-  /^KEY_UNAVAILABLE: AWS KMS \(key alias\/kvs\) refuses \(NotFoundException: .*check the key/,
-  /^KEY_REFUSED: .*has not wrapped this data key for this store/,
-  /^KEY_REFUSED: .*has not wrapped this data key for this store/,
+  /^KEY_UNAVAILABLE: AWS KMS \(key alias\/kvs\) rejected the request \(NotFoundException: .*check the key/,
+  /^KEY_REFUSED: .*did not encrypt this store's data key/,
+  /^KEY_REFUSED: .*did not encrypt this store's data key/,
   /^KEY_UNKNOWN_MASTER: .*does not have the master key main/,
 ].map((pattern): unknown => expect.stringMatching(pattern));
 
@@ -87,9 +87,13 @@ export function testAwsKeys(
 
   // moto gives none of these. Their names are those of the SDK's list of errors for Decrypt.
   test.each([
-    ["IncorrectKeyException", "other", /^KEY_UNKNOWN_MASTER: .*name it as the other source/],
+    ["IncorrectKeyException", "other", /^KEY_UNKNOWN_MASTER: .*set it as the other key source/],
     ["DisabledException", "it is\ndisabled", /^KEY_UNAVAILABLE: .*: it is disabled\); enable/],
-    ["InvalidSignatureException", SESSION_TOKEN, /\(InvalidSignatureException\); check endpoint/],
+    [
+      "InvalidSignatureException",
+      SESSION_TOKEN,
+      /\(InvalidSignatureException\); check the endpoint/,
+    ],
   ])("%s is explained, and the request names the key", async (type, message, wanted) => {
     let request = "";
     const endpoint = await serveHttp((incoming, response) => {
@@ -111,7 +115,7 @@ export function testAwsKeys(
     expect(await failureOf(down)).toContain("cannot be used (ECONNREFUSED)");
 
     const silent = kms(await serveHttp(() => undefined), sdkDir, { timeoutMs: 20 }).wrap(DATA_KEY);
-    expect(await failureOf(silent)).toContain("has not answered within 20 ms");
+    expect(await failureOf(silent)).toContain("did not respond within 20 ms");
   });
 
   test("without the SDK, the message says what to install", async () => {

@@ -33,12 +33,15 @@ test("a command's keys are those of a key file, and no shell sees its arguments"
 test.each([
   [
     node("console.log('hidden'); console.error('hidden'); process.exitCode = 3"),
-    "ended with exit code 3",
+    "failed with exit code 3",
   ],
-  [node("process.kill(process.pid) // hidden"), IS_WINDOWS ? "exit code 1" : "ended by SIGTERM"],
-  [node("console.log('hidden')"), "has a line 1 that is not a name and a key"],
-  [node("setInterval(() => console.log('hidden'.repeat(9999)))"), "prints more than 64 KiB"],
-  [node(PRINT_FILE), "holds no master key"],
+  [
+    node("process.kill(process.pid) // hidden"),
+    IS_WINDOWS ? "exit code 1" : "failed with signal SIGTERM",
+  ],
+  [node("console.log('hidden')"), "is invalid at line 1: expected a name and a 32-byte key"],
+  [node("setInterval(() => console.log('hidden'.repeat(9999)))"), "printed more than 64 KiB"],
+  [node(PRINT_FILE), "contains no master key"],
   [[`${import.meta.dirname}/absent`, "hidden"], "cannot be started (ENOENT)"],
   [
     [`${import.meta.filename}/below`, "hidden"],
@@ -59,7 +62,7 @@ test("a command that does not end is given up", async () => {
     timeoutMs: 20,
   });
 
-  await expect(provider.wrap(DATA_KEY)).rejects.toThrow("has not ended within 20 ms");
+  await expect(provider.wrap(DATA_KEY)).rejects.toThrow("did not finish within 20 ms");
 });
 
 test("an agent that a command leaves behind is not waited for", async () => {

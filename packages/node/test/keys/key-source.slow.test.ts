@@ -35,23 +35,29 @@ test.each<[string, KeySource]>([
 });
 
 test.each([
-  ["hidden", "is one of file, variable, command, vault, aws-kms"],
-  ["file", "needs a text as its path"],
-  ["file hidden keys", "put quotes around"],
-  ["command get 'hidden", "an open quote"],
-  ["command timeout_ms=5", "needs a program"],
-  ["command timeout_ms=hidden get", "needs 1 to 600000 as its timeout_ms"],
-  [`${VAULT} token=hidden`, "takes only address, key, mount, namespace, authority, token_file"],
-  [`${VAULT} hidden`, "takes only"],
-  [`${VAULT} type=hidden`, "takes only"],
-  [`${VAULT} key=hidden`, "names something twice"],
-  [VAULT, "name one of them"],
-  [`${VAULT} token_file=t mount=../hidden`, "are paths such as"],
+  ["hidden", "must be one of file, variable, command, vault, aws-kms"],
+  ["file", '"path" of the key source "file" must be a non-empty string'],
+  ["file hidden keys", "quote the argument"],
+  ["command get 'hidden", "an unclosed quote"],
+  ["command timeout_ms=5", "must be a program"],
+  [
+    "command timeout_ms=hidden get",
+    '"timeout_ms" of the key source "command" must be an integer from 1 to 600000',
+  ],
+  [
+    `${VAULT} token=hidden`,
+    "accepts only these options: address, key, mount, namespace, authority, token_file",
+  ],
+  [`${VAULT} hidden`, "accepts only these options"],
+  [`${VAULT} type=hidden`, "accepts only these options"],
+  [`${VAULT} key=hidden`, "has a duplicate option"],
+  [VAULT, "either a token file or a token variable"],
+  [`${VAULT} token_file=t mount=../hidden`, "must be paths such as"],
   ["vault address=https://vault.test key=a/hidden token_file=t", "1 to 48 letters"],
   ["vault address=https://me:hidden@vault.test key=kvs token_file=t", "without a password"],
-  ["vault address=http://hidden.test key=kvs token_file=t", "http:// on this machine"],
-  ["aws-kms key=k endpoint=http://127.0.0.1.hidden.test", "http:// on this machine"],
-  ["aws-kms key='hidden key'", "its id, its ARN"],
+  ["vault address=http://hidden.test key=kvs token_file=t", "http:// for this machine"],
+  ["aws-kms key=k endpoint=http://127.0.0.1.hidden.test", "http:// for this machine"],
+  ["aws-kms key='hidden key'", "a key id, an ARN"],
 ])("%j is refused without being repeated", (text, words) => {
   expect(() => parseKeySource(text)).toThrow(words);
   expect(() => parseKeySource(text)).not.toThrow("hidden");
@@ -60,7 +66,7 @@ test.each([
 test("a program's source is checked, too", () => {
   const source = { type: "command", command: "get keys" } as unknown as KeySource;
 
-  expect(() => keyProvider(source)).toThrow("needs a program and its arguments");
+  expect(() => keyProvider(source)).toThrow("must be a program and its arguments");
 });
 
 test.each(["new", "old", undefined])(

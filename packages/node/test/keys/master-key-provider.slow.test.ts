@@ -117,7 +117,7 @@ test("a file that others may read is refused, and one that is absent or too long
   const absent = fileKeyProvider(`${path}.absent`).wrap(DATA_KEY);
   await expect(absent).rejects.toThrow(codeIs("KEY_UNAVAILABLE"));
   const long = fileKeyProvider(await keyFile("#".repeat(70_000))).wrap(DATA_KEY);
-  await expect(long).rejects.toThrow("too long");
+  await expect(long).rejects.toThrow("too large");
 });
 
 test("a variable that is not set, or has no key, is unavailable", async () => {
@@ -136,7 +136,7 @@ test("a bad line is told by its number, never by what stands in it", async () =>
     await expect(wrapped).rejects.not.toThrow(secret);
   }
   const twice = setVariable(`${newMasterKeyLine("a")};${newMasterKeyLine("a")}`);
-  await expect(twice.wrap(DATA_KEY)).rejects.toThrow("two keys a");
+  await expect(twice.wrap(DATA_KEY)).rejects.toThrow("two keys named a");
 });
 
 test("a new key has a name that fits every place", () => {

@@ -71,9 +71,9 @@ export const LIFE: readonly unknown[] = [
   /^vault:kvs:v2$/,
   /^vault:derived:v1$/,
   /^KEY_UNKNOWN_MASTER: .*does not have the master key vault:derived:v1/,
-  /^KEY_REFUSED: .*has not wrapped this data key for this store/,
-  /^KEY_REFUSED: .*has not wrapped this data key for this store/,
+  /^KEY_REFUSED: .*did not encrypt this store's data key/,
+  /^KEY_REFUSED: .*did not encrypt this store's data key/,
   /^KEY_UNKNOWN_MASTER: .*too old.*min_decryption_version/,
   /^KEY_UNAVAILABLE: .*status 403: .*permission denied/,
-  /^KEY_UNAVAILABLE: .*status 503: Vault is sealed\); unseal it/,
+  /^KEY_UNAVAILABLE: .*status 503: Vault is sealed\); unseal Vault/,
 ].map((pattern): unknown => expect.stringMatching(pattern));

@@ -21,19 +21,19 @@ test("a Vault that is down or silent is named as such", async () => {
 
   const silent = vault(await serveHttp(() => undefined), { timeoutMs: 20 }).wrap(DATA_KEY);
   await expect(silent).rejects.toMatchObject({ code: "KEY_UNAVAILABLE", retryable: true });
-  expect(await failureOf(silent)).toContain("has not answered within 20 ms");
+  expect(await failureOf(silent)).toContain("did not respond within 20 ms");
 });
 
 const OTHER_KEY = `${"A".repeat(43)}=`;
 
 test.each<[number, unknown, string]>([
-  [200, null, "not the one asked for"],
-  [200, "x".repeat(70_000), "not the one asked for"],
-  [200, { data: { ciphertext: `vault:v1:${"A".repeat(1024)}` } }, "not the one asked for"],
-  [200, { data: { ciphertext: "vault:v1:AA", plaintext: "AA" } }, "not the one asked for"],
-  [200, { data: { ciphertext: "vault:v1:AA", plaintext: OTHER_KEY } }, "not the one asked for"],
-  [307, {}, "name the active node"],
-  [404, { errors: [] }, "(status 404); check mount"],
+  [200, null, "an unexpected response"],
+  [200, "x".repeat(70_000), "an unexpected response"],
+  [200, { data: { ciphertext: `vault:v1:${"A".repeat(1024)}` } }, "an unexpected response"],
+  [200, { data: { ciphertext: "vault:v1:AA", plaintext: "AA" } }, "an unexpected response"],
+  [200, { data: { ciphertext: "vault:v1:AA", plaintext: OTHER_KEY } }, "an unexpected response"],
+  [307, {}, "use the address of the active node"],
+  [404, { errors: [] }, "(status 404); check the mount"],
   [502, { errors: [`bad\n\u001B[2J ${TOKEN}`, 7] }, "(status 502: bad [2J ...); try again"],
 ])("answer %# with status %i wraps nothing", async (status, body, words) => {
   const address = await serveHttp((_, out) => void out.writeHead(status).end(JSON.stringify(body)));
@@ -46,7 +46,7 @@ test("a token that is none is not sent", async () => {
   const provider = vault(await serveHttp((_, response) => void response.end(String(requests++))));
   vi.stubEnv("TOKEN_OF_TEST", `${TOKEN}\r\nx-vault-namespace: other`);
 
-  expect(await failureOf(provider.wrap(DATA_KEY))).toContain("TOKEN_OF_TEST holds none");
+  expect(await failureOf(provider.wrap(DATA_KEY))).toContain("TOKEN_OF_TEST does not contain one");
   expect(requests).toBe(0);
 });
 

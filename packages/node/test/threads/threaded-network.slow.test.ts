@@ -240,6 +240,6 @@ test("a process ends once its listeners are closed, and with an error if the thr
   await expect(ended).rejects.toMatchObject({
     code: 1,
     stdout: "it listens again\n",
-    stderr: expect.stringContaining("the network thread has ended: exit code 1"),
+    stderr: expect.stringContaining("the network thread exited: exit code 1"),
   });
 });

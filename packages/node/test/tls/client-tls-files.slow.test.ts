@@ -31,7 +31,7 @@ test.skipIf(!hasOpenssl || process.platform === "win32")(
     await files.reload();
 
     expect(files.texts).toEqual(first);
-    expect(reasons.join("\n")).toMatch(/cert.*cut off.*\n.*key.*\n.*key.*ENOENT/s);
+    expect(reasons.join("\n")).toMatch(/cert.*truncated.*\n.*key.*\n.*key.*ENOENT/s);
     await publish("second", second);
     await expect
       .poll(() => files.texts)
