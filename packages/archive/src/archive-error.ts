@@ -18,7 +18,7 @@ import { KvsError, type KvsErrorOptions } from "@kvs/env";
  *   names.
  * - `ARCHIVE_KEY_MISMATCH`: the backups are encrypted and you gave no key, or you gave a key and they are not encrypted.
  *   Supply their master key, or leave the key out.
- * - `ARCHIVE_UNKNOWN_VERSION`: a newer program wrote the backups; use that program.
+ * - `ARCHIVE_UNKNOWN_VERSION`: the backups were written by a newer version of KVS; upgrade to read them.
  * - `ARCHIVE_PROOF_FAILED`: a restored store differs from the original. Take a new full backup, check the original for
  *   damage, and report the error as a bug.
  * - `ARCHIVE_FAILED` (retryable): your own key provider, backup target or source threw an error, which the message quotes.
@@ -47,7 +47,7 @@ export function archiveError(
 
 /** @param what Continues the sentence "the object NAME …". */
 export function damagedObject(name: string, what: string): KvsError<ArchiveErrorCode> {
-  return archiveError("ARCHIVE_DAMAGED", `the object ${name} ${what}`, {
+  return archiveError("ARCHIVE_DAMAGED", `the backup object ${name} ${what}`, {
     details: { object: name },
   });
 }

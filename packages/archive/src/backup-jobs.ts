@@ -298,7 +298,7 @@ export class BackupJobs extends ManyFields {
     this.#fulls.uploaded = number;
     [state.full, state.hasHash, this.#needsFull, this.#hasLeftovers] = [full, false, false, false];
     const fields = { timeline: start.timeline, bytes: full.bytes, storedBytes: full.storedBytes };
-    environment.trace.event("info", "archive", "a full backup is complete", fields);
+    environment.trace.event("info", "archive", "full backup completed", fields);
   }
 
   /** An idle writer does not notice that it has lost the target. This waits until the target is reachable and ours. */
@@ -342,9 +342,14 @@ export class BackupJobs extends ManyFields {
       });
       this.lastProofMs = proof.window.lastProofMs;
       this.#verification = undefined;
-      environment.trace.event("info", "archive", "a restore matches the source", {
-        version: proof.version,
-      });
+      environment.trace.event(
+        "info",
+        "archive",
+        "backup verified: the test restore matches the source",
+        {
+          version: proof.version,
+        },
+      );
       // Older moments are lost, which no new backup can mend. It is reported once for each verification.
       const problem = proof.window.problems.find(({ code }) => code === "ARCHIVE_DAMAGED");
       if (problem !== undefined)

@@ -141,8 +141,8 @@ async function* boundedCopy(
   for await (const chunk of store.hotCopy()) {
     if (store.stats().wal.endLsn - wal.endLsn > limitBytes) {
       const message =
-        "a full backup was given up because the log that it keeps on the disk grew too long; " +
-        "use a faster target, free some space, or raise holdBytes";
+        "the full backup was aborted because the write-ahead log retained for it grew too large; " +
+        "use a faster backup target, free some disk space, or raise holdBytes";
       throw archiveError("ARCHIVE_TOO_SLOW", message, { retryable: true });
     }
     yield chunk;

@@ -333,7 +333,9 @@ class View implements TailView {
         damage ??= error;
       }
     }
-    throw damage ?? damagedObject(this.#deps.newest.name, "does not continue the log before it");
+    throw (
+      damage ?? damagedObject(this.#deps.newest.name, "does not follow on from the preceding log")
+    );
   }
 
   /** A part that was damaged is read again, because the target may have been mended. That is cheaper than another copy. */
@@ -399,7 +401,10 @@ class View implements TailView {
     const { afterTs } = cursor;
     const known = segment.commits.findIndex(({ timestamp }) => timestamp === afterTs);
     if (known < 0 && segment.previousTs !== afterTs) {
-      throw damagedObject(this.#nameOf(cursor.segment), "does not continue the commits before it");
+      throw damagedObject(
+        this.#nameOf(cursor.segment),
+        "does not follow on from the preceding commits",
+      );
     }
     cursor.segment++;
     cursor.afterTs = lastTsOf(segment);

@@ -316,7 +316,7 @@ export class BackupWriter extends ManyFields {
     if (cause === undefined) return;
     const message =
       `the newest commits are safe in the database's folder, but may be missing from its backup: ${withoutCode(cause)}; ` +
-      "keep the folder, and the backup continues at the next start";
+      "keep the folder, so that the backup can resume at the next start";
     throw archiveError("ARCHIVE_INCOMPLETE", message, { cause, details: { cause: cause.code } });
   }
 
@@ -442,7 +442,7 @@ export class BackupWriter extends ManyFields {
       this.#unshippedSinceMs ??= startMs;
       return shipment;
     }
-    if (this.#logError !== undefined) this.#trace("info", "the backup works again");
+    if (this.#logError !== undefined) this.#trace("info", "the backup is working again");
     this.#logError = undefined;
     const ageMs = this.#environment.clock.wallMs() - timestampToMs(head.lastTs);
     const oldestMs = Math.min(startMs, Math.max(this.#unshippedSinceMs ?? 0, startMs - ageMs));
@@ -510,7 +510,7 @@ export class BackupWriter extends ManyFields {
 
   #noteLoss(code: ArchiveErrorCode, what: string, details: KvsError["details"]): void {
     this.#lastGapMs = this.#environment.clock.wallMs();
-    const message = `${what}; it takes a new full backup, and later moments can be restored again`;
+    const message = `${what}; KVS is taking a new full backup, so that later points in time can be restored`;
     this.#report(archiveError(code, message, { details }), undefined);
   }
 
@@ -543,20 +543,26 @@ function describeGap(lastTs: Timestamp, cause: GapCause): string {
   const gap = `the backup has a gap after ${isoOf(timestampToMs(lastTs))}, because`;
   switch (cause.type) {
     case "dropped":
-      return `${gap} the commits since then are not all kept`;
+      return `${gap} some later commits are no longer available`;
     case "promoted":
-      return `${gap} this cluster was promoted and begins a timeline of its own`;
+      return `${gap} this cluster was promoted and started a new timeline`;
     case "lost":
-      return `${gap} the object ${cause.object} is missing or unreadable (no lifecycle rule may expire or archive objects of the target)`;
+      return (
+        `${gap} the object ${cause.object} is missing or unreadable (lifecycle ` +
+        "rules must not expire or archive objects in the backup target)"
+      );
     case "emptied":
-      return "the backup has lost all earlier moments, because its target was emptied, is not mounted, or is a new one";
+      return (
+        "earlier points in time can no longer be restored, " +
+        "because the backup target was emptied, is not mounted, or is new"
+      );
     default:
       return unreachable(cause);
   }
 }
 
 function tooSlow(timeoutMs: number): KvsError {
-  const message = `the backup was not up to date after ${Math.round(timeoutMs)} ms`;
+  const message = `timed out after ${Math.round(timeoutMs)} ms waiting for the backup to catch up`;
   return archiveError("ARCHIVE_TOO_SLOW", message, { retryable: true });
 }
 

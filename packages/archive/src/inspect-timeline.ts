@@ -127,6 +127,6 @@ async function requireLog(
 function inArchiveTier(name: string): KvsError {
   return damagedObject(
     name,
-    "lies in an archive tier (exclude the target from that lifecycle rule)",
+    "was moved to an archive storage tier (exclude the backup target from that lifecycle rule)",
   );
 }

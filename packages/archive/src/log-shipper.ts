@@ -525,7 +525,10 @@ export class LogShipper {
     source.release(startTs);
     if (source.skipToNewest !== undefined) await source.skipToNewest();
     if (!(await target.createTimeline(timeline, origin, record))) throw overtaken();
-    environment.trace.event("info", "archive", "a timeline begins", { timeline, reason });
+    environment.trace.event("info", "archive", "started a new backup timeline", {
+      timeline,
+      reason,
+    });
     this.#series = new Map();
     this.#advance({ ...origin, timeline, notBeforeTs, lineageId, segment: -1, lastTs: startTs });
   }
@@ -613,7 +616,8 @@ function unlessUnreadable(error: unknown): undefined {
 
 function targetInUse(timeline: number): KvsError {
   const message =
-    "the target holds the backups of another database, or of the original from which this one was copied or restored; " +
+    "the backup target contains backups of another database, " +
+    "possibly the one from which this one was copied or restored; " +
     `choose another target, or, if that database is gone for good, take over its timeline ${timeline}`;
   return archiveError("ARCHIVE_TARGET_IN_USE", message, { details: { timeline } });
 }
@@ -621,11 +625,12 @@ function targetInUse(timeline: number): KvsError {
 function keyMissing(timeline: number): KvsError {
   const message =
     "the backups in the target are encrypted, and this database has no key for them; " +
-    `supply the key, or take over timeline ${timeline} to go on without encryption`;
+    `supply the key, or take over timeline ${timeline} to continue without encryption`;
   return archiveError("ARCHIVE_KEY_MISMATCH", message, { details: { timeline } });
 }
 
 function overtaken(): KvsError {
-  const message = "another writer changed the target at the same moment; the backup tries again";
+  const message =
+    "another writer changed the backup target at the same time; the backup will retry";
   return archiveError("ARCHIVE_TARGET_IN_USE", message, { retryable: true });
 }

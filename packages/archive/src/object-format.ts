@@ -171,7 +171,7 @@ export class ObjectPacker {
       for (let at = 0; at < contentBytes; at += BLOCK_BYTES) {
         await TurnBudget.of(clock).wait();
         const block = readBlock(reader, cipher, associatedOf(header, name, at));
-        if (block === undefined) throw damagedObject(name, "was altered or exchanged");
+        if (block === undefined) throw damagedObject(name, "was modified or replaced");
         const plainBytes = Math.min(BLOCK_BYTES, contentBytes - at);
         const plain = Promise.resolve(compressor.decompress(block, plainBytes));
         plain.catch(() => undefined); // it is reported when its turn comes
@@ -203,7 +203,8 @@ export class ObjectPacker {
     if (this.#provider === undefined || wrappedKey === undefined) {
       const message =
         wrappedKey === undefined
-          ? `${name} is not encrypted, so the key cannot vouch for it; if that backup was made without a key, read it without one`
+          ? `${name} is not encrypted, so it cannot be authenticated with the key; ` +
+            "if that backup was made without a key, read it without one"
           : `${name} is encrypted; supply the master key "${wrappedKey.masterKeyName}"`;
       throw archiveError("ARCHIVE_KEY_MISMATCH", message, { details: { object: name } });
     }
@@ -230,7 +231,7 @@ export function parseObject(name: string, bytes: Uint8Array): StoredObject {
     end > MAGIC.length &&
     MAGIC.every((byte, at) => bytes[at] === byte) &&
     new ByteReader(bytes, end).u32() === checksumOf(name, bytes.subarray(0, end));
-  if (!isIntact) throw damagedObject(name, "has a wrong checksum");
+  if (!isIntact) throw damagedObject(name, "failed its checksum");
   try {
     const reader = new ByteReader(bytes, MAGIC.length, end);
     if (reader.u8() !== VERSION) throw unknownVersion(name);
@@ -242,7 +243,7 @@ export function parseObject(name: string, bytes: Uint8Array): StoredObject {
     const contentBytes = reader.varint();
     // Without a block there would be no tag.
     if (contentBytes === 0 || contentBytes > OBJECT_BYTES_MAX) {
-      throw damagedObject(name, "has an impossible length");
+      throw damagedObject(name, "has an invalid length");
     }
     const header = bytes.subarray(0, reader.position);
     const blocks = bytes.subarray(reader.position, end);
@@ -284,6 +285,6 @@ function contextOf(timelineId: string): KeyContext {
 }
 
 function unknownVersion(name: string): Error {
-  const message = `a newer program wrote ${name}; use that program`;
+  const message = `${name} was written by a newer version of KVS; upgrade to read it`;
   return archiveError("ARCHIVE_UNKNOWN_VERSION", message, { details: { object: name } });
 }

@@ -62,7 +62,7 @@ export interface ListedObject {
 /**
  * Codes of backup targets.
  *
- * - `TARGET_UNREACHABLE` (retryable): the backup target does not answer in time, or reports a fault of its own; check the network and the service.
+ * - `TARGET_UNREACHABLE` (retryable): the backup target timed out or reported an internal error; check the network and the service.
  * - `TARGET_DENIED` (retryable): the credentials for the backup target are missing or were rejected; give the process
  *   permission to read, write, list and delete there.
  * - `TARGET_FULL` (retryable): the backup target has no space left; free some, or raise its quota.
@@ -121,14 +121,14 @@ export function objectExists(url: string, name: string): KvsError<TargetErrorCod
  */
 export function archivedObject(url: string, name: string, reason: string): KvsError {
   const what =
-    `has moved the object ${name} to an archive tier (${reason}); ` +
-    "exclude the target from that lifecycle rule, and bring the objects back if you need their moments";
+    `has moved the object ${name} to an archive storage tier (${reason}); ` +
+    "exclude the target from that lifecycle rule, and retrieve the archived objects if you need to restore from them";
   return objectRefusal(url, what, { object: name, isArchived: true });
 }
 
 /** The refusal to delete an object of an immutable container. Retention leaves such an object to a later run. */
 export function lockedObject(url: string, name: string, reason: string): KvsError {
-  const what = `keeps the object ${name} immutable (${reason}); delete it when that protection has ended`;
+  const what = `protects the object ${name} from deletion (${reason}); delete it after that protection ends`;
   return objectRefusal(url, what, { object: name, isLocked: true });
 }
 

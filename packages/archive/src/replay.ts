@@ -128,7 +128,11 @@ export class Replay {
     for await (const object of readAhead(fetch, this.#segment, toSegment, SEGMENTS_AHEAD)) {
       await beforeSegment?.(this.store);
       const segment = await target.openSegment(object);
-      if (segment === "end") throw damagedObject(object.name, "ends a timeline that goes on");
+      if (segment === "end")
+        throw damagedObject(
+          object.name,
+          "marks the end of its timeline, but later log segments exist",
+        );
       if (!(await this.#apply(object.name, segment, version))) return;
       const done = ++this.#segment - firstSegment;
       onProgress?.({ phase: "log", done, total: toSegment + 1 - firstSegment });
@@ -149,12 +153,14 @@ export class Replay {
     if (at < 0) return true;
     const follows = (commits[at - 1]?.timestamp ?? previousTs) === publishedTs;
     if (!follows) {
-      throw damagedObject(name, "does not continue the commits before it");
+      throw damagedObject(name, "does not follow on from the preceding commits");
     }
     const wanted = commits.filter(({ timestamp }) => timestamp <= version);
     if (at >= wanted.length) return false;
     if (format > newestFormat(environment.hooks)) {
-      const message = `${name} has data of format ${format}, which this program does not know; use a newer one`;
+      const message =
+        `${name} uses data format ${format}, ` +
+        "which this version of KVS does not support; upgrade to read it";
       throw archiveError("ARCHIVE_UNKNOWN_VERSION", message, { details: { object: name, format } });
     }
     await store.raiseFormat(format);

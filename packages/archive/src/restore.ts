@@ -206,7 +206,7 @@ async function requireNoData({ disk }: Environment, path: string): Promise<void>
     ? [...HARMLESS_NAMES, ...UNFINISHED_NAMES]
     : HARMLESS_NAMES;
   if (names.every((name) => allowed.includes(name))) return;
-  const message = `${quote(path)} is not empty, and a restore overwrites nothing; restore into an empty folder`;
+  const message = `${quote(path)} is not empty, and a restore never overwrites files; restore into an empty folder`;
   throw new KvsError("TXN_STORE_EXISTS", message, { outcome: "none", details: { path } });
 }
 
@@ -232,7 +232,7 @@ async function buildStore(
     const isEncrypted = replay.store.keys().length > 0;
     await replay.store.close();
     if (version > wanted) {
-      const message = `${backup.name} holds later commits than it says; use another full backup`;
+      const message = `${backup.name} contains commits that are newer than its recorded version; use another full backup`;
       throw archiveError("ARCHIVE_DAMAGED", message, { details: { object: backup.name } });
     }
     const { problems } = await survey.window();

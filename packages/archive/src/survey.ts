@@ -179,8 +179,8 @@ export class Survey {
     });
     const notes = [...this.#otherKeyTimelines].map((timeline) =>
       this.#target.isEncrypting
-        ? `timeline ${timeline} is not encrypted; restore its moments without the key`
-        : `timeline ${timeline} is encrypted; its moments are shown and restored with its key`,
+        ? `timeline ${timeline} is not encrypted; restore from it without the key`
+        : `timeline ${timeline} is encrypted; supply its key to list it or restore from it`,
     );
     const window = { ranges, gaps, fullBackups, problems, lastProofMs: this.lastProofMs };
     return notes.length === 0 ? window : { ...window, notes };
@@ -203,7 +203,7 @@ export class Survey {
     const advice =
       ranges.length === 0
         ? "the target has no complete full backup"
-        : `choose a moment from ${remaining.slice(-RANGES_NAMED_MAX).join(", or from ")}`;
+        : `choose a time from ${remaining.slice(-RANGES_NAMED_MAX).join(", or from ")}`;
     const problem = problems.at(-1);
     const details = {
       ...(problem === undefined ? {} : { object: problem.object }),
@@ -324,7 +324,8 @@ export class Survey {
       const object = await this.#target.requireObject(name, backup.timelineId);
       const content = await this.readerOf(backup.timeline)!.openSegment(object);
       if (content !== "end") this.#segmentEnds.set(name, lastTsOf(content));
-      else if (segment < log.lastSegment) throw damagedObject(name, "ends a timeline that goes on");
+      else if (segment < log.lastSegment)
+        throw damagedObject(name, "marks the end of its timeline, but later log segments exist");
       else Object.assign(log, { lastSegment: segment - 1, isEnded: true });
     } catch (error) {
       this.noteProblem(error, name);

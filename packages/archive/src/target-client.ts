@@ -256,7 +256,7 @@ export class TargetClient {
       for await (const chunk of this.#store.read(name, { signal: this.signal })) {
         chunks.push(chunk);
         length += chunk.length;
-        if (length > OBJECT_BYTES_MAX) throw damagedObject(name, "is too long");
+        if (length > OBJECT_BYTES_MAX) throw damagedObject(name, "is too large");
       }
     } catch (error) {
       if (isKvsError(error, "TARGET_OBJECT_MISSING")) return undefined;

@@ -127,7 +127,7 @@ async function prove(
     if (found.version !== version || found.hash !== recorded.hash) {
       const message =
         `the restore of ${backup.name} to version ${version} differs from the source at that version; ` +
-        "do not rely on this backup: take a new full backup, and check the source's store";
+        "do not rely on this backup: take a new full backup, and check the source database for damage";
       throw archiveError("ARCHIVE_PROOF_FAILED", message, { details: { version } });
     }
     await replay.applyUpTo(backup.toVersion);
@@ -143,7 +143,9 @@ async function prove(
 
 async function requireSpace({ disk }: Environment, path: string, bytes: number): Promise<void> {
   if ((await disk.space(path)).freeBytes >= bytes) return;
-  const message = `verifying the backup needs ${bytes} free bytes in ${quote(path)}; free some, or choose another folder`;
+  const message =
+    `verifying the backup needs ${bytes} free bytes in ${quote(path)}; ` +
+    "free some space, or choose another folder";
   throw new KvsError("DISK_FULL", message, { outcome: "none", retryable: true, details: { path } });
 }
 

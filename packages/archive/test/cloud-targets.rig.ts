@@ -183,7 +183,7 @@ describe.each([
       socket.on("close", () => connections--);
     }, "&timeout_ms=500");
 
-    const message = expect.stringContaining("has not answered within 500 ms");
+    const message = expect.stringContaining("did not respond within 500 ms");
     expect(await failuresOf(store)).toMatchObject(
       fourTimes({ code: "TARGET_UNREACHABLE", message }),
     );

@@ -67,7 +67,7 @@ test("missing credentials of AWS are named as the cause, without the SDK's words
     .catch((thrown: unknown) => thrown);
 
   expect(error).toMatchObject({ code: "TARGET_DENIED", outcome: "none" });
-  expect(String(error)).toMatch(/^(?!.*HIDDEN).*the SDK finds none/);
+  expect(String(error)).toMatch(/^(?!.*HIDDEN).*the SDK found none/);
 });
 
 test("credentials of AWS that are renewed in their file are used after a refusal", async () => {

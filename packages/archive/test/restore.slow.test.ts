@@ -119,7 +119,7 @@ describe("missing and damaged objects", () => {
         encodeSegment({ ...segment, previousTs: segment.previousTs + 1 }),
       );
 
-      await expect(scene.restore()).rejects.toThrow("does not continue");
+      await expect(scene.restore()).rejects.toThrow("does not follow on from");
     }));
 
   test("with a key, objects cannot be exchanged, nor replaced by plain ones or those of another database", async () => {
@@ -140,7 +140,7 @@ describe("missing and damaged objects", () => {
         const forged = renamed(await plainCopyOf(scene, name), name);
 
         for (const [bytes, cause] of [
-          [renamed(objects.get(next)!, name), "altered or exchanged"],
+          [renamed(objects.get(next)!, name), "modified or replaced"],
           [foreign.get(name)!, "belongs to another database"],
           [plain.get(name)!, "belongs to another database"],
           [forged, "is not encrypted"],

@@ -12,6 +12,6 @@ test("a schedule is an interval, or a cron expression in UTC", () => {
 test.each(["", "0s", "6", "often", "61 * * * *", "0 0 30 2 *", "2090-01-01T00:00:00"])(
   "%j is no schedule",
   (text) => {
-    expect(() => parseSchedule("full", text)).toThrow(/^BAD_OPTION: full is an interval/);
+    expect(() => parseSchedule("full", text)).toThrow(/^BAD_OPTION: "full" must be an interval/);
   },
 );

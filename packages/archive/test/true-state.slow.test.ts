@@ -233,7 +233,9 @@ describe("checks of the target", () => {
         await scene.pause(3 * HOUR_MS);
 
         expect(scene.errors).toEqual([codeIs(code)]);
-        expect(scene.errors[0]!.message).toContain(`${archived} lies in an archive tier`);
+        expect(scene.errors[0]!.message).toContain(
+          `${archived} was moved to an archive storage tier`,
+        );
         expect(scene.names("manifests/")).toHaveLength(2);
         scene.target.objects.delete(archived);
         await expectRestorable(scene, writer);
@@ -385,7 +387,7 @@ describe("close", () => {
       await scene.work(1, 0);
 
       await expect(writer.finish()).rejects.toThrow(
-        /^ARCHIVE_INCOMPLETE: .*refuses the credentials/,
+        /^ARCHIVE_INCOMPLETE: .*rejected the credentials/,
       );
     }));
 

@@ -139,21 +139,22 @@ export class AzureService implements Service {
     if (reason === "ContainerNotFound") {
       return refusal(
         "TARGET_NOT_FOUND",
-        `has no container (${reason}); create the container, or correct the URL`,
+        `refers to a container that does not exist (${reason}); create the container, or correct the URL`,
       );
     }
     if (/Authentication\w*Error$|^CredentialUnavailableError$/.test(error.name)) {
-      const advice = "give the process an identity, AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN";
+      const advice =
+        "give the process an Azure identity, or set AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN";
       return refusal(
         "TARGET_DENIED",
-        `needs credentials, and the SDK gets none (${wordOf(error.name)}); ${advice}`,
+        `requires credentials, but the SDK found none (${wordOf(error.name)}); ${advice}`,
       );
     }
     if (status === 401 || status === 403) {
       const advice =
-        "check them and this machine's clock, and restart the process after changing a variable; " +
+        "check them and this machine's clock, and restart the process after changing an environment variable; " +
         "an identity needs the role Storage Blob Data Contributor";
-      return refusal("TARGET_DENIED", `refuses the credentials (${reason}); ${advice}`);
+      return refusal("TARGET_DENIED", `rejected the credentials (${reason}); ${advice}`);
     }
     return status === undefined ? networkFailure(error) : statusFailure(status, reason);
   }
@@ -220,7 +221,7 @@ function accountOfConnectionString(
   } catch {
     throw invalid(
       target,
-      "cannot use AZURE_STORAGE_CONNECTION_STRING, which is malformed; copy it again",
+      "cannot use AZURE_STORAGE_CONNECTION_STRING, which is malformed; check its value",
     );
   }
   const name = target.parameters.get("account") ?? account.accountName;

@@ -136,14 +136,14 @@ export class FolderService implements Service {
     if (error.syscall === "link" && NO_LINKS.includes(reason)) {
       return known(
         "TARGET_UNSUPPORTED",
-        "cannot make hard links",
+        "does not support hard links",
         "use another file system, or S3 or Azure",
       );
     }
     if (["EACCES", "EPERM", "EROFS"].includes(reason)) {
-      return known("TARGET_DENIED", "denies access", "check the folder's owner, mode and mount");
+      return known("TARGET_DENIED", "denied access", "check the folder's owner, mode and mount");
     }
-    if (reason === "ENOTDIR") return known("TARGET_INVALID", "is not a folder", "name a folder");
+    if (reason === "ENOTDIR") return known("TARGET_INVALID", "is not a folder", "specify a folder");
     return known("TARGET_UNREACHABLE", "has failed", "check the path and its file system");
   }
 
@@ -265,7 +265,8 @@ export class FolderService implements Service {
       if ((await identityOf(this.#root).catch(() => undefined)) === this.#identity)
         return makeFolder(this.#uploads);
       const what =
-        "has disappeared; the backup goes on when it is mounted again; if it is gone for good, restart the database to begin new backups there";
+        "has disappeared; the backup will resume when it is mounted again; " +
+        "if it is permanently lost, restart the database to start new backups there";
       throw new FolderFailure({ code: "TARGET_NOT_FOUND", what, outcome: "unknown" });
     }
   }

@@ -171,7 +171,7 @@ export class S3Service implements Service {
     if (known !== undefined) return refusal(known[1], `${known[2]} (${reason}); ${known[3]}`);
     if (status === 401 || status === 403) {
       const advice = "allow s3:PutObject, s3:GetObject, s3:ListBucket and s3:DeleteObject";
-      return refusal("TARGET_DENIED", `denies access (${reason}); ${advice}`);
+      return refusal("TARGET_DENIED", `denied access (${reason}); ${advice}`);
     }
     return status === undefined ? networkFailure(error) : statusFailure(status, reason);
   }
@@ -204,25 +204,31 @@ const REFUSALS: readonly (readonly [
   what: string,
   advice: string,
 ])[] = [
-  [/^NoSuchBucket$/, "TARGET_NOT_FOUND", "has no bucket", "create the bucket, or correct the URL"],
+  [
+    /^NoSuchBucket$/,
+    "TARGET_NOT_FOUND",
+    "refers to a bucket that does not exist",
+    "create the bucket, or correct the URL",
+  ],
   [/StorageFull|QuotaExceeded/, "TARGET_FULL", "is full", "free some space, or raise the quota"],
   [
     /^(?:Credentials|Token)ProviderError$/,
     "TARGET_DENIED",
-    "needs credentials, and the SDK finds none",
-    "give the process a role, AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+    "requires credentials, but the SDK found none",
+    "give the process an IAM role, or set AWS_PROFILE, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
   ],
   [
     /^(?:InvalidAccessKeyId|SignatureDoesNotMatch)$|^(?:Expired|Invalid\w*)Token/,
     "TARGET_DENIED",
-    "refuses the credentials",
-    "correct or renew them; a credentials file is read again, and a changed variable needs a restart",
+    "rejected the credentials",
+    "correct or renew them; a credentials file is reloaded automatically, " +
+      "but a changed environment variable requires a restart",
   ],
   [
     /^RequestTimeTooSkewed$/,
     "TARGET_DENIED",
-    "refuses the request's time",
-    "set this machine's clock",
+    "rejected the request's timestamp",
+    "correct this machine's clock",
   ],
   [
     /^(?:AuthorizationHeaderMalformed|PermanentRedirect|InvalidRegion\w*)$/,

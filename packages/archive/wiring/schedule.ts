@@ -25,7 +25,7 @@ export function parseSchedule(option: string, text: string): Schedule {
  */
 export function parseDuration(option: string, text: string): number {
   const ms = durationOf(text);
-  if (ms === undefined) throw badOption(option, text, 'a time such as "12h" or "7d"');
+  if (ms === undefined) throw badOption(option, text, 'a duration such as "12h" or "7d"');
   return ms;
 }
 
@@ -47,6 +47,6 @@ function cronOf(text: string): Schedule | undefined {
 }
 
 function badOption(option: string, text: string, expected: string): KvsError {
-  const message = `${option} is ${expected}, not ${quote(text)}`;
+  const message = `"${option}" must be ${expected}, but got ${quote(text)}`;
   return new KvsError("BAD_OPTION", message, { outcome: "none", details: { option } });
 }

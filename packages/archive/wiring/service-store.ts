@@ -132,7 +132,7 @@ export class ServiceStore implements ObjectStore {
       }
     }
     const what =
-      "overwrites objects although it is told not to (If-None-Match), so two writers could damage the backups; " +
+      "ignores conditional writes (If-None-Match) and overwrites objects, so two writers could damage the backups; " +
       NEEDS_CONDITIONS;
     throw targetError("TARGET_UNSUPPORTED", this.url, what, "none");
   }
@@ -165,7 +165,7 @@ export class ServiceStore implements ObjectStore {
     throwIfCanceled(call.signal);
     const late = Promise.withResolvers<never>();
     const timer = setTimeout(() => {
-      const what = `has not answered within ${call.timeoutMs} ms; check the service and the network`;
+      const what = `did not respond within ${call.timeoutMs} ms; check the service and the network`;
       late.reject(this.#errorOf(call, { code: "TARGET_UNREACHABLE", what, outcome: "unknown" }));
     }, call.timeoutMs);
     try {

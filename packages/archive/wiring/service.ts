@@ -48,8 +48,8 @@ export interface ObjectFailure {
 
 /** For a service that cannot make an upload depend on its name being free. */
 export const NEEDS_CONDITIONS: string =
-  "use a service with conditional uploads, such as AWS S3, Azure, R2, MinIO or SeaweedFS in a recent version; " +
-  "Google Cloud Storage and Backblaze B2 cannot be targets";
+  "use a service with conditional uploads, such as AWS S3, Azure, R2, or a recent version of MinIO or SeaweedFS; " +
+  "Google Cloud Storage and Backblaze B2 are not supported";
 
 /** The service has answered, and has not done what was asked. */
 export function refusal(code: TargetErrorCode, what = ""): Failure {
@@ -63,13 +63,13 @@ export function statusFailure(status: number, reason: string): Failure {
   if (status === 501) {
     return refusal(
       "TARGET_UNSUPPORTED",
-      `lacks a request that backups need (${answer}); ${NEEDS_CONDITIONS}`,
+      `does not support an operation that backups require (${answer}); ${NEEDS_CONDITIONS}`,
     );
   }
   const isBusy = status >= 500 || [408, 409, 429].includes(status);
   const what = isBusy
-    ? `is busy or has a fault (${answer}); check the service`
-    : `gives an unexpected answer (${answer}); check the endpoint`;
+    ? `is busy or reported a server error (${answer}); check the service`
+    : `returned an unexpected response (${answer}); check the endpoint`;
   return { code: "TARGET_UNREACHABLE", what, outcome: "unknown" };
 }
 
@@ -77,7 +77,7 @@ export function statusFailure(status: number, reason: string): Failure {
 export function networkFailure(error: NodeJS.ErrnoException): Failure {
   const reason = wordOf(error.code ?? error.name);
   if (/CERT|SELF_SIGNED|UNABLE_TO_VERIFY/.test(reason)) {
-    const advice = "check the endpoint, or name its authority in NODE_EXTRA_CA_CERTS";
+    const advice = "check the endpoint, or add its CA certificate with NODE_EXTRA_CA_CERTS";
     return refusal(
       "TARGET_UNREACHABLE",
       `has a certificate that is not trusted (${reason}); ${advice}`,
@@ -134,7 +134,7 @@ export function loadSdk(name: string, { url, parameters }: CloudTarget): unknown
   } catch (error) {
     const reason = wordOf((error as NodeJS.ErrnoException).code);
     const where = sdkDir === undefined ? "where kvsdb is installed" : `in ${sdkDir}`;
-    const what = `needs a package that cannot be loaded (${reason}); run ${where}: npm install ${name}`;
+    const what = `requires a package that cannot be loaded (${reason}); run this ${where}: npm install ${name}`;
     throw targetError("TARGET_INVALID", url, what, "none");
   }
 }

@@ -41,7 +41,7 @@ type Parameter = (typeof PARAMETERS)[CloudTarget["type"]][number];
 
 /** Long enough for an SDK's first search for credentials, and short enough to report a silent service soon. */
 const TIMEOUT_MS = 15_000;
-const FORMS = "a folder's path, file:///path, s3://bucket/prefix or azblob://container/prefix";
+const FORMS = "a folder path, file:///path, s3://bucket/prefix or azblob://container/prefix";
 const CREDENTIALS = {
   s3: "use a role, a profile, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
   azblob:
@@ -52,11 +52,10 @@ const CREDENTIALS = {
 export function parseTargetUrl(typed: string, baseDir: string): Target {
   // Programs in JavaScript pass anything, most often a variable that is not set.
   const text = typeof typed === "string" ? typed.trim() : "";
-  if (text === "") throw invalidUrl(`is empty or not a string; give ${FORMS}`);
+  if (text === "") throw invalidUrl(`is empty or not a string; use ${FORMS}`);
   if (/\p{Cc}/u.test(text)) throw invalidUrl("has a line break or another control character");
   if (/(?:AccountKey|SharedAccessSignature)=/i.test(text)) {
-    const advice =
-      "put it into AZURE_STORAGE_CONNECTION_STRING, and give azblob://container/prefix";
+    const advice = "put it in AZURE_STORAGE_CONNECTION_STRING, and use azblob://container/prefix";
     throw invalidUrl(`is a connection string; ${advice}`);
   }
   // One letter before a colon is a drive of Windows.
@@ -72,14 +71,16 @@ function pathOfUrl(scheme: string, text: string): string {
   if (scheme === "http" || scheme === "https") {
     const forms =
       "s3://bucket/prefix?endpoint=https://host or azblob://container/prefix?account=NAME";
-    throw invalidUrl(`is a web address, which does not say what service it is; give ${forms}`);
+    throw invalidUrl(
+      `is an HTTP address, which does not identify the storage service; use ${forms}`,
+    );
   }
   if (scheme !== "file") {
-    throw invalidUrl(`has a scheme that is not supported; give ${FORMS}`);
+    throw invalidUrl(`has an unsupported scheme; use ${FORMS}`);
   }
   if (!/^file:(?:\/(?!\/)|\/\/(?:localhost)?\/)/i.test(text)) {
     throw invalidUrl(
-      "needs three slashes and an absolute path, as in file:///mnt/backups; or give a plain path",
+      "must have three slashes and an absolute path, as in file:///mnt/backups, or be a plain path",
     );
   }
   try {
@@ -96,7 +97,7 @@ function pathOfUrl(scheme: string, text: string): string {
 /** A mistyped URL must not become a local folder, in which the backups would be lost with the machine. */
 function plainPath(text: string): string {
   if (/^["']|:\/\/|^(?:s3|azblob|file)[;/]\//i.test(text)) {
-    throw invalidUrl(`is malformed or has quotes around it; give ${FORMS}`);
+    throw invalidUrl(`is malformed or has quotes around it; use ${FORMS}`);
   }
   return text.replace(/^~(?=[/\\]|$)/, () => homedir());
 }
@@ -104,16 +105,16 @@ function plainPath(text: string): string {
 function parseCloudUrl(type: CloudTarget["type"], rest: string, baseDir: string): CloudTarget {
   const { noun, form } = BUCKETS[type];
   const [, bucket, path = "", query = ""] = /^\/\/([^/?]+)([^?]*)(?:\?(.*))?$/.exec(rest) ?? [];
-  if (bucket === undefined) throw invalidUrl(`names no ${noun}; give ${form}`);
+  if (bucket === undefined) throw invalidUrl(`is missing the ${noun} name; use ${form}`);
   if (/[:@]/.test(bucket) && `${bucket}${path}`.includes("@")) {
-    throw invalidUrl(`must not hold credentials or an account before "@"; ${CREDENTIALS[type]}`);
+    throw invalidUrl(`must not contain credentials or an account before "@"; ${CREDENTIALS[type]}`);
   }
   checkBucket(type, bucket);
   // As in the makers' command lines, the prefix is taken literally, without escapes.
   const parts = path.split("/").filter((part) => part !== "");
   if (parts.some((part) => /^\.\.?$|[\\&#*]/.test(part))) {
     throw invalidUrl(
-      'has ".", "..", "\\", "&", "#" or "*" in its prefix; parameters begin with "?"',
+      'must not have ".", "..", "\\", "&", "#" or "*" in its prefix; query parameters start with "?"',
     );
   }
   const parameters = parseParameters(type, query);
@@ -143,11 +144,11 @@ function checkBucket(type: CloudTarget["type"], bucket: string): void {
   if (
     /:|\.(?:amazonaws\.com|cloudflarestorage\.com|windows\.net)$|^\d+(?:\.\d+){3}$/.test(bucket)
   ) {
-    throw invalidUrl(`has a host in place of the ${noun}; give ${form}?endpoint=https://host`);
+    throw invalidUrl(`has a host name instead of the ${noun}; use ${form}?endpoint=https://host`);
   }
   if (pattern.test(bucket)) return;
   throw invalidUrl(
-    `has no valid ${noun}: its name has 3 to 63 lower-case letters, digits and hyphens`,
+    `has an invalid ${noun} name: it must consist of 3 to 63 lower-case letters, digits or hyphens`,
   );
 }
 
@@ -168,7 +169,7 @@ function parseParameters(type: CloudTarget["type"], query: string): Map<Paramete
   const known: readonly Parameter[] = PARAMETERS[type];
   const given = new URLSearchParams(query.replaceAll("+", "%2B"));
   if ([...given.keys()].some((name) => /^sig$|secret|key|token|password|credential/i.test(name))) {
-    throw invalidUrl(`must not hold credentials; ${CREDENTIALS[type]}`);
+    throw invalidUrl(`must not contain credentials; ${CREDENTIALS[type]}`);
   }
   const parameters = new Map<Parameter, string>();
   for (const [typed, value] of given) {
@@ -176,13 +177,15 @@ function parseParameters(type: CloudTarget["type"], query: string): Map<Paramete
     if (name === undefined) {
       const closest = closestName(typed, known);
       const advice =
-        closest === undefined ? `there are ${known.join(", ")}` : `did you mean ${closest}?`;
+        closest === undefined
+          ? `valid parameters: ${known.join(", ")}`
+          : `did you mean ${closest}?`;
       throw invalidUrl(`has an unknown parameter; ${advice}`);
     }
     if (parameters.has(name)) throw invalidUrl(`has the parameter ${name} twice`);
     const [pattern, description] = VALUES[name];
     if (!pattern.test(value) || (name === "endpoint" && !URL.canParse(value))) {
-      throw invalidUrl(`has a wrong ${name}: it must be ${description}`);
+      throw invalidUrl(`has an invalid ${name}: it must be ${description}`);
     }
     parameters.set(name, value);
   }

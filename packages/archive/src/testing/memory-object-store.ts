@@ -156,7 +156,8 @@ export class MemoryObjectStore implements ObjectStore {
     await this.#travel(options);
     const { isDown = false, isRefusing = false, lostRequests } = this.faults;
     if (isDown) throw targetError("TARGET_UNREACHABLE", this.url, "cannot be reached", "none");
-    if (isRefusing) throw targetError("TARGET_DENIED", this.url, "refuses the credentials", "none");
+    if (isRefusing)
+      throw targetError("TARGET_DENIED", this.url, "rejected the credentials", "none");
     if (this.#happens(lostRequests)) throw this.#noAnswer(outcomeIfLost);
   }
 
@@ -178,7 +179,7 @@ export class MemoryObjectStore implements ObjectStore {
   }
 
   #noAnswer(outcome: Outcome): KvsError {
-    return targetError("TARGET_UNREACHABLE", this.url, "has not answered", outcome);
+    return targetError("TARGET_UNREACHABLE", this.url, "did not respond", outcome);
   }
 
   #withFlippedBit(bytes: Uint8Array): Uint8Array {
