@@ -170,8 +170,8 @@ export class KeyvStore<K, V> {
     if (this.#namespaces.size < 2) return;
     const names = [...this.#namespaces].map((name) => JSON.stringify(name) ?? "none").join(", ");
     const message =
-      `one store serves the namespaces ${names}, and Keyv 5 does not say which is meant; ` +
-      "give each Keyv a store of its own over the same database, or use Keyv 6";
+      `the namespaces ${names} share one store, and Keyv 5 does not tell the store which one to use; ` +
+      "give each Keyv instance its own store on the same database, or use Keyv 6";
     throw new KvsError<KeyvStoreErrorCode>("LEVEL_SHARED_STORE", message, { outcome: "none" });
   }
 }

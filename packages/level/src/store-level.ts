@@ -88,7 +88,7 @@ export class StoreLevel<K = string, V = string> extends AbstractLevel<Uint8Array
     const { createIfMissing = true, errorIfExists = false } = options;
     const path = this.location;
     if ((await this.#environment.disk.stat(`${path}/node.json`)) !== undefined) {
-      const message = `${JSON.stringify(path)} belongs to a server; use another directory`;
+      const message = `${JSON.stringify(path)} is a server's data directory; use another directory`;
       throw new KvsError("DISK_EXISTS", message, NOTHING_HAPPENED);
     }
     const isThere = (await this.#environment.disk.stat(storePaths(path).pages)) !== undefined;
@@ -96,7 +96,7 @@ export class StoreLevel<K = string, V = string> extends AbstractLevel<Uint8Array
       throw new KvsError("DISK_NOT_FOUND", `the store ${path} does not exist`, NOTHING_HAPPENED);
     }
     if (isThere && errorIfExists) {
-      throw new KvsError("DISK_EXISTS", `the store ${path} exists already`, NOTHING_HAPPENED);
+      throw new KvsError("DISK_EXISTS", `the store ${path} already exists`, NOTHING_HAPPENED);
     }
     // A link on the way may be removed while the store is open.
     const lasting = this.#environment.canonicalPath?.(path) ?? path;

@@ -139,7 +139,7 @@ test("what is no folder is refused, and nothing is made", () => {
     expect(() => new KvsKeyv(location)).toThrow("must be a non-empty string");
   }
   for (const location of ["kvs://127.0.0.1:5000/cache", "redis://localhost"]) {
-    expect(() => new Level(location)).toThrow("is a folder, not a URL");
-    expect(() => new KvsKeyv(location)).toThrow("is a folder, not a URL");
+    expect(() => new Level(location)).toThrow("must be a folder, not a URL");
+    expect(() => new KvsKeyv(location)).toThrow("must be a folder, not a URL");
   }
 });

@@ -139,7 +139,7 @@ test("the folder of a server is refused: its log would not know what is written"
   const disk = new MemoryDisk();
   await disk.makeDirectory("store");
   await (await disk.open("store/node.json", { create: true })).close();
-  const message = /"store" belongs to a server/;
+  const message = /"store" is a server's data directory/;
   await expect(inMemory({}, disk).open()).rejects.toMatchObject({ cause: { message } });
   expect(await disk.list("store")).toEqual(["node.json"]);
 });

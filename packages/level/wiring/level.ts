@@ -33,7 +33,7 @@ export class Level<K = string, V = string> extends StoreLevel<K, V> {
     // Others name their stores by URLs, and a folder called `kvs:` is what nobody wants.
     if (/^[a-z][a-z0-9+.-]+:\/\//i.test(location)) {
       throw new TypeError(
-        "The first argument 'location' is a folder, not a URL: this interface is for data in the own process",
+        "The first argument 'location' must be a folder, not a URL: this interface supports only embedded databases",
       );
     }
     const environment = createNodeEnvironment();
