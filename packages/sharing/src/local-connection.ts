@@ -59,7 +59,8 @@ export async function greetOwner(
     connection.send(concatBytes([nonce, hashes.hmacSha256(secret, JOINER, nonce)]));
     const proof = await connection.firstFrame;
     if (proof && hashes.areEqual(proof, hashes.hmacSha256(secret, OWNER, nonce))) return connection;
-    const message = "the process at the socket does not answer as the owner of the folder";
+    const message =
+      "the process listening on the socket did not prove that it owns the shared folder";
     throw new KvsError("NET_REFUSED", message, { outcome: "none", retryable: true });
   } catch (error) {
     connection.close("discard");

@@ -130,7 +130,7 @@ export function readBackupAnswer(connection: Connection): Promise<BackupAnswer> 
       frame: (bytes) => resolve(JSON.parse(decodeUtf8(bytes)) as BackupAnswer),
       closed: () =>
         reject(
-          new KvsError("NET_REFUSED", "the owner of the folder has left", {
+          new KvsError("NET_REFUSED", "the process that owns the shared folder has disconnected", {
             outcome: "none",
             retryable: true,
           }),

@@ -266,14 +266,14 @@ export class SharedFolder implements FolderStore {
       this.#unwrapped = { address, secret };
       return secret;
     }
-    const message = `the store in ${quote(path)} is encrypted; give each open of it the provider of its master key`;
+    const message = `the store in ${quote(path)} is encrypted; pass its key provider to every call of open`;
     throw new KvsError("TXN_KEYS_REQUIRED", message, { outcome: "none", details: { path } });
   }
 
   #otherSetting(name: string): KvsError {
     const message =
-      `${quote(this.#request.store.path)} is open in another process with another setting of ${name}; ` +
-      "give all processes the same one, and stop all of them to change it";
+      `${quote(this.#request.store.path)} is open in another process with a different value of "${name}"; ` +
+      "use the same value in all processes, and stop them all to change it";
     return badArgument(name, message);
   }
 
@@ -297,7 +297,8 @@ export class SharedFolder implements FolderStore {
     if (cause !== undefined && !isUnanswered(cause))
       return new KvsError(cause.code, withoutCode(cause), options);
     const message =
-      `no process that has ${quote(path)} open has answered for ${PATIENCE_MS / 1000} s; its owner may be stopped, blocked, ` +
+      `timed out after ${PATIENCE_MS / 1000} s waiting for the process that owns ${quote(path)}; ` +
+      "it may be stopped, blocked, " +
       "in a debugger, or in a container that cannot share a socket with this process";
     return new KvsError("DISK_LOCKED", message, options);
   }

@@ -90,7 +90,7 @@ test("a process with another backup or key is refused, and one with the key join
     code: "KEY_UNKNOWN_MASTER",
   });
   await expect(machine.open(machine.b, { store: store(1), backup })).rejects.toThrow(
-    "another setting of backupTo",
+    'a different value of "backupTo"',
   );
   const { environment } = machine.b;
   const note = (await machine.until(readNote(environment.disk, "data")))!;
@@ -212,7 +212,7 @@ test.each(Object.entries(COMMON_OPTIONS))(
       const expectOthersRefused = async (): Promise<void> => {
         for (const other of values.filter((each) => each !== own))
           await expect(machine.open(machine.c, other)).rejects.toThrow(
-            `another setting of ${name}`,
+            `a different value of "${name}"`,
           );
       };
       const [owner, joined] = [
