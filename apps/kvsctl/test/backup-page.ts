@@ -2,10 +2,10 @@ import { freePorts } from "@kvs/server-app/testing";
 import { expect, vi } from "vitest";
 import { blocksOf, commandsOf, openShells, patternOf, readPage } from "./page-shells.ts";
 
-/** The version that the page shows. The reader takes the real one from the output of `backups log`. */
+/** The version that the page shows. The reader takes the real one from the output of `backup log`. */
 const SHOWN_VERSION = "257357982097408";
 /** Commands that show a state which comes by itself, when the target has the last commit or the first hash. */
-const AWAITED = /kvsctl backups (list|log|verify)/;
+const AWAITED = /kvsctl backup (list|log|verify)/;
 
 /**
  * Runs the commands of docs/operating/backup.md up to its section on files, and compares what they print.

@@ -28,7 +28,7 @@ const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
   vite: ["node_modules/vite/bin/vite.js"],
 };
 /** The page tells its reader to wait for what these commands show. */
-const REPEATED = /cluster status|backups log/;
+const REPEATED = /cluster status|backup log/;
 
 interface Program {
   readonly line: string;
