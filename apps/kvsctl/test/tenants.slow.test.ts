@@ -100,7 +100,7 @@ test("the commands of the page take a tenant from its creation to its end", asyn
   expect(printed.get("tenant show")).toMatch(
     /^storage +2 KB of 5 GB\nlimits +1000 requests per second, 100 connections, 64 MB for queries$/m,
   );
-  expect(printed.get("tenant drop")).toBe("the tenant acme was deleted");
+  expect(printed.get("tenant delete")).toBe("the tenant acme was deleted");
   expect(await run("tenant show acme")).toMatch(/^1 .*tenant "acme" does not exist/);
 });
 

@@ -186,7 +186,7 @@ async function loadProtocol(): Promise<typeof Protocol> {
 
 /**
  * Returns a provider that reads master keys from a text file. Each line has a name and 32 bytes in
- * base64, with the newest key last. `kvsctl keys new` prints such a line.
+ * base64, with the newest key last. `kvsctl encryption-key create` prints such a line.
  *
  * @example
  * ```ts

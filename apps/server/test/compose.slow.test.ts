@@ -102,7 +102,7 @@ test.runIf(canMount)(
     await using cluster = await ComposeCluster.create();
     cluster.start("node1", 2);
     cluster.start("node2", 3);
-    await cluster.logged("node1", "waiting for the other founding nodes");
+    await cluster.logged("node1", "waiting for the other initial nodes");
     expect(cluster.check("node1")).toEqual({ container: 0, service: 1 });
     cluster.start("node3", 4);
     await using database = await connect(cluster.url, PATIENCE);

@@ -11,7 +11,11 @@ export function badArgument(
   expected: string,
   value: unknown,
 ): KvsError<ArgumentErrorCode> {
-  const message = `${name} must be ${expected}, not ${describeValue(value)}`;
+  return argumentError(name, `${name} must be ${expected}, but got ${describeValue(value)}`);
+}
+
+/** Like `badArgument`, for a problem that does not fit its sentence. */
+export function argumentError(name: string, message: string): KvsError<ArgumentErrorCode> {
   return new KvsError("BAD_ARGUMENT", message, { outcome: "none", details: { argument: name } });
 }
 

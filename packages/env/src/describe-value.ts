@@ -12,7 +12,7 @@ export function describeValue(value: unknown): string {
 }
 
 function describeObject(value: object): string {
-  if (Array.isArray(value)) return "a list";
+  if (Array.isArray(value)) return "an array";
   if (typeof (value as Partial<PromiseLike<unknown>>).then === "function") return "a promise";
   const prototype: unknown = Object.getPrototypeOf(value);
   // Of another realm, it is an object whose prototype has none.

@@ -1,5 +1,6 @@
 /** For the other packages of KVS. These names may change in any release. */
 export {
+  argumentError,
   badArgument,
   isBytes,
   requireArray,

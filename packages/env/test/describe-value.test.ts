@@ -12,7 +12,7 @@ test.each([
   ["x".repeat(50), `"${"x".repeat(40)}…"`],
   [() => 1, "a function"],
   [Symbol("a"), "a symbol"],
-  [[1], "a list"],
+  [[1], "an array"],
   [{ a: 1 }, "an object"],
   [Object.create(null), "an object"],
   [Promise.resolve(1), "a promise"],

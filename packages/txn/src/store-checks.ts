@@ -10,6 +10,7 @@ import {
   aString,
   aSynchronousFunction,
   anIterable,
+  argumentError,
   badArgument,
   integerFrom,
   numberFrom,
@@ -257,7 +258,10 @@ function notSnapshot(check: Check): Check {
 /** `batch(mutations, { tree })` would write to the main tree. */
 function refuseTreeOfBatch(name: string, options: unknown): void {
   if (typeof options === "object" && options !== null && "tree" in options)
-    throw badArgument(name, "a property of each mutation", options);
+    throw argumentError(
+      name,
+      `${name} must be a property of each mutation, not an option of the batch`,
+    );
 }
 
 const treeProperty = optionsOf({ tree: aTree }, { treeId: ["tree"] });

@@ -152,9 +152,10 @@ async function readRange(segments: SegmentSet, from: number, to: number): Promis
 
 function trace(environment: Environment, segments: SegmentSet, tail: Tail): void {
   const { reason } = tail.rejection;
-  const fields = { endLsn: tail.lsn, headBase: segments.headBase, epoch: tail.epoch, reason };
-  const message = tail.isTorn
-    ? "opened, and discarded an incomplete write at the end of the log"
-    : "opened";
-  environment.trace.event("info", "wal", message, fields);
+  const { directory: path, headBase } = segments;
+  const fields = { path, endLsn: tail.lsn, headBase, epoch: tail.epoch, reason };
+  if (tail.isTorn) {
+    const message = "opened a log, and discarded an incomplete write at its end";
+    environment.trace.event("info", "wal", message, fields);
+  } else environment.trace.event("debug", "wal", "opened a log", fields);
 }

@@ -1,4 +1,4 @@
-import { badArgument, requireInteger } from "@kvs/env/internal";
+import { argumentError, badArgument, requireInteger } from "@kvs/env/internal";
 import { type Archiver } from "./archiver.ts";
 import { type GroupCommit } from "./group-commit.ts";
 import { failureOf } from "./log-space.ts";
@@ -121,7 +121,10 @@ export class Retentions {
       throw badArgument("name", "a string that no other retention uses", name);
     }
     if (this.#retentions.size >= RETENTIONS_MAX) {
-      throw badArgument("name", `within the limit of ${RETENTIONS_MAX} retentions`, name);
+      throw argumentError(
+        "name",
+        `a log can have at most ${RETENTIONS_MAX} retentions; release one first`,
+      );
     }
     requireInteger("position", position, 0);
     if (position < head) throw truncated(position, head);

@@ -86,7 +86,7 @@ test("members of later versions are ignored", () => {
 
 test.each<[string, DocumentValue]>([
   ["it must be an object, but got 7", 7],
-  ["it must be an object, but got a list", []],
+  ["it must be an object, but got an array", []],
   ["clusterId is missing", {}],
   ["members must be an array, but got 1", { ...documentOf(LEADER), members: 1 }],
   ["members[0] must be an object, but got 1", { ...documentOf(LEADER), members: [1] }],

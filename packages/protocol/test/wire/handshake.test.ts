@@ -18,7 +18,7 @@ test("a HELLO comes back as it was made; unknown members are ignored", () => {
 
 test.each<[string, DocumentValue, string]>([
   ["no object", 7, "PROTOCOL_HANDSHAKE: a HELLO is malformed: it must be an object, but got 7"],
-  ["an array", [], "it must be an object, but got a list"],
+  ["an array", [], "it must be an object, but got an array"],
   ["null", null, "it must be an object, but got null"],
   ["nothing in it", {}, "PROTOCOL_HANDSHAKE: a HELLO is malformed: versions is missing"],
   ["versions that are no array", { ...hello, versions: 1 }, "versions must be an array, but got 1"],

@@ -4,7 +4,7 @@ import { CLUSTER_DATABASE } from "../replication/membership/membership-store.ts"
 
 /**
  * The drop of a tenant, and the restore that replaces its data, each begin with a commit that only changes its record. From that
- * commit on the tenant cannot be restored, so `kvsctl backups log` must offer the version before it.
+ * commit on the tenant cannot be restored, so `kvsctl backup log` must offer the version before it.
  */
 export const TENANT_ACCIDENTS: WatchedKeys = {
   database: CLUSTER_DATABASE,

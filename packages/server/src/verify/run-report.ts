@@ -177,7 +177,7 @@ function adviceOnCopy(copy: RunCopy, pass: Pass): string | undefined {
   if (voters.every((voter) => isWrong(voter) || voter.isQuarantined))
     return (
       "No voter has a copy that is known to be correct. " +
-      "Check the disks, and restore a backup with kvsctl restore, or promote a healthy standby."
+      "Check the disks, and restore a backup with kvsctl backup restore, or promote a healthy standby."
     );
   if (state === "damaged") return damageAdvice(name, pass);
   return `${name} ${copy.isQuarantined ? "is quarantined" : "still serves its wrong data"}. Run: kvsctl cluster repair ${name}`;

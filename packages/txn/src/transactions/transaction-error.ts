@@ -89,6 +89,12 @@ export function endedError(id: string, how: string): KvsError<TransactionErrorCo
   });
 }
 
+/** The transaction stays open, although the code is that of an ended one. */
+export function unknownSavepointError(id: string): KvsError<TransactionErrorCode> {
+  const message = `transaction ${id} has no such savepoint, or has already rolled back past it`;
+  return transactionError("TXN_ENDED", message, { transaction: id });
+}
+
 /** It was prepared: there is nothing left to do with it here. `runTransaction` looks for `preparedAs`. */
 export function preparedError(id: string, globalId: string): KvsError<TransactionErrorCode> {
   const name = JSON.stringify(globalId);

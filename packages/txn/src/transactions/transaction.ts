@@ -32,6 +32,7 @@ import {
   preparedError,
   readOnlyError,
   tooLargeError,
+  unknownSavepointError,
 } from "./transaction-error.ts";
 import {
   type ScanSource,
@@ -483,7 +484,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   rollbackTo(savepoint: Savepoint): void {
     this.#use();
     if (savepoint.transaction !== this.id || savepoint.mark > this.#writes.mark()) {
-      throw endedError(this.id, "has no such savepoint, or has already rolled back past it");
+      throw unknownSavepointError(this.id);
     }
     this.#writes.rollbackTo(savepoint.mark);
     this.rollbackCount++;
