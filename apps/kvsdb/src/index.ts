@@ -173,8 +173,9 @@ export async function migrationStatus(
 }
 
 /**
- * Lifts the declarations of all collections, and returns their names. `migrate` then accepts the
- * last completed revision again, even if its definition has changed.
+ * Removes the declarations that `migrate` has put on collections, and returns the names of those
+ * collections. `migrate` then accepts the last completed revision again, even if its definition has
+ * changed.
  */
 export async function undeclare(database: Protocol.AnyDatabase): Promise<string[]> {
   return (await loadProtocol()).undeclare(database);

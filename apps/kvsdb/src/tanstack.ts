@@ -110,7 +110,7 @@ interface Row {
   readonly _id: string | number;
 }
 
-/** A database, also that of `db.as` or `db.with`. */
+/** A database handle, which may also come from `db.as` or `db.with`. */
 interface Handle {
   collection(name: never): unknown;
   transaction(body: never): Promise<unknown>;

@@ -33,8 +33,8 @@ export interface ClientOptions extends ReadOptions, CredentialOptions {
    */
   readonly connections?: number;
   /**
-   * Sends linearizable reads to other nodes as well as the leader. On those nodes, a read takes one
-   * more step. Default: false.
+   * Sends linearizable reads to other nodes as well as the leader. Those nodes must check with the
+   * leader before they respond, which adds a round trip. Default: false.
    */
   readonly spreadReads?: boolean;
   /**

@@ -13,7 +13,7 @@ export interface TlsOptions {
   readonly certificate?: string | Uint8Array | undefined;
   /** The private key for `certificate`. */
   readonly key?: string | Uint8Array | undefined;
-  /** Lists of revoked certificates; a server that shows one of these is refused. */
+  /** Certificate revocation lists. The client refuses a server whose certificate is listed. */
   readonly revoked?: string | Uint8Array | undefined;
   /** The name that every server's certificate must have. Default: the host at which the server is reached. */
   readonly serverName?: string | undefined;

@@ -10,11 +10,11 @@ const SHARED_BYTES_MAX = 2048;
 const ALIGNMENT = 8;
 
 /**
- * Hands out memory, each byte of it once.
+ * Allocates byte arrays, and never reuses their memory.
  *
- * Pieces of middling length lie side by side in slabs, of 8 KiB by default: memory of their own takes longer to
- * get, and to give back, than such a piece takes to fill. So `buffer` of a piece is wider than the piece, as that
- * of Node's `Buffer`s is.
+ * Medium-sized arrays share slabs, of 8 KiB by default, because allocating and freeing a separate
+ * buffer takes longer than filling it. An array's `buffer` may therefore be larger than the array,
+ * as with a Node.js `Buffer`.
  */
 export class ByteSlabs {
   readonly #slabBytes: number;
@@ -25,7 +25,7 @@ export class ByteSlabs {
     this.#slabBytes = slabBytes;
   }
 
-  /** A piece of so many bytes, all zero. */
+  /** Returns a zero-filled array of `length` bytes. */
   take(length: number): Uint8Array {
     if (length <= HEAP_BYTES_MAX || length > SHARED_BYTES_MAX) return new Uint8Array(length);
     if (this.#slab === undefined || this.#used + length > this.#slabBytes) {
@@ -37,7 +37,7 @@ export class ByteSlabs {
     return new Uint8Array(this.#slab, at, length); // takes 0.6 of the time of `subarray`
   }
 
-  /** A copy of the bytes [from, to). */
+  /** Returns a copy of the bytes [from, to) of `source`. */
   copy(source: Uint8Array, from: number, to: number): Uint8Array {
     const length = to - from;
     if (length <= HEAP_BYTES_MAX || length > SHARED_BYTES_MAX) return source.slice(from, to);

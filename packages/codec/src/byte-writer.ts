@@ -22,11 +22,11 @@ export interface ByteWriterOptions {
 }
 
 /**
- * Appends fields to storage that grows. Made to be kept and used again: after `reset` a writer whose
- * storage has grown to its work allocates nothing more.
+ * Appends fields to a buffer that grows as needed. It is designed for reuse: once the buffer is
+ * large enough, writing again after `reset` allocates nothing.
  *
- * Integers are little-endian unless the name says `be`. A value outside its type's range is a bug
- * of the caller, not an operating error.
+ * Integers are little-endian unless the method's name ends in `be`. A value outside its type's
+ * range is a bug in the caller, not an operational error.
  *
  * Every write throws {KvsError} `CODEC_TOO_LARGE`, and changes nothing, if the output would become
  * longer than `maxBytes`.
@@ -45,20 +45,20 @@ export class ByteWriter {
     this.#bytes = new Uint8Array(this.#initialBytes);
   }
 
-  /** How many bytes are written: the offset of the next one. */
+  /** The number of bytes written, which is also the offset of the next byte. */
   get position(): number {
     return this.#position;
   }
 
   /**
-   * The storage, for code that fills claimed bytes itself. A later write may replace it: never keep
-   * it across one.
+   * The underlying buffer, for callers that fill claimed bytes themselves. Any write may replace
+   * the buffer, so get it again after each write.
    */
   get buffer(): Uint8Array {
     return this.#bytes;
   }
 
-  /** Forgets what was written. Storage beyond 1 MiB is given back. */
+  /** Discards the output, and releases a buffer that has grown beyond 1 MiB. */
   reset(): void {
     this.#position = 0;
     if (this.#bytes.length > KEPT_BYTES && this.#initialBytes <= KEPT_BYTES) {
@@ -66,25 +66,26 @@ export class ByteWriter {
     }
   }
 
-  /** Forgets what was written at and after `position`. */
+  /** Discards the output from `position` onward. */
   truncate(position: number): void {
     assert(position >= 0 && position <= this.#position, "truncation only shortens the output");
     this.#position = position;
   }
 
-  /** What is written, as a view that is valid until the next write or `reset`. */
+  /** Returns a view of the output, which is valid until the next write or `reset`. */
   view(from = 0, to: number = this.#position): Uint8Array {
     assert(from >= 0 && from <= to && to <= this.#position, "the range lies within the output");
     return this.#bytes.subarray(from, to);
   }
 
-  /** What is written, copied. */
+  /** Returns a copy of the output. */
   toBytes(): Uint8Array {
     return this.#bytes.slice(0, this.#position);
   }
 
   /**
-   * What is written, and the writer is empty again. A long output is not copied: its storage goes with it.
+   * Returns the output, and resets the writer. A long output is not copied: the writer hands over
+   * its buffer instead.
    */
   take(): Uint8Array {
     const isFull = this.#position > KEPT_BYTES && this.#position * 2 > this.#bytes.length;
@@ -96,10 +97,10 @@ export class ByteWriter {
   }
 
   /**
-   * Makes room for `count` bytes and moves past them. Their content is undefined: the caller fills
-   * them all, through {@link ByteWriter.buffer}, or truncates.
+   * Appends `count` uninitialized bytes. The caller must fill them all through
+   * {@link ByteWriter.buffer}, or truncate the output.
    *
-   * @returns Where they begin.
+   * @returns The offset of the first claimed byte.
    */
   claim(count: number): number {
     assert(Number.isSafeInteger(count) && count >= 0, "a count of bytes is an integer >= 0");
@@ -143,7 +144,7 @@ export class ByteWriter {
     this.#bytes[at + 3] = value;
   }
 
-  /** An integer of six bytes, in [0, 2^48). */
+  /** Writes an integer in [0, 2^48) as six bytes. */
   u48(value: number): void {
     assert(Number.isSafeInteger(value) && value >= 0, "a u48 is an integer >= 0");
     assert(value < 0x1_0000_0000_0000, "a u48 is below 2^48");
@@ -154,7 +155,7 @@ export class ByteWriter {
     this.#bytes[at + 5] = high >>> 8;
   }
 
-  /** An integer of eight bytes in [0, 2^53), such as an LSN. No `bigint` is made. */
+  /** Writes an integer in [0, 2^53), such as an LSN, as eight bytes. It creates no `bigint`. */
   u64(value: number): void {
     assert(Number.isSafeInteger(value) && value >= 0, "a u64 is an integer in [0, 2^53)");
     const at = this.claim(8);
@@ -162,27 +163,27 @@ export class ByteWriter {
     this.#u32At(at + 4, Math.floor(value / 0x1_0000_0000));
   }
 
-  /** As `u64`, big-endian: such bytes sort as their numbers do. */
+  /** Writes an integer like `u64`, but big-endian, so that the bytes sort in numeric order. */
   u64be(value: number): void {
     assert(Number.isSafeInteger(value) && value >= 0, "a u64 is an integer in [0, 2^53)");
     this.u32be(Math.floor(value / 0x1_0000_0000));
     this.u32be(value >>> 0);
   }
 
-  /** A double. Every NaN gets the same bytes. */
+  /** Writes a double. Every NaN is written as the same bytes. */
   f64(value: number): void {
     const at = this.claim(8);
     writeFloat64LittleEndian(this.#bytes, at, value);
   }
 
-  /** An integer in [0, 2^53), in one to eight bytes. */
+  /** Writes an integer in [0, 2^53) as one to eight bytes. */
   varint(value: number): void {
     if ((value & 0x7f) === value) return this.u8(value);
     const at = this.claim(varintLength(value));
     writeVarint(this.#bytes, at, value);
   }
 
-  /** A copy of `source`. */
+  /** Writes all bytes of `source`. */
   bytes(source: Uint8Array): void {
     const at = this.claim(source.length);
     this.#bytes.set(source, at);
@@ -195,8 +196,9 @@ export class ByteWriter {
   }
 
   /**
-   * As `bytes`, over as many turns as it takes: a copy into new memory takes up to a millisecond a megabyte.
-   * `source` stays unchanged meanwhile, and nothing else is written.
+   * Writes `source` like `bytes`, but spreads the work over turns of the event loop, because
+   * copying into new memory takes up to a millisecond per megabyte. Until the call resolves, do not
+   * change `source` or write anything else.
    */
   async bytesInTurns(source: Uint8Array, turns: Pick<TurnBudget, "wait">): Promise<void> {
     this.reserve(source.length);
@@ -206,17 +208,17 @@ export class ByteWriter {
     }
   }
 
-  /** `source`, after its length as a varint. */
+  /** Writes the length of `source` as a varint, followed by its bytes. */
   varBytes(source: Uint8Array): void {
     const at = this.claim(varintLength(source.length) + source.length);
     this.#bytes.set(source, writeVarint(this.#bytes, at, source.length));
   }
 
   /**
-   * The UTF-8 bytes of `text`, without a length.
+   * Writes the UTF-8 bytes of `text`, without a length prefix.
    *
-   * @returns How many they are.
-   * @throws {KvsError} `CODEC_UNSUPPORTED` if it holds a lone surrogate; nothing is written.
+   * @returns The number of bytes written.
+   * @throws {KvsError} `CODEC_UNSUPPORTED` if `text` has a lone surrogate; nothing is written.
    */
   string(text: string): number {
     const at = this.#position;
@@ -227,7 +229,10 @@ export class ByteWriter {
     return written;
   }
 
-  /** The UTF-8 bytes of `text`, after their count as a varint. Throws as `string` does. */
+  /**
+   * Writes the UTF-8 length of `text` as a varint, followed by its UTF-8 bytes. It throws the same
+   * errors as `string`.
+   */
   varString(text: string): void {
     const length = utf8Length(text);
     this.reserve(varintLength(length) + length);
@@ -235,20 +240,23 @@ export class ByteWriter {
     this.#position = at + encodeUtf8Into(text, this.#bytes, at);
   }
 
-  /** `count` zero bytes. */
+  /** Writes `count` zero bytes. */
   zeros(count: number): void {
     const at = this.claim(count);
     this.#bytes.fill(0, at, at + count);
   }
 
-  /** Overwrites the four bytes at `position`, written before: for lengths and checksums. */
+  /** Overwrites four bytes of the output at `position`, to fill in a length or a checksum. */
   patchU32(position: number, value: number): void {
     assert(value >>> 0 === value, "a u32 is an integer in [0, 2^32)");
     assert(position >= 0 && position + 4 <= this.#position, "only written bytes are patched");
     this.#u32At(position, value);
   }
 
-  /** Sees to it that `count` more bytes fit. For long outputs: growing step by step takes three times the memory. */
+  /**
+   * Ensures that `count` more bytes fit in the buffer. Call it before a long output, because
+   * growing step by step takes three times the memory.
+   */
   reserve(count: number): void {
     const needed = this.#position + count;
     if (needed <= this.#bytes.length) return;

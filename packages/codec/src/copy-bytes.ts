@@ -16,7 +16,10 @@ export function copyBytes(
   } else for (let byte = 0; byte < length; byte++) target[at + byte] = source[from + byte]!;
 }
 
-/** A view for `copyWords`. Making it takes as long as copying 100 bytes, so make one for many copies. */
+/**
+ * Returns a view of `bytes` for `copyWords`. Creating a view takes as long as copying 100 bytes, so
+ * reuse it for many copies.
+ */
 export function wordsOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }

@@ -3,19 +3,24 @@ import { codecError } from "./codec-error.ts";
 import { TypedValue } from "./typed-value.ts";
 
 /**
- * A decimal of IEEE 754-2008 with a binary coefficient, as BSON holds it. From the highest of its 128 bits:
+ * The parts of an IEEE 754-2008 decimal with a binary coefficient, as BSON stores it. Its 128 bits
+ * have one of these layouts, starting at the most significant bit:
  *
- *   sign (1)  exponent + 6176 (14)  coefficient (113)       unless the two bits after the sign are 11
- *   sign (1)  11110 …                                       infinity
- *   sign (1)  11111 …                                       NaN
- *   sign (1)  11  exponent + 6176 (14)  …                   a coefficient of 2^113 or more
+ *   sign (1)  exponent + 6176 (14)  coefficient (113)   unless the two bits after the sign are 11
+ *   sign (1)  11110 …                                   infinity
+ *   sign (1)  11111 …                                   NaN
+ *   sign (1)  11  exponent + 6176 (14)  …               a coefficient of 2^113 or more
  *
- * A coefficient of more than 34 digits counts as 0. Trailing zeros are kept: 1.0 and 1.00 are equal, and print differently.
+ * A coefficient of more than 34 digits counts as 0. Trailing zeros are kept: 1.0 and 1.00 are
+ * equal, but print differently.
  */
 export interface DecimalParts {
   readonly kind: "finite" | "nan" | "infinite";
   readonly isNegative: boolean;
-  /** A finite value is ± coefficient × 10^exponent. Both are 0 for the other kinds. */
+  /**
+   * The digits of the number: a finite value is ± coefficient × 10^exponent. The coefficient and
+   * the exponent are 0 for NaN and infinity.
+   */
   readonly coefficient: bigint;
   readonly exponent: number;
 }
@@ -53,7 +58,10 @@ export class Decimal128 extends TypedValue {
     return new Decimal128(text);
   }
 
-  /** The nearest decimal, on a tie the one with an even coefficient; an infinity if the number is too large. */
+  /**
+   * Returns the decimal nearest to `parts`, rounding ties to an even coefficient. A number that is
+   * too large becomes an infinity.
+   */
   static fromParts(parts: DecimalParts): Decimal128 {
     assert(parts.coefficient >= 0n, "the sign of a decimal is not in its coefficient");
     assert(Number.isInteger(parts.exponent), "the exponent of a decimal is an integer");

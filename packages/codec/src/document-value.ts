@@ -11,16 +11,19 @@ import {
 } from "./value-classes.ts";
 
 /**
- * What a document may hold: the values of BSON, without its code and its deprecated types. A member that is `undefined` is absent.
+ * A value that a document may hold: any BSON value, except for JavaScript code and the deprecated
+ * types. A field that is `undefined` counts as absent.
  *
- * There are two ways to decode them:
+ * Values are decoded in one of two ways. Plain decoding gives ordinary JavaScript values, and exact
+ * decoding gives values that encode to the same bytes again.
  *
- *   stored               plain, for users                           exact, which encodes to the same again
- *   int                  number                                     number
- *   double               number                                     number, or `Double` if that would be an int
- *   long                 number, or `bigint` if it is not safe      `bigint`
- *   regular expression   `RegExp` if JavaScript can hold it         `RegularExpression`
- *   object               plain object                               plain object, or `Map` if that would reorder names
+ * | stored | plain | exact |
+ * |---|---|---|
+ * | int | number | number |
+ * | double | number | number, or `Double` if a number would be stored as an int |
+ * | long | number, or `bigint` if it is not a safe integer | `bigint` |
+ * | regular expression | `RegExp` if JavaScript can represent it | `RegularExpression` |
+ * | object | plain object | plain object, or `Map` if an object would reorder the fields |
  */
 export type DocumentValue =
   | null

@@ -1,10 +1,13 @@
 import { compareBytes } from "./compare-bytes.ts";
 import { compareStrings } from "./compare-strings.ts";
 
-/** One value of a key. Numbers may be infinite, but not NaN; texts hold no lone surrogate. */
+/**
+ * One component of a key. A number may be infinite, but not NaN. A string must not contain a lone
+ * surrogate.
+ */
 export type KeyPart = null | boolean | number | string | Uint8Array;
 
-/** What values are stored under: one part, or a tuple of parts. */
+/** The key under which a value is stored: a single part, or an array of parts. */
 export type Key = KeyPart | readonly KeyPart[];
 
 /**

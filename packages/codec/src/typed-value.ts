@@ -18,8 +18,9 @@ export type BsonType =
   | "maxKey";
 
 /**
- * The base of the classes for values that JavaScript has no type for, so that one `instanceof` tells them from documents.
- * Instances never change. Their state is in public properties, where deep comparisons and `console.log` find it.
+ * The base class for values that JavaScript has no type for. A single `instanceof` test
+ * distinguishes them from documents. Instances are immutable, and keep their state in public
+ * properties so that deep comparisons and `console.log` see it.
  */
 export abstract class TypedValue {
   /** The name that the package `bson` gives the type. By it another copy of this package recognizes the value. */

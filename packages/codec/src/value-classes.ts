@@ -67,7 +67,7 @@ export class ObjectId extends TypedValue {
 export class Long extends TypedValue {
   readonly value: bigint;
 
-  /** @param value An integer in [-2^63, 2^63), or its decimal digits. */
+  /** Creates a long from an integer in [-2^63, 2^63), or from a string of its decimal digits. */
   constructor(value: bigint | number | string) {
     super();
     const isInteger =
@@ -120,13 +120,13 @@ export class Double extends TypedValue {
   }
 }
 
-/** Bytes with one of BSON's subtypes. Those of subtype 0 come back as a `Uint8Array`. */
+/** Binary data with a BSON subtype. Data of subtype 0 is read back as a `Uint8Array`. */
 export class Binary extends TypedValue {
   /** The bytes. They are not copied, so do not change them. */
   readonly bytes: Uint8Array;
   readonly subtype: number;
 
-  /** @param subtype 0 to 255. */
+  /** Wraps bytes with a subtype from 0 to 255. The default subtype is 0. */
   constructor(bytes: Uint8Array, subtype = 0) {
     super();
     if (!(bytes instanceof Uint8Array)) throw refused("a Binary", "a Uint8Array", bytes);
@@ -145,7 +145,9 @@ const UUID_BYTES = 16;
 
 /** A UUID, which is stored as a `Binary` of 16 bytes with subtype 4. */
 export class UUID extends Binary {
-  /** @param id 32 hexadecimal digits, with or without the four hyphens, or sixteen bytes. */
+  /**
+   * Creates a UUID from 32 hexadecimal digits, with or without the four hyphens, or from 16 bytes.
+   */
   constructor(id: string | Uint8Array) {
     super(uuidBytes(id), UUID_SUBTYPE);
   }
@@ -180,7 +182,7 @@ export class Timestamp extends TypedValue {
   readonly t: number;
   readonly i: number;
 
-  /** Both are integers in [0, 2^32). */
+  /** Creates a timestamp from the seconds `t` and the counter `i`, both integers in [0, 2^32). */
   constructor(parts: { readonly t: number; readonly i: number });
   constructor(t: number, i: number);
   constructor(first: number | { readonly t: number; readonly i: number }, second?: number) {

@@ -25,17 +25,18 @@ const BEYOND_SEPARATOR = ";";
 type ErrorListener = (error: unknown) => void;
 
 /**
- * A storage adapter of Keyv over a database of its own. Keyv keeps the time to live within what it
- * stores and checks it when it reads; the database deletes a value soon after it has expired.
+ * A Keyv storage adapter that is backed by its own database. Keyv stores the expiry time with each
+ * value and checks it on reads, and the database deletes a value soon after it has expired.
  *
- * Keyv 6 puts its namespace before each key, and finds the keys of a namespace itself. Keyv 5 does the
- * former, but its `clear` and `iterator` rely on `namespace`, which every object that uses the store
- * overwrites with its own. Where these differ, both are refused: the wrong keys would be deleted.
+ * Keyv 5 and 6 both prefix each key with their namespace. Keyv 6 finds a namespace's keys itself.
+ * In Keyv 5, `clear` and `iterator` rely on the store's `namespace`, which each Keyv instance
+ * overwrites. If instances with different namespaces share the store, both calls are refused,
+ * because the wrong keys could be deleted.
  */
 export class KeyvStore<K, V> {
   /**
-   * Read by Keyv, which offers `iterator` only for dialects that it knows, and uses the name for
-   * nothing else.
+   * The adapter's options, which Keyv reads. They name a `dialect` only because Keyv offers
+   * `iterator` for known dialects alone.
    */
   readonly opts: Record<string, unknown> = { dialect: "sqlite", url: "" };
   readonly #database: StoreLevel<K, V>;
@@ -50,7 +51,7 @@ export class KeyvStore<K, V> {
     this.#database = database;
   }
 
-  /** Set by Keyv 5; keys come with it in front. */
+  /** The namespace that Keyv 5 has set. Keyv adds it as a prefix to each key that it passes in. */
   get namespace(): string | undefined {
     return this.#namespace;
   }
@@ -77,14 +78,18 @@ export class KeyvStore<K, V> {
     return this.#database.getMany([...keys], AS_JSON);
   }
 
-  /** @param ttl Milliseconds until it expires. Default: never. */
+  /**
+   * Stores a value under a key, and returns `true`.
+   *
+   * @param ttl Milliseconds until the value expires. Default: never.
+   */
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
     const options = { ...AS_JSON, expiresAfterMs: ttl };
     await this.#database.put(key, value, options);
     return true;
   }
 
-  /** All or none. */
+  /** Stores several values atomically. */
   async setMany(puts: readonly KeyvPut[]): Promise<void> {
     const operations = puts.map(({ key, value, ttl }) => ({
       type: "put" as const,
@@ -95,12 +100,12 @@ export class KeyvStore<K, V> {
     await this.#database.batch(operations, AS_JSON);
   }
 
-  /** @returns Whether it was there. */
+  /** Removes a key, and returns whether it existed. */
   delete(key: string): Promise<boolean> {
     return this.deleteMany([key]);
   }
 
-  /** All or none. @returns Whether one was there. */
+  /** Removes several keys atomically, and returns whether any of them existed. */
   async deleteMany(keys: readonly string[]): Promise<boolean> {
     const found = await this.#database.hasMany([...keys], AS_JSON);
     const operations = keys
@@ -111,7 +116,7 @@ export class KeyvStore<K, V> {
   }
 
   /**
-   * Deletes what is in the namespace, or all if there is none.
+   * Removes all keys in the namespace, or all keys if no namespace is set.
    *
    * @throws {KvsError} `LEVEL_SHARED_STORE`.
    */
@@ -121,9 +126,11 @@ export class KeyvStore<K, V> {
   }
 
   /**
-   * Entries of a namespace, or all, as of one moment.
+   * A function that iterates over the entries of a namespace, or over all entries, from one
+   * snapshot.
    *
-   * Keyv 5 takes this function when it is made, and calls it with whatever `namespace` is by then.
+   * A Keyv 5 instance gets this function when it is created, and later calls it with the store's
+   * current `namespace`.
    *
    * @throws {KvsError} `LEVEL_SHARED_STORE`.
    */
@@ -140,7 +147,7 @@ export class KeyvStore<K, V> {
     return this.#database.close();
   }
 
-  /** Keyv listens for errors. */
+  /** Adds a listener for the `error` event, as Keyv requires. Other events are ignored. */
   on(event?: string, listener?: ErrorListener): this {
     if (event !== "error" || listener === undefined) return this;
     this.#listeners.push(listener);

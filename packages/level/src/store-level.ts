@@ -39,16 +39,17 @@ type Operation =
   | { readonly type: "del"; readonly key: Uint8Array };
 
 /**
- * The interface of `abstract-level` over a store. Methods for users, their checks, encodings, events,
- * hooks and sublevels come from there; what follows is what it asks of an implementation.
+ * An `abstract-level` database that is backed by a KVS store. The base class provides the public
+ * methods, argument checks, encodings, events, hooks and sublevels. This class implements the
+ * storage operations.
  *
- * 1. A write is durable when its promise resolves, whatever the option `sync` says.
- * 2. A batch is all or nothing. So is `put`, and so is `del`.
- * 3. An iterator, `getMany` and `clear` see the entries of one moment: when they were called for.
- * 4. `clear` deletes in batches of at most 512 entries: a crash may leave some of its range.
+ * 1. A write is durable when its promise resolves, regardless of the option `sync`.
+ * 2. A batch, a `put` and a `del` are each atomic.
+ * 3. An iterator, `getMany` and `clear` read a snapshot that is taken when they are called.
+ * 4. `clear` deletes in batches of at most 512 entries, so a crash may leave part of its range.
  *
- * Keys have at most 1,056 bytes, values 16 MiB: beyond that writes throw `TXN_KEY_TOO_LARGE` and
- * `TXN_VALUE_TOO_LARGE`.
+ * A key may have up to 1,056 bytes, and a value up to 16 MiB. Larger writes throw
+ * `TXN_KEY_TOO_LARGE` or `TXN_VALUE_TOO_LARGE`.
  */
 export class StoreLevel<K = string, V = string> extends AbstractLevel<Uint8Array, K, V> {
   readonly #environment: Environment;
@@ -76,7 +77,7 @@ export class StoreLevel<K = string, V = string> extends AbstractLevel<Uint8Array
   }
 
   /**
-   * What the store below is doing: memory, log, open snapshots.
+   * Returns statistics of the underlying store, such as its memory, log and open snapshots.
    *
    * @throws {KvsError} `TXN_CLOSED` unless the database is open.
    */

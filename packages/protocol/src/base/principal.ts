@@ -1,30 +1,54 @@
 import type { DocumentObject } from "@kvs/codec";
 import type { Connection } from "@kvs/env";
 
-/** Who asks. The handshake makes one for each connection, before a database is opened. */
+/**
+ * The identity of a caller. The handshake creates one for each connection, before a database is
+ * opened.
+ */
 export interface Principal {
-  /** A caller without credentials is `anonymous` where no login is needed, and may be a `visitor` where one is. */
+  /**
+   * The kind of caller. A caller without credentials is `anonymous` if the server needs no login,
+   * and may be admitted as a `visitor` if it does.
+   */
   readonly type: "anonymous" | "visitor" | "user" | "key" | "jwt" | "node";
-  /** The name of the user, the API key, the JWT's subject or the node; a visitor's address or IPv6 network. Empty if anonymous. */
+  /**
+   * The name of the user, API key or node, or the JWT's subject. It is the address or IPv6 network
+   * for a visitor, and empty for an anonymous caller.
+   */
   readonly name: string;
-  /** How it was proven. */
+  /** How the caller was authenticated. */
   readonly method: "none" | "password" | "certificate" | "key" | "jwt" | "token" | "setup" | "join";
-  /** The connection as the server's log names it; 0 for a request over HTTP. */
+  /** The id of the connection in the server's log, or 0 for an HTTP request. */
   readonly connection: Connection["id"];
-  /** The host of the other side. An IPv4 address that is mapped into IPv6 appears as IPv4. */
+  /** The caller's host. An IPv4-mapped IPv6 address appears as IPv4. */
   readonly address: string;
-  /** Of an API key: its id. */
+  /** The id of the API key, if the caller logged in with one. */
   readonly keyId?: string;
-  /** The stamp of the account when it was proven. The principal is void once the account has another. */
+  /**
+   * The account's stamp at the time of the login. The principal becomes invalid when the account's
+   * stamp changes.
+   */
   readonly stamp?: string;
-  /** The roles that a JWT claims, or that of the server's `adminCertificate`. Those of other users and keys are read from their accounts. */
+  /**
+   * The roles that a JWT claims, or the role of the server's `adminCertificate`. The roles of other
+   * users and of API keys are read from their accounts instead.
+   */
   readonly roles?: readonly string[];
-  /** The payload of a JWT that had the access `ruled` when it was proven. Without it, a JWT cannot use that access. */
+  /**
+   * The payload of a JWT that had `ruled` access when it was verified. Without this field, a JWT
+   * cannot use that access.
+   */
   readonly claims?: Readonly<DocumentObject>;
-  /** The database in which the server gives every JWT the access `ruled`. It is no role, since a stored role may have that name. */
+  /**
+   * The database in which the server gives every JWT `ruled` access. It is not expressed as a role,
+   * because a stored role could have the same name.
+   */
   readonly ruledDatabase?: string;
-  /** The database that a visitor may read. A node of an earlier release would let it write in a `ruledDatabase`. */
+  /**
+   * The database that a visitor may read. It is separate from `ruledDatabase`, in which a node of
+   * an earlier release would let the visitor write.
+   */
   readonly visitedDatabase?: string;
-  /** Of a JWT, an API key or a token for HTTP: when it ends, by the wall clock. */
+  /** When the caller's JWT, API key or HTTP token expires, in milliseconds since 1970. */
   readonly expiresAtMs?: number;
 }

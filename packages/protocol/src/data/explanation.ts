@@ -22,8 +22,8 @@ export interface Explanation extends IndexAdvice {
 }
 
 /**
- * Suggests an index with which a query would have examined or sorted less. It is empty if the
- * collection has that index, or if no index can help.
+ * A suggested index, which would have let a query examine or sort fewer documents. The advice is
+ * empty if the collection already has that index, or if no index can help.
  */
 export interface IndexAdvice {
   /** The fields of the suggested index, as `createIndex` takes them. */

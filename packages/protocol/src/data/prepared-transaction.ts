@@ -15,7 +15,7 @@ export interface PreparedTransaction {
   readonly coordinator: string;
   /** When the transaction was prepared, in milliseconds since 1970. */
   readonly preparedAtMs: number;
-  /** How many keys it keeps locked. */
+  /** The number of keys that the transaction keeps locked. */
   readonly keyCount: number;
 }
 

@@ -65,7 +65,10 @@ export type Hint =
   | Readonly<Record<string, 1 | -1 | "hashed" | "2dsphere" | "2d">>
   | readonly (readonly [string, 1 | -1 | "hashed" | "2dsphere" | "2d"])[];
 
-/** `{$meta: "textScore"}` gives the best matches of `$text` first, whatever the name of the field. */
+/**
+ * The direction in which to sort a field. `{ $meta: "textScore" }` puts the best matches of `$text`
+ * first, regardless of the field's name.
+ */
 export type SortDirection =
   | 1
   | -1
@@ -75,7 +78,10 @@ export type SortDirection =
   | "descending"
   | { readonly $meta: "textScore" };
 
-/** Fields to sort by, the first one first, in any spelling of MongoDB's driver. A name alone ascends. */
+/**
+ * The fields to sort by, most significant first, in any form that MongoDB's driver accepts. A field
+ * name without a direction sorts in ascending order.
+ */
 export type Sort =
   | Readonly<Record<string, SortDirection>>
   | ReadonlyMap<string, SortDirection>
@@ -84,19 +90,26 @@ export type Sort =
   | readonly string[]
   | string;
 
-/** Field → 1 (keep these), 0 (leave these out), an operator or an expression; or the names of the fields to keep. */
+/**
+ * The fields that a query returns. Map each field to 1 (include), 0 (exclude), an operator or an
+ * expression, or list the names of the fields to include.
+ */
 export type ProjectionSpec =
   | Readonly<Record<string, DocumentValue | object>>
   | ReadonlyMap<string, DocumentValue | object>
   | readonly string[];
 
-/** How texts compare: docs/query-language.md. */
+/** The rules for comparing strings. See docs/query-language.md. */
 export interface CollationOptions {
-  /** Such as `en`; `simple` compares by bytes. */
+  /** The locale whose rules apply, such as `en`. `simple` compares strings by their bytes. */
   readonly locale: string;
-  /** 1: letters only; 2: accents too; 3, the default: case too; 4: shifted punctuation too; 5: every code point. */
+  /**
+   * Which differences count in a comparison. Level 1 compares only base letters, 2 adds accents, 3
+   * adds case, 4 adds punctuation if `alternate` is `shifted`, and 5 compares every code point.
+   * Default: 3.
+   */
   readonly strength?: number;
-  /** Whether a run of digits compares as its number. */
+  /** Whether sequences of digits are compared as numbers, so that `"2"` sorts before `"10"`. */
   readonly numericOrdering?: boolean;
   readonly caseLevel?: boolean;
   readonly caseFirst?: "upper" | "lower" | "off";

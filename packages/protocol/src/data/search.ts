@@ -17,7 +17,10 @@ export interface SearchOptions extends Pick<
   FindQuery,
   "projection" | "collation" | "maxTimeMS" | "comment"
 > {
-  /** An embedding to search for. The `nearest` documents to it count as matches. */
+  /**
+   * An embedding to search for. The documents closest to it count as matches, and the option
+   * `nearest` sets how many.
+   */
   readonly vector?: readonly number[] | Float32Array;
   /**
    * Restricts the matches with a filter on any fields, as in `find`. It applies before `limit`, and
@@ -163,7 +166,7 @@ export interface Completion {
   readonly count: number;
 }
 
-/** The options of a search with the names of its facets and its `total` as types, for `SearchResult`. */
+/** The search options `facets` and `total`, typed so that `SearchResult` can reflect them. */
 export type Counting<Facet extends string, Total extends boolean> = {
   /** Counts all matches by the values of these fields. */
   readonly facets?: readonly Facet[] | { readonly [Path in Facet]: FacetOptions };
@@ -171,7 +174,10 @@ export type Counting<Facet extends string, Total extends boolean> = {
   readonly total?: Total;
 };
 
-/** The types of the values of facets, as far as they name members of a document. Each element of an array is a value. */
+/**
+ * The type of each facet's values, or `unknown` if the facet is not a top-level field of `T`. Each
+ * element of an array counts as a value.
+ */
 export type FacetValues<T, Facet extends string> = {
   [Path in Facet]: Path extends keyof T ? NonNullable<ElementOrValue<T[Path]>> : unknown;
 };

@@ -39,9 +39,15 @@ export interface Aggregation extends Pick<
    * requires `admin` access.
    */
   readonly bypassValidation?: boolean;
-  /** Whether `$out` and `$merge` give a document without an `_id` an `ObjectId`, as MongoDB does, and not a text. */
+  /**
+   * Whether `$out` and `$merge` generate an `ObjectId` instead of a string for a missing `_id`, as
+   * MongoDB does.
+   */
   readonly makesObjectIds?: boolean;
-  /** Runs the pipeline without its `$out` or `$merge`. The answer is one document, a `PipelineExplanation`. */
+  /**
+   * Runs the pipeline without its `$out` or `$merge`, and returns a single document, which is a
+   * `PipelineExplanation`.
+   */
   readonly explain?: boolean;
 }
 

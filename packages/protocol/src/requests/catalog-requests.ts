@@ -18,7 +18,7 @@ import type { Declaration, ValidationOptions } from "./schema-rules.ts";
 import { SHOWS_DOCUMENTS, WITHOUT_ROLES } from "./targets.ts";
 import type { DocumentRules } from "../data/document-rules.ts";
 
-/** A filter that documents must match, and how strictly. */
+/** A filter that a collection's documents must match, and how strictly it is enforced. */
 export interface ValidatorOptions extends Pick<ValidationOptions, "validationAction"> {
   /** A filter that every written document must match. `{}` accepts everything. */
   readonly validator?: object;
@@ -85,9 +85,12 @@ export interface ListedOptions {
   readonly indexOptionDefaults?: object | undefined;
 }
 
-/** The options that only the gateway for MongoDB sets. */
+/** The collection options that only the MongoDB gateway sets. */
 export interface GatewayCollectionOptions extends ViewOptions, ListedOptions {
-  /** The name under which it lists the index of `_id` as clustered. Every collection is stored in the order of its ids. */
+  /**
+   * The name under which the gateway lists the `_id` index as a clustered index. Every collection
+   * is stored in `_id` order, with or without this option.
+   */
   readonly clusteredName?: string;
   /** The UUID that the collection had in the MongoDB from which it was restored, as 32 hexadecimal digits. */
   readonly uuid?: string;
@@ -133,11 +136,17 @@ export interface CollectionDescription {
   readonly sizes?: CollectionSizes | undefined;
 }
 
-/** Bytes of keys and values, before compression and without the free room in pages. Those of many rows are extrapolated. */
+/**
+ * The sizes of a collection. They count the bytes of keys and values before compression, and
+ * exclude free space in pages. Sizes are estimated if there are many rows.
+ */
 export interface CollectionSizes {
   readonly documentCount: number;
   readonly documentBytes: number;
-  /** By name. `_id_` comes first: it stands for the keys under which the documents are stored. A view has none. */
+  /**
+   * The size of each index, by name. The first entry is `_id_`, which counts the keys under which
+   * the documents are stored. A view has no entries.
+   */
   readonly indexBytes: ReadonlyMap<string, number>;
 }
 

@@ -26,11 +26,14 @@ export type ClusterRequest =
 /** A full backup in the target of a continuous backup. */
 export interface TakenBackup {
   readonly timeline: number;
-  /** Every moment from this commit on can be restored from it. */
+  /**
+   * The version of the earliest commit that can be restored from this backup. Any later moment can
+   * be restored too.
+   */
   readonly version: number;
-  /** In milliseconds since 1970. */
+  /** When the backup was completed, in milliseconds since 1970. */
   readonly completedMs: number;
-  /** Its length before compression, and in the target. */
+  /** The size of the backup before compression. `storedBytes` is its size in the target. */
   readonly bytes: number;
   readonly storedBytes: number;
 }

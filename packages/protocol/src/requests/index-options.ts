@@ -3,7 +3,11 @@ import { KnownOptions } from "../base/known-options.ts";
 import { protocolError } from "../base/protocol-error.ts";
 import { queryDocument } from "./query-document.ts";
 
-/** 1 ascends, -1 descends. A hashed field serves only equality, a text field only `$text`, a search or vector field only searches, a `2dsphere` or `2d` field locations. */
+/**
+ * How a field is indexed: 1 for ascending order, and -1 for descending. `hashed` supports only
+ * equality, `text` only `$text`, and `search` and `vector` only searches. `2dsphere` and `2d`
+ * support geospatial queries.
+ */
 export type IndexOrder = 1 | -1 | "hashed" | "text" | "search" | "vector" | "2dsphere" | "2d";
 
 /**

@@ -59,16 +59,16 @@ export interface ModifyAnswers {
   readonly modify: ModifyAnswer;
 }
 
-/** What the operations did. An absent member is 0, or empty. */
+/** The result of a list of write operations. An absent field means 0 or an empty list. */
 export interface ModifyAnswer {
   readonly matched?: number | undefined;
   readonly modified?: number | undefined;
   readonly deleted?: number | undefined;
-  /** The place of each operation that made a document, and the document's `_id`. */
+  /** The index of each operation that inserted a document, with that document's `_id`. */
   readonly inserted?: readonly PlacedId[] | undefined;
   readonly upserted?: readonly PlacedId[] | undefined;
   readonly errors?: readonly OperationError[] | undefined;
-  /** The encoded document that the request `returns`. */
+  /** The encoded document that the request asked for with `returns`. */
   readonly document?: Uint8Array | undefined;
 }
 
@@ -76,7 +76,7 @@ export type PlacedId = readonly [index: number, id: DocumentValue];
 
 /** Why one operation of a list failed. */
 export interface OperationError {
-  /** Its place in the list. */
+  /** The index of the failed operation in the list. */
   readonly index: number;
   readonly code: string;
   readonly message: string;

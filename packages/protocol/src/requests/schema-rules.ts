@@ -37,13 +37,18 @@ export interface SchemaRules extends Required<ValidationOptions> {
   readonly schema: JsonSchema;
 }
 
-/** Marks a collection whose schema and validator only `migrate` changes: docs/migrations.md. */
+/**
+ * Marks a collection whose schema and validator only `migrate` may change. See docs/migrations.md.
+ */
 export interface Declaration {
-  /** The number of migrations in the definition that has declared it. */
+  /** The number of migrations in the definition that declared the collection. */
   readonly revision: number;
-  /** Present until these migrations are complete. Meanwhile the level `strict` acts as `moderate`, except for ruled callers. */
+  /**
+   * Set until the definition's migrations are complete. Until then, the validation level `strict`
+   * acts as `moderate`, except for ruled callers.
+   */
   readonly isMigrating?: true;
-  /** Present if the definition has rules for the documents. `setRules` then cannot replace them. */
+  /** Set if the definition has access rules for the collection, which `setRules` cannot replace. */
   readonly hasRules?: true;
 }
 
@@ -59,10 +64,10 @@ export interface SchemaReport<Id = string> {
 
 export interface ReportedViolation<Id = string> {
   readonly id: Id;
-  /** Dotted, as in a filter; empty for the document itself. */
+  /** The dotted path of the invalid value, or an empty string for the document itself. */
   readonly path: string;
   readonly rule: string;
-  /** Names path, rule and value. */
+  /** A description of the violation, which names the path, the rule and the value. */
   readonly message: string;
 }
 

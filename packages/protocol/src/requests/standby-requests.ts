@@ -77,19 +77,22 @@ export interface CatchUpProgress {
 
 /** The result of a promotion. */
 export interface PromotionResult {
-  /** The id of the timeline that it begins. */
+  /** The id of the timeline that the promotion starts. */
   readonly timeline: string;
-  /** The last commit of the old primary that the new one has. */
+  /** The version of the last commit that the new primary received from the old primary. */
   readonly forkVersion: number;
-  /** Whether the old primary was fenced at that commit, so that nothing is lost. */
+  /** Whether the old primary was fenced at `forkVersion`, so that no commit was lost. */
   readonly isPlanned: boolean;
 }
 
 /** The standby for which a primary is fenced. */
 export interface FenceRequest {
-  /** The newest timeline in the standby's history. A primary on another one refuses. */
+  /**
+   * The newest timeline in the standby's history. A primary on a different timeline refuses the
+   * request.
+   */
   readonly timeline: string;
-  /** As `StandbyStatus.disks`. */
+  /** The ids of the data directories of the standby's nodes, as in `StandbyStatus.disks`. */
   readonly disks: readonly string[];
 }
 

@@ -83,18 +83,21 @@ export interface TenantDescription {
   readonly usage: TenantUsage;
 }
 
-/** One change of a tenant. It holds no password: clients derive the verifier. */
+/**
+ * A request to create, change or drop a tenant. It holds no password, because the client derives a
+ * verifier from the password and sends that instead.
+ */
 export interface TenantChange {
   readonly action: "create" | "change" | "drop";
   readonly name: string;
-  /** Of the password of the tenant's first user. */
+  /** The password verifier of the tenant's first user. */
   readonly verifier?: ScramVerifier | undefined;
-  /** Replaces the quotas that it names. */
+  /** The quotas to change. Omitted quotas keep their values. */
   readonly quotas?: TenantQuotas | undefined;
   readonly state?: Exclude<TenantState, "dropping"> | undefined;
-  /** Needed with the state `moved`. */
+  /** The tenant's new address. It is required with the state `moved`. */
   readonly movedTo?: string | undefined;
-  /** Of `create`: whether the database may have data already. */
+  /** Whether the action `create` accepts a database that already has data. */
   readonly adopt?: boolean | undefined;
 }
 

@@ -34,7 +34,10 @@ export interface ClusterStatus extends SiteState {
   readonly commitIndex: number;
   /** The index of the newest log entry that this node has applied. */
   readonly appliedIndex: number;
-  /** The id that the next node will get. This node knows no member with that id or a higher one. 0 if unknown. */
+  /**
+   * The id that the next new node will get, or 0 if it is unknown. All members that this node knows
+   * of have lower ids.
+   */
   readonly nextId: number;
   /** All members, sorted by name. */
   readonly members: readonly ClusterMember[];
@@ -107,15 +110,21 @@ export type LossUnit = (typeof LOSS_UNITS)[number];
 
 /** The failures after which a majority of the voters would still respond. */
 export type Survival = {
-  /** The largest kind of failure domain of which the cluster can lose any one. */
+  /**
+   * The largest kind of failure domain, such as a zone, whose loss the cluster survives, no matter
+   * which one fails.
+   */
   readonly largest: LossUnit;
   /** The value that `largest` would have with all members up and the best choice of voters. */
   readonly possible: LossUnit;
   /** How many more nodes can fail, whichever they are. */
   readonly nodes: number;
-  /** The zones of which any one can fail, each as `zone` or `region/zone`. */
+  /**
+   * The zones whose loss the cluster survives, one at a time. Each has the form `zone` or
+   * `region/zone`.
+   */
   readonly zones: readonly string[];
-  /** The regions of which any one can fail. */
+  /** The regions whose loss the cluster survives, one at a time. */
   readonly regions: readonly string[];
 };
 
@@ -144,7 +153,7 @@ export type Founder = {
 /** Where a node is, and where it wants the leader to be. A field is absent unless the node was started with it. */
 export interface NodeLocation {
   readonly region?: string;
-  /** Zones of the same name in two regions are different zones. */
+  /** The node's zone. Zones with the same name in different regions are different zones. */
   readonly zone?: string;
   readonly preferredRegion?: string;
 }

@@ -54,9 +54,9 @@ export interface Setup {
   readonly serverKey: string;
 }
 
-/** Who a server takes a client for. */
+/** The identity under which a server has authenticated a client. */
 export interface Identity extends Pick<Principal, "type" | "name" | "method"> {
-  /** Its roles when it logged in. */
+  /** The roles that the client had when it logged in. */
   readonly roles: readonly string[];
 }
 

@@ -18,13 +18,16 @@ export interface JoinRequest {
   readonly token: string;
   /** The requested name. A name in the token takes precedence. */
   readonly name: string;
-  /** Host and port at which clients and the other nodes reach it. */
+  /** The host and port at which clients and other nodes reach the new node. */
   readonly address: string;
-  /** A random text that the node generates and keeps. A retry with the same text gets the same answer. */
+  /**
+   * A random string that the node generates and saves. A retry with the same string gets the same
+   * response.
+   */
   readonly attempt: string;
-  /** `CLUSTER_VERSION` of its program. */
+  /** The `CLUSTER_VERSION` of the new node's software. */
   readonly version: number;
-  /** The newest format of data that its program knows. Absent: the first. */
+  /** The newest data format that the new node's software supports. Default: the first format. */
   readonly newestFormat?: number;
 }
 
@@ -46,14 +49,17 @@ export interface Invitation {
   readonly isWitness: boolean;
   /** All members, the new one among them. */
   readonly members: readonly NodeRecord[];
-  /** The format of the cluster's data, which keeps older programs from opening the new node's. Absent: the first. */
+  /**
+   * The cluster's data format, which keeps older software from opening the new node's data. If it
+   * is absent, the cluster uses the first format.
+   */
   readonly format?: number;
 }
 
 /** The token that an operator gives to a new node. */
 export interface JoinToken {
   readonly token: string;
-  /** Milliseconds since 1970. */
+  /** When the token expires, in milliseconds since 1970. */
   readonly expiresAtMs: number;
 }
 

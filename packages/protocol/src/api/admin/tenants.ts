@@ -97,7 +97,10 @@ export interface NewTenant {
   readonly adopt?: boolean | undefined;
 }
 
-/** How a tenant logs in. The password cannot be shown again: the server has only a verifier. */
+/**
+ * A tenant's login details. The password cannot be shown again, because the server stores only a
+ * verifier that is derived from it.
+ */
 export interface TenantCredentials {
   readonly database: string;
   readonly user: string;

@@ -32,7 +32,7 @@ import { type Collection, ExecutorCollection } from "../collections/collection.t
 import type { Database } from "../database.ts";
 import type { Transaction } from "../transactions/transaction.ts";
 
-/** The platform's `AbortSignal`, where the program has its type. */
+/** The platform's `AbortSignal` type, or `CancelSignal` if the program does not declare it. */
 export type PlatformSignal = typeof globalThis extends { AbortSignal: { prototype: infer Signal } }
   ? Signal
   : CancelSignal;

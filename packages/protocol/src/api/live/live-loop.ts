@@ -27,8 +27,9 @@ export interface LiveLoop<Documents> extends AsyncIterable<LiveResults<Documents
   return(): Promise<IteratorResult<LiveResults<Documents>, undefined>>;
   /**
    * Resolves once the results include all of this handle's writes that were acknowledged before the
-   * call, even writes that changed nothing. A waiting loop has received those results by then, and
-   * any other loop gets them next. It also resolves if the loop ends.
+   * call, even writes that changed nothing. If the loop was waiting for results, it has received
+   * them by then. Otherwise, it gets them in its next iteration. The call also resolves if the loop
+   * ends.
    *
    * @throws {KvsError} The error that ended the loop.
    */

@@ -19,8 +19,10 @@ import type { Migration } from "../migrations/migration.ts";
 import type { Found, InferredIndex, Inferring } from "./typed-collection.ts";
 
 /**
- * Describes the collections, queues and migrations of an application: docs/typescript.md. It returns its argument, which
- * `db.with` and `migrate` check. So `kvsdb` can export it without loading the database.
+ * Defines an application's collections, queues and migrations. See docs/typescript.md.
+ *
+ * It returns its argument unchanged, and leaves the checks to `db.with` and `migrate`, so that
+ * `kvsdb` can export it without loading the database code.
  */
 export function defineDatabase<
   const Collections extends AnyCollections,
@@ -52,7 +54,10 @@ type KeysOf<Given> = Given extends { readonly indexes: readonly { readonly key: 
   ? Key
   : string;
 
-/** The stored documents of a `CollectionDefinition`. Without a Standard Schema they may have any fields. */
+/**
+ * The type of the stored documents of a `CollectionDefinition`. Without a Standard Schema, the
+ * documents may have any fields.
+ */
 export type SchemaOutput<Given> = Given extends {
   readonly schema: StandardSchema<infer T extends object>;
 }

@@ -54,7 +54,10 @@ type Scalar =
 /** One element for each name that a checked path may have after its first. Any path is allowed below that. */
 type Depth = [1, 1, 1];
 
-/** How a filter and an update name elements of an array. An empty step: a filter may leave it out. */
+/**
+ * The path segment that selects an array element in a filter. It may be empty, because a filter can
+ * omit the index. Updates use `UpdateStep` instead.
+ */
 type FilterStep = "" | `.${number}`;
 type UpdateStep = `.${number}` | ".$" | `.$[${string}]`;
 
@@ -130,8 +133,8 @@ interface Mistake<Message> {
 }
 
 /**
- * A parameter from whose argument the compiler infers `Given`, and which it then checks against `Wanted`. A constraint would
- * not do, since it allows unknown members.
+ * A parameter type that makes the compiler infer `Given` from the argument, and then check the
+ * argument against `Wanted`. A type constraint is not enough, because it allows unknown properties.
  */
 export type Inferring<Given, Wanted> = [Given] extends [never] ? Given : NoInfer<Wanted>;
 
@@ -260,7 +263,10 @@ interface UpdateOperators<Table> {
 /** Update operators for documents of this type, or a pipeline. */
 export type Update<T> = UpdateOperators<Fields<T, UpdateStep>> | readonly object[];
 
-/** As `Update`, but `$unset` refuses a required field. `Update` was released without that check. */
+/**
+ * An `Update` whose `$unset` refuses required fields. It is a separate type because `Update` was
+ * released without that check.
+ */
 export type StrictUpdate<T> = StrictOperators<T, Fields<T, UpdateStep>> | readonly object[];
 
 interface StrictOperators<T, Table> extends Omit<UpdateOperators<Table>, "$unset"> {
@@ -408,7 +414,10 @@ type Drop<V, At> = [At] extends [never]
       ? Drop<Element, At>[]
       : { [Name in keyof V as Exclude<Name, At>]: Drop<V[Name], Below<At, Name>> };
 
-/** What a projection leaves of a document. Where its flags are not known to the compiler, any member may be missing. */
+/**
+ * The type of a document after a projection. If the compiler does not know the projection's flags,
+ * any field may be missing.
+ */
 export type Projected<D, Given> = Given extends readonly (infer At extends string)[]
   ? Keep<D, At | "_id">
   : ByFlags<D, Given>;
@@ -428,7 +437,7 @@ type ByFlags<D, Given> = [keyof Given] extends [
       }
   : Partial<D>;
 
-/** The type of `_id`. One that the database generates is a text. */
+/** The type of a document's `_id`. An id that the database generates is a string. */
 export type IdOf<T> = T extends unknown
   ? "_id" extends NameOf<T>
     ? | Exclude<T["_id" & keyof T], undefined>
@@ -436,10 +445,13 @@ export type IdOf<T> = T extends unknown
     : string
   : never;
 
-/** A document as reads give it. */
+/** A document as reads return it, with its `_id`. */
 export type Found<T, Id = IdOf<T>> = T extends { readonly _id: unknown } ? T : Stored<T, Id>;
 
-/** Options with typed members in place of the loose ones. */
+/**
+ * A call's options, with `sort` and `hint` typed for the collection, and without the untyped
+ * `projection` and `filter`.
+ */
 type Typed<Options, D, Index> = Omit<Options, "sort" | "hint" | "projection" | "filter"> &
   ("sort" extends keyof Options ? { readonly sort?: SortOf<D> } : unknown) & {
     readonly hint?: Hint<D, Index>;
@@ -486,11 +498,12 @@ type TypedMethod =
   | "createIndex";
 
 /**
- * A `Collection` whose arguments are checked against the type of its documents, and whose results follow projections.
+ * A `Collection` whose arguments are checked against the type of its documents, and whose result
+ * types reflect projections.
  *
- * @typeParam Index The names that `hint` takes.
- * @typeParam D A document with its `_id`; leave it out.
- * @typeParam Change What the updates take; leave it out.
+ * @typeParam Index The index names that `hint` accepts.
+ * @typeParam D The type of a document with its `_id`. Omit this parameter.
+ * @typeParam Change The type of an update. Omit this parameter.
  */
 export interface TypedCollection<
   T extends object,
@@ -687,7 +700,7 @@ type Searching<D, Given> = Omit<
   Projecting<D, Given> &
   DocumentReadOptions;
 
-/** Facets leave out null. */
+/** The type of the facet values at each of the paths `At`. Facets never include `null`. */
 type ValuesAt<D, At extends Path<D>> = {
   [Each in At]: Exclude<Distinct<Fields<D, FilterStep>[Each]>, null>;
 };

@@ -227,7 +227,10 @@ export interface DefinedQueue<Data, Input, Tx>
 
 type QueueName<App extends DatabaseDefinition> = keyof NonNullable<App["queues"]> & string;
 
-/** If the definition names no queues, the data have the type that the call states. */
+/**
+ * The input and output types of a job's data. They come from the queue's schema, or from the call's
+ * type argument if the definition names no queues.
+ */
 type JobData<App extends DatabaseDefinition, Name extends QueueName<App>, Stated> =
   string extends QueueName<App>
     ? { input: Stated; output: Stated }

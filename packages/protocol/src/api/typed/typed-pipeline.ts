@@ -5,7 +5,7 @@
 import type { DocumentObject } from "@kvs/codec";
 import type { Filter, NamesWith, Path, Projected, Projection } from "./typed-collection.ts";
 
-/** What the given stages must be, if documents of type `D` enter the first. */
+/** The type that a pipeline's stages must match, given input documents of type `D`. */
 export type CheckedPipeline<D, Stages> = Stages extends readonly [infer First, ...infer Rest]
   ? readonly [
       TypedStage<D, First>,
@@ -13,7 +13,10 @@ export type CheckedPipeline<D, Stages> = Stages extends readonly [infer First, .
     ]
   : readonly AnyStage[];
 
-/** Beside a stated type of results, the compiler infers nothing. It can still check the filter of the first stage. */
+/**
+ * A pipeline for a call with an explicit result type. The compiler cannot infer the stages in such
+ * a call, but it still checks a `$match` in the first stage.
+ */
 export type StatedPipeline<D> = readonly [
   (Omit<AnyStage, "$match"> & { readonly $match?: Filter<D> | undefined })?,
   ...AnyStage[],

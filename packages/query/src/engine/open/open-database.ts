@@ -33,7 +33,7 @@ import { FolderTimeline } from "../store-timeline.ts";
 /** The name of the tree for prepared transactions. */
 const PREPARED_TREE = "prepared-transactions";
 
-/** How to open a database in this process. */
+/** Options for opening a database in this process. */
 export interface OpenOptions
   extends
     Omit<StoreOptions, "path" | "commitStream" | "historyMs" | "temporaryPath">,
