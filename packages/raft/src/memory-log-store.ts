@@ -55,7 +55,7 @@ export class MemoryLogStore implements GroupLog {
     return last === undefined ? this.#base.index : lastIndexOf(last);
   }
 
-  /** Performs the log writes that a `Ready` asks for (duty 2). */
+  /** Performs the log writes that a `Ready` asks for. */
   write(ready: LogWrite): void {
     if (ready.hardState !== undefined) this.#hardState = ready.hardState;
     if (ready.newBase !== undefined) this.#rebase(ready.newBase);

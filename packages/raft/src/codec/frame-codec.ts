@@ -20,12 +20,11 @@ const LENGTH_BYTES = 4;
 const HEADER_MAX_BYTES = 13;
 
 /**
- * Writes a frame.
+ * Encodes messages as one frame. Payloads are copied only once.
  *
- * @param cluster An integer in [0, 2^53): peers of other clusters are not listened to.
- * @returns The caller's.
- *
- * Cost: payloads are copied once: the frame's length is bounded before anything is written.
+ * @param cluster The cluster's id, an integer in [0, 2^53). Nodes of other clusters reject the
+ *   frame.
+ * @returns A new buffer, which the caller owns.
  */
 export function encodeFrame(cluster: number, messages: readonly Message[]): Uint8Array {
   let bytesMax = HEADER_MAX_BYTES;
@@ -51,14 +50,14 @@ export interface DecodeOptions {
 
 export interface DecodedFrame {
   readonly messages: readonly Message[];
-  /** Messages of kinds that only a newer program knows. */
+  /** The number of messages that were skipped because only a newer version knows their type. */
   readonly unknownCount: number;
 }
 
 /**
- * Reads a frame. All of it, or nothing.
+ * Decodes a frame. It returns the whole frame or throws, and never returns a partial result.
  *
- * @param bytes Entries are views of them: they must not change from now on.
+ * @param bytes The frame. Do not change it afterwards, because the decoded entries are views of it.
  * @throws {KvsError} `RAFT_FRAME_DAMAGED`, `RAFT_FRAME_FOREIGN`, `RAFT_FRAME_UNSUPPORTED`,
  *   `RAFT_FRAME_MALFORMED`
  */

@@ -10,18 +10,25 @@ import { type GroupLog } from "../store/group-log.ts";
 import { check } from "./check.ts";
 import { drawWrite, entriesOf, LogModel, summarize } from "./log-model.ts";
 
-/** A place for the log of one group. */
+/** The log store under test, which holds the log of one group. */
 export interface LogStoreSubject {
-  /** Opens the log; makes it, with these founders, if it is not there. Called again after `close`. */
+  /**
+   * Opens the log, or creates it with these founding members if it does not exist. It is called
+   * again after `close`.
+   */
   open(founders: ConfigurationInput): Promise<GroupLog>;
-  /** Closes what `open` gave. */
+  /** Closes the log that `open` returned. */
   close(): Promise<void>;
 }
 
-/** One checkable promise of a log store. */
+/** A test of one guarantee of a log store. */
 export interface LogStoreCase {
   readonly name: string;
-  /** Throws if the promise is broken. @param subject A place that is empty. */
+  /**
+   * Runs the test, and throws if it fails.
+   *
+   * @param subject An empty log store.
+   */
   readonly run: (subject: LogStoreSubject) => Promise<void>;
 }
 
@@ -30,7 +37,7 @@ const NOTHING = { hardState: undefined, newBase: undefined, cutFrom: 0, entries:
 const RANDOM_LIVES = 30;
 const RANDOM_WRITES = 40;
 
-/** Every promise of `GroupLog` that shows without a crash. */
+/** Returns tests for all guarantees of `GroupLog` that can be checked without a crash. */
 export function logStoreConformance(): readonly LogStoreCase[] {
   return [...loadCases(), ...readCases(), ...randomCases()];
 }

@@ -2,23 +2,23 @@ import { type Random } from "@kvs/env";
 
 import { type Results, type StateMachine } from "../driver/state-machine.ts";
 
-/** A place for the state of one replica. */
+/** The state machine under test, with the storage of one replica. */
 export interface StateMachineSubject {
   /**
-   * Opens the state: empty at first. Called again after `close`: one that survives crashes by itself comes
-   * back as of its `durablePoint`, one in memory comes back empty.
+   * Opens the state machine, which is empty at first. It is called again after `close`. A durable
+   * machine must then have the state at its `durablePoint`, and an in-memory machine must be empty.
    */
   open(): Promise<StateMachine<Results>>;
-  /** Closes what `open` gave. */
+  /** Closes the state machine that `open` returned. */
   close(): Promise<void>;
-  /** All of the state as text: equal texts are equal states. */
+  /** Returns the machine's whole state as a string. Equal strings must mean equal states. */
   describe(machine: StateMachine<Results>): string | Promise<string>;
 }
 
-/** How to get at state machines of one kind. */
+/** Creates the state machines and commands for the conformance tests of one implementation. */
 export interface StateMachineSubjects {
-  /** A place of its own for each call. */
+  /** Creates a subject with its own storage, separate from that of all other subjects. */
   create(): StateMachineSubject;
-  /** A command that this kind understands; different ones for different states of `random`. */
+  /** Returns a valid command for this state machine. The command should vary with `random`. */
   command(random: Random): Uint8Array;
 }

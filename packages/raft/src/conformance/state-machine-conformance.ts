@@ -11,16 +11,16 @@ import { check } from "./check.ts";
 import { FOUNDERS, Replica } from "./machine-replica.ts";
 import { type StateMachineSubjects } from "./machine-subject.ts";
 
-/** One checkable promise of a state machine. */
+/** A test of one guarantee of a state machine. */
 export interface StateMachineCase {
   readonly name: string;
-  /** Throws if the promise is broken. */
+  /** Runs the test, and throws if it fails. */
   readonly run: (subjects: StateMachineSubjects) => Promise<void>;
 }
 
 const ENTRIES = 120;
 
-/** Every promise of `StateMachine` that shows without a crash. */
+/** Returns tests for all guarantees of `StateMachine` that can be checked without a crash. */
 export function stateMachineConformance(): readonly StateMachineCase[] {
   return [...applyCases(), ...snapshotCases(), ...streamCases(), ...durableCases()];
 }

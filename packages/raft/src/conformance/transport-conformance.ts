@@ -10,21 +10,25 @@ import { type RaftTransport } from "../driver/transport.ts";
 import { check, checkComesTrue } from "./check.ts";
 import { largeMessage, numberedMessage, sampleMessages, textOf } from "./sample-messages.ts";
 
-/** Nodes of one cluster that can reach each other. */
+/** The transport under test, as a cluster of nodes that can reach each other. */
 export interface TransportSubject {
-  /** The clock by which the transports act. */
+  /** The clock that the transports use. */
   readonly clock: Clock;
   /**
-   * Makes the transport of a node, not started yet. Called again for the same node after the former one
-   * was closed: the process comes back.
+   * Creates a node's transport without starting it. To simulate a restart, it is called again for
+   * the same node after the previous transport was closed.
    */
   open(self: NodeId): Promise<RaftTransport>;
 }
 
-/** One checkable promise of a transport. */
+/** A test of one guarantee of a transport. */
 export interface TransportCase {
   readonly name: string;
-  /** Throws if the promise is broken. @param subject A cluster in which nobody is at work yet. */
+  /**
+   * Runs the test, and throws if it fails.
+   *
+   * @param subject A cluster in which no node is running yet.
+   */
   readonly run: (subject: TransportSubject) => Promise<void>;
 }
 
@@ -32,7 +36,9 @@ const LARGE_BYTES = 1 << 20;
 const BURST_MESSAGES = 500;
 const BURST_LISTS = 20;
 
-/** Every promise of `RaftTransport` that shows without faults of the network. */
+/**
+ * Returns tests for all guarantees of `RaftTransport` that can be checked without network faults.
+ */
 export function transportConformance(): readonly TransportCase[] {
   return [...deliveryCases(), ...volumeCases(), ...absenceCases(), ...returnCases()];
 }

@@ -23,29 +23,34 @@ import { invalidChange } from "./raft-error.ts";
 import type { RaftState } from "./raft-state.ts";
 import { trace } from "./raft-trace.ts";
 
-/** The members of a group. Each list ascends and has no duplicates. */
+/** The members of a group. Each list is in ascending order and has no duplicates. */
 export interface Configuration<Id = NodeId> {
-  /** Voters. While joint: voters after the change. */
+  /** The voters. During a change of voters (joint consensus), these are the new voters. */
   readonly incoming: readonly Id[];
-  /** Voters before the change under way. Empty unless joint. */
+  /** The old voters during a change of voters (joint consensus). Empty at all other times. */
   readonly outgoing: readonly Id[];
-  /** Members without a vote. One may still be in `outgoing`: it is about to lose its vote. */
+  /**
+   * The members without a vote. A voter that is being demoted is listed both here and in
+   * `outgoing`.
+   */
   readonly learners: readonly Id[];
-  /** Those of the voters that hold no state and never lead. */
+  /** The voters that store the log but have no state machine, and never become the leader. */
   readonly witnesses: readonly Id[];
 }
 
-/** A configuration as callers may write it: what is left out is empty. */
+/** A `Configuration` in which only `incoming` is required. Omitted lists are empty. */
 export type ConfigurationInput<Id = NodeId> = Pick<Configuration<Id>, "incoming"> &
   Partial<Configuration<Id>>;
 
-/** The change of one node. A list of them takes effect as a whole. */
+/** A change to one node's membership. A list of operations takes effect atomically. */
 export interface MembershipOperation<Id = NodeId> {
   /**
-   * - `add-voter`: becomes a voter with data, whatever it was.
-   * - `add-witness`: becomes a voter without data; it may not have been a member with data.
-   * - `add-learner`: becomes a learner, losing its vote if it had one.
-   * - `remove`: is no member any more.
+   * What to do with the node:
+   *
+   * - `add-voter`: makes it a voter with data. It must not be a witness.
+   * - `add-witness`: makes it a voter without data. It must not be a member with data.
+   * - `add-learner`: makes it a learner, which removes its vote. It must not be a witness.
+   * - `remove`: removes it from the group.
    */
   readonly type: "add-voter" | "add-witness" | "add-learner" | "remove";
   readonly node: Id;
@@ -58,7 +63,10 @@ const OPERATION_TYPES: readonly MembershipOperation["type"][] = [
   "remove",
 ];
 
-/** A bound against forged and mistaken configurations; quorums of more are slow anyway. */
+/**
+ * The maximum number of members in a group. It guards against forged or mistaken configurations,
+ * and larger quorums would be slow anyway.
+ */
 export const MEMBERS_MAX = 128;
 
 /** Whether a change of voters is under way. */
@@ -81,7 +89,7 @@ export function isWitness<Id>(configuration: Configuration<Id>, node: Id): boole
   return configuration.witnesses.includes(node);
 }
 
-/** All members, ascending. */
+/** Returns the ids of all members, in ascending order. */
 export function membersOf<Id>(configuration: Configuration<Id>): Id[] {
   const { incoming, outgoing, learners } = configuration;
   return [...ascending([...incoming, ...outgoing, ...learners])];
@@ -115,12 +123,13 @@ function ascending<Id>(ids: readonly Id[]): readonly Id[] {
 }
 
 /**
- * The configuration that results from `operations`: joint if the voters change, stable if only
- * learners do. No operations at all end a joint configuration.
+ * Returns the configuration that results from `operations`. It is a joint configuration if the
+ * voters change, but not if only learners change. An empty list of operations ends a joint
+ * configuration.
  *
- * @throws {KvsError} `RAFT_INVALID_CHANGE` if no voter with data would remain, if a change is under
- *   way, if a node is named twice, if a witness would come to hold data or the reverse, or if more
- *   than `MEMBERS_MAX` members would result.
+ * @throws {KvsError} `RAFT_INVALID_CHANGE` if no voter with data would remain, if a change is in
+ *   progress, if a node is named twice, if a witness would become a member with data or the
+ *   reverse, or if there would be more than `MEMBERS_MAX` members.
  */
 export function changeConfiguration<Id = NodeId>(
   configuration: ConfigurationInput<Id>,
@@ -344,7 +353,7 @@ const ID_BYTES = 8;
 
 const HIGH = 0x1_0000_0000;
 
-/** The bytes of a valid configuration. */
+/** Encodes a valid configuration as bytes. */
 export function encodeConfiguration(configuration: Configuration): Uint8Array {
   const lists = listsOf(configuration);
   const count = lists.reduce((sum, list) => sum + list.length, 0);
@@ -365,7 +374,9 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
   return bytes;
 }
 
-/** The configuration of these bytes, or `undefined` if they are not the encoding of a valid one. */
+/**
+ * Decodes a configuration. Returns `undefined` if the bytes do not encode a valid configuration.
+ */
 export function decodeConfiguration(bytes: Uint8Array): Configuration | undefined {
   if (bytes.length < HEADER_BYTES || bytes[0] !== VERSION) return undefined;
   const counts = bytes.subarray(1, HEADER_BYTES);

@@ -4,26 +4,30 @@ import { requireBytes, requireInteger } from "@kvs/env/internal";
 import { type LogIndex, type Term } from "./ids.ts";
 
 /**
- * What an entry is to the core.
+ * The kind of a log entry.
  *
  * - `command`: bytes for the state machine.
- * - `empty`: what a new leader appends to commit the entries before it (Raft paper §5.4.2). No bytes.
- * - `configuration`: members, in the form of `encodeConfiguration`.
+ * - `empty`: an entry without a payload, which a new leader appends to commit the earlier entries
+ *   (Raft paper §5.4.2).
+ * - `configuration`: the group's members, encoded by `encodeConfiguration`.
  */
 export type EntryKind = "command" | "empty" | "configuration";
 
-/** Payloads back to back: payload `i` is `data[offsets[i], offsets[i + 1])`. */
+/** Several payloads in one buffer. Payload `i` is `data.subarray(offsets[i], offsets[i + 1])`. */
 export interface Payloads {
   readonly data: Uint8Array;
-  /** Ascending, one more than there are payloads. They need not begin at 0. */
+  /**
+   * The start of each payload in `data`, followed by the end of the last payload. The offsets are
+   * in ascending order, and the first need not be 0.
+   */
   readonly offsets: Uint32Array;
 }
 
 /**
- * Entries with contiguous indices, one term and one kind. The unit in which the log keeps,
- * sends and hands out entries, so that nothing is allocated for a single one.
+ * Consecutive log entries with the same term and kind. The log stores, sends and returns entries in
+ * batches, to avoid an allocation for each entry.
  *
- * Immutable, and shared by the log, the disk and all messages: nobody writes into its arrays.
+ * Do not modify a batch's arrays, because the log, the log store and all messages share them.
  */
 export interface EntryBatch extends Payloads {
   readonly kind: EntryKind;
@@ -34,7 +38,7 @@ export interface EntryBatch extends Payloads {
 /** Entries count for more than their bytes: an empty one also takes room on the wire. */
 export const ENTRY_OVERHEAD_BYTES = 8;
 
-/** How many entries `payloads` has. */
+/** Returns the number of entries in `payloads`. */
 export function countOf(payloads: Payloads): number {
   return payloads.offsets.length - 1;
 }
@@ -44,14 +48,17 @@ export function lastIndexOf(batch: EntryBatch): LogIndex {
   return batch.firstIndex + batch.offsets.length - 2;
 }
 
-/** What `payloads` weighs against the limits on messages, windows and caches. */
+/**
+ * Returns the size in bytes that counts toward the limits on messages, in-flight entries and
+ * caches: the payloads plus a fixed overhead for each entry.
+ */
 export function bytesOf(payloads: Payloads): number {
   const { offsets } = payloads;
   const count = offsets.length - 1;
   return offsets[count]! - offsets[0]! + count * ENTRY_OVERHEAD_BYTES;
 }
 
-/** Joins payloads into the form in which they are proposed. A single one is not copied. */
+/** Packs payloads into one buffer for `RaftCore.propose`. A single payload is not copied. */
 export function packPayloads(payloads: readonly Uint8Array[]): Payloads {
   const offsets = new Uint32Array(payloads.length + 1);
   let end = 0;
@@ -68,7 +75,8 @@ export function packPayloads(payloads: readonly Uint8Array[]): Payloads {
 }
 
 /**
- * The payload of one entry, as a view. A loop over many entries is faster if it reads `offsets`.
+ * Returns the payload of one entry, as a view of the batch's buffer. A loop over many entries is
+ * faster if it reads `offsets` directly.
  *
  * @param index The entry's index in the log, from `batch.firstIndex` to `lastIndexOf(batch)`.
  */

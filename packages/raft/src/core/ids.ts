@@ -4,21 +4,26 @@
  */
 export type NodeId = number;
 
-/** Raft's count of elections: 0 before the first; it has one leader or none. */
+/** A Raft term number. It is 0 before the first election. Each term has at most one leader. */
 export type Term = number;
 
-/** Position in the log, from 1. Index 0 stands before the first entry, with term 0. */
+/**
+ * The index of a log entry, starting at 1. Index 0 means "before the first entry", and has term 0.
+ */
 export type LogIndex = number;
 
-/** One replicated log among the many that a process hosts: an integer in [1, 2^53). */
+/**
+ * The id of a Raft group, an integer in [1, 2^53). A process can host many groups, each with its
+ * own replicated log.
+ */
 export type GroupId = number;
 
 /** In places where a node may be absent: nobody. No node has this id. */
 export const NOBODY = 0;
 
 /**
- * The largest term and index that the core takes from a message. Far below 2^53, so that sums stay
- * exact; at a million entries a second it is reached after 142 years.
+ * The largest term or index that the core accepts in a message. It is below 2^53 so that sums stay
+ * exact. At a million entries per second, reaching it takes 142 years.
  */
 export const POSITION_MAX: number = 2 ** 52;
 

@@ -5,7 +5,10 @@ import { type Progress } from "./leadership.ts";
 import { type Message } from "./message.ts";
 import { type RaftState } from "./raft-state.ts";
 
-/** A node in one line: `n1 leader term=2 vote=n1 commit=3 log=2/4`. The log is term/index. */
+/**
+ * Describes a node in one line, such as `n1 leader term=2 vote=n1 commit=3 log=2/4`. `log` shows
+ * the term and index of the last entry.
+ */
 export function describeState(state: Readonly<RaftState>): string {
   const { log } = state;
   const parts = [
@@ -24,7 +27,10 @@ export function describeState(state: Readonly<RaftState>): string {
   return parts.join(" ");
 }
 
-/** Members in one line: `(n1 n2 n3)&&(n1 n2) learners=(n4) witnesses=(n3)`. */
+/**
+ * Describes a configuration in one line, such as
+ * `(n1 n2 n3)&&(n1 n2) learners=(n4) witnesses=(n3)`.
+ */
 export function describeConfiguration(configuration: Configuration): string {
   const parts = [describeNodes(configuration.incoming)];
   if (isJoint(configuration)) parts[0] += `&&${describeNodes(configuration.outgoing)}`;
@@ -34,7 +40,10 @@ export function describeConfiguration(configuration: Configuration): string {
   return parts.join(" ");
 }
 
-/** What a leader knows of a peer: `n2 replicate match=4 next=5 inflight=1`. */
+/**
+ * Describes a peer's replication progress in one line, such as
+ * `n2 replicate match=4 next=5 inflight=1`.
+ */
 export function describeProgress(progress: Progress): string {
   const { id, state, matchIndex, nextIndex, inflight, transfer } = progress;
   const parts = [describeNode(id), state, `match=${matchIndex}`, `next=${nextIndex}`];
@@ -44,7 +53,10 @@ export function describeProgress(progress: Progress): string {
   return parts.join(" ");
 }
 
-/** A message in one line: `n1->n2 append-request term=1 prev=0/0 entries=[1/1] commit=0`. */
+/**
+ * Describes a message in one line, such as
+ * `n1->n2 append-request term=1 prev=0/0 entries=[1/1] commit=0`.
+ */
 export function describeMessage(message: Message): string {
   const { type, term } = message;
   const kind = "isPreVote" in message && message.isPreVote ? `pre-${type}` : type;
@@ -53,7 +65,10 @@ export function describeMessage(message: Message): string {
   return `${way} ${kind} term=${term}${content === "" ? "" : ` ${content}`}`;
 }
 
-/** Batches as `term/index` or `term/first-last`, kinds other than commands in words. */
+/**
+ * Describes each batch as `term/index` or `term/first-last`, and names its kind unless that is
+ * `command`.
+ */
 export function describeEntries(entries: readonly EntryBatch[]): string {
   const texts = entries.map((batch) => {
     const { term, firstIndex, kind } = batch;
@@ -100,8 +115,8 @@ const CONTENTS: { readonly [T in Message["type"]]: Describe<T> } = {
 };
 
 /**
- * The first invariant of one node that is broken, stated as what should hold; `undefined` if all hold. Too costly for
- * production: tests call it after every step.
+ * Checks a node's invariants. Returns the text of the first one that is violated, or `undefined` if
+ * all hold. It is too slow for production; tests call it after every step.
  */
 export function findViolation(state: Readonly<RaftState>): string | undefined {
   for (const [rule, holds] of RULES) if (!holds(state)) return rule;

@@ -214,42 +214,57 @@ export class Progress {
   matchIndex: LogIndex = 0;
   nextIndex: LogIndex;
   state: ProgressState = "probe";
-  /** In state probe: a message is unanswered. */
+  /** Whether a probe was sent and still awaits its response. Used only in the `probe` state. */
   isProbeSent = false;
-  /** An empty append is due: the peer may lack what was sent and lost. */
+  /**
+   * Whether to send the peer an append request even without entries, because earlier entries may
+   * have been lost in transit.
+   */
   isAppendDue = false;
-  /** The store is loading entries for this peer. */
+  /** Whether the log store is loading entries for this peer. */
   isLoading = false;
-  /** Whether the peer was heard since the last check of the quorum. */
+  /** Whether the leader has heard from the peer since the last quorum check. */
   isActive = false;
-  /** Whether it was heard between the last check and the one before: each check clears `isActive`. */
+  /** The value of `isActive` just before the last quorum check, which cleared it. */
   wasActive = false;
   /** The last round of heartbeats that the peer answered. */
   ackedRound = 0;
-  /** The last one to which it answered that it waits for this leader. */
+  /**
+   * The last heartbeat round in which the peer promised not to vote for another node. The leader's
+   * lease depends on it.
+   */
   promisedRound = 0;
-  /** The newest format of data that the peer's program knows; 0 until it has said so. */
+  /** The newest data format that the peer's software supports, or 0 until the peer reports it. */
   newestFormat = 0;
-  /** The format that the peer's data durably have; 0 until it has said so. */
+  /** The format of the peer's data on disk, or 0 until the peer reports it. */
   format = 0;
-  /** Whether the peer said in its last answer to a heartbeat that it is withdrawn. */
+  /**
+   * Whether the peer's last heartbeat response said that it is withdrawn, and so must not be handed
+   * leadership.
+   */
   isWithdrawn = false;
-  /** What the peer matched when it was last sent a heartbeat. */
+  /** The peer's `matchIndex` when the last heartbeat was sent to it. */
   matchAtHeartbeat: LogIndex = 0;
   /** The commit index that the peer was last sent. */
   sentCommit: LogIndex = 0;
-  /** The tick in which the peer was last sent a message without entries for the sake of the commit index. */
+  /** The last tick in which the peer was sent a message only to announce the commit index. */
   newsTick = -1;
-  /** Whether the peer agreed to hibernate at the leader's present last entry. */
+  /** Whether the peer agreed to hibernate at the leader's current last index. */
   isHibernating = false;
-  /** In state snapshot: `undefined` until there is one to send. */
+  /**
+   * The snapshot transfer to this peer in the `snapshot` state. It is `undefined` until a snapshot
+   * is available.
+   */
   transfer: SnapshotTransfer | undefined;
-  /** Whether it has a snapshot and lacks entries behind it, since the snapshot was installed. */
+  /** Whether the peer has installed a snapshot and is still catching up on the entries after it. */
   isRecovering = false;
-  /** Catching up, in rounds (Ongaro's dissertation §4.2.1): the entry that ends this round. */
+  /**
+   * The index that the peer must reach to finish the current catch-up round (Ongaro's dissertation
+   * §4.2.1).
+   */
   roundEnd: LogIndex = 0;
   roundTicks = 0;
-  /** Whether the last whole round took less than an election timeout. */
+  /** Whether the last completed catch-up round took less than an election timeout. */
   isCaughtUp = false;
 
   constructor(id: NodeId, nextIndex: LogIndex, inflight: InflightWindow) {
@@ -258,7 +273,7 @@ export class Progress {
     this.inflight = inflight;
   }
 
-  /** Notes that the peer's log agrees up to `index`. Returns whether that is news. */
+  /** Records that the peer's log matches up to `index`. Returns whether `matchIndex` advanced. */
   acknowledge(index: LogIndex): boolean {
     const isNews = index > this.matchIndex;
     if (isNews) {
@@ -271,8 +286,8 @@ export class Progress {
   }
 
   /**
-   * Notes a rejection of `rejectedIndex`, and goes back to `hintIndex`. Returns whether it was
-   * about the present: late rejections say nothing.
+   * Records that the peer rejected an append at `rejectedIndex`, and moves `nextIndex` back, using
+   * `hintIndex` while probing. Returns false if the rejection is stale and was ignored.
    */
   reject(rejectedIndex: LogIndex, hintIndex: LogIndex): boolean {
     if (this.state === "replicate") {

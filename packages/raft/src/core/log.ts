@@ -436,7 +436,7 @@ export class TermSpans {
   }
 }
 
-/** From `firstIndex` on, up to the next span, entries have this term. */
+/** A run of log entries with the same term, from `firstIndex` up to the start of the next span. */
 export interface TermSpan {
   readonly firstIndex: LogIndex;
   readonly term: Term;
@@ -448,39 +448,55 @@ export const UNKNOWN_TERM = -1;
 /* What a log store gives to the core. */
 
 /**
- * What a log store found when it was opened: identities of entries, not their payloads.
+ * The metadata that a log store found when it was opened. It includes no payloads.
  *
- * The store verified index, term and checksum of every record. A torn tail was cut. A record whose
- * identity is whole but whose payload is not stands in `damaged`: the node knows that the entry
- * existed, and may neither vote nor campaign until it has fetched it again (`isEligible`).
+ * The store has verified the index, term and checksum of every record, and has removed any partly
+ * written records at the end. An entry with intact metadata but a corrupt payload is listed in
+ * `damaged`. The node may not vote or campaign until it has fetched that entry again (see
+ * `RaftCore.isEligible`).
  */
 export interface LoadedLog {
   readonly hardState: HardState;
-  /** The entry before the first: the last one that was compacted, or index 0 with the founders. */
+  /**
+   * The point just before the log's first entry: the last compacted entry, or index 0 with the
+   * founding members.
+   */
   readonly base: LogPoint;
-  /** Ascending, the first at `base.index + 1`; empty if the log is. */
+  /**
+   * The terms of the entries, as spans in ascending order from `base.index + 1`. Empty if the log
+   * has no entries.
+   */
   readonly runs: readonly TermSpan[];
   readonly lastIndex: LogIndex;
-  /** All configuration entries behind the base, ascending. */
+  /** All configuration entries after `base`, in ascending order. */
   readonly configurations: readonly ConfigurationAt[];
-  /** Ascending, disjoint. */
+  /** The ranges of entries whose payloads are lost, in ascending order and without overlaps. */
   readonly damaged: readonly DamagedRange[];
 }
 
-/** What a node must never forget: without it, it could vote twice in one term (Raft paper §5.1, figure 2). */
+/**
+ * The state that a node must store durably, so that it cannot vote twice in one term (Raft paper
+ * §5.1, figure 2).
+ */
 export interface HardState {
   readonly term: Term;
-  /** For whom this node voted in `term`; `NOBODY` if for none. */
+  /** The node that this node voted for in `term`, or `NOBODY` if it has not voted. */
   readonly votedFor: NodeId;
-  /** A lower bound of the commit index, so that a restarted node applies sooner. May lag. */
+  /**
+   * A lower bound on the commit index, which lets a restarted node apply entries sooner. It may lag
+   * behind the actual commit index.
+   */
   readonly commitIndex: LogIndex;
 }
 
-/** Position and members at one point of the log: the base of a log, or the point of a state. */
+/**
+ * The index and term of a log entry, with the membership at that entry. It marks the base of a log,
+ * or the last entry that a state includes.
+ */
 export interface LogPoint {
   readonly index: LogIndex;
   readonly term: Term;
-  /** In force at `index`. */
+  /** The membership in effect at `index`. */
   readonly configuration: Configuration;
 }
 
@@ -490,20 +506,21 @@ export interface ConfigurationAt {
   readonly configuration: Configuration;
 }
 
-/** Entries whose index and term are known, but whose payloads are lost. Both ends inclusive. */
+/** An inclusive range of entries whose index and term are known, but whose payloads are lost. */
 export interface DamagedRange {
   readonly from: LogIndex;
   readonly to: LogIndex;
 }
 
-/** Where the core reads entries that it does not hold in memory. */
+/** Reads the log entries that the core does not hold in memory. */
 export interface EntryReader {
   /**
-   * Entries from `from` to `to`, both inclusive, as many from the start as weigh `maxBytes`, but at
-   * least one. All were handed out in a `Ready` before, or were in the loaded log.
+   * Returns the entries from `from` to `to`, inclusive. It stops early at `maxBytes`, but returns
+   * at least one entry. The core requests only entries from an earlier `Ready` or from the loaded
+   * log.
    *
-   * @returns `undefined` if they have to be loaded first. The store begins to load them, and its
-   *   owner calls `RaftCore.entriesLoaded` when a repeated call would answer.
+   * @returns `undefined` if the entries must be loaded first. The store then starts loading them,
+   *   and its owner calls `RaftCore.entriesLoaded` once a retry would succeed.
    */
   read(from: LogIndex, to: LogIndex, maxBytes: number): readonly EntryBatch[] | undefined;
 }

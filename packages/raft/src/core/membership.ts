@@ -47,8 +47,8 @@ import { type RaftState } from "./raft-state.ts";
 
 export interface MembershipChangeOptions {
   /**
-   * Take a minority of voters that have not caught up. Until they have, they help no quorum.
-   * Default: false.
+   * Allows adding voters that have not caught up, as long as they are a minority. They cannot help
+   * to form a quorum until they catch up. Default: false.
    */
   readonly allowLagging?: boolean;
 }

@@ -15,11 +15,14 @@ interface Envelope {
   readonly term: Term;
 }
 
-/** A candidate, or a node that would like to be one, asks for a vote (Raft paper §5.2; Ongaro's dissertation §9.6). */
+/** A request for a vote or a pre-vote (Raft paper §5.2; Ongaro's dissertation §9.6). */
 export interface VoteRequest extends Envelope {
   readonly type: "vote-request";
   readonly isPreVote: boolean;
-  /** The leader asked the sender to campaign: others need not protect that leader. */
+  /**
+   * Whether the leader asked the sender to campaign. If so, nodes may vote even though they still
+   * hear from that leader.
+   */
   readonly isTransfer: boolean;
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
@@ -29,44 +32,59 @@ export interface VoteResponse extends Envelope {
   readonly type: "vote-response";
   readonly isPreVote: boolean;
   readonly granted: boolean;
-  /** The log of the responder, from which a candidate may learn that it lacks entries. */
+  /** The responder's last log index, from which a candidate may learn that it lacks entries. */
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
 }
 
-/** The leader sends entries that follow (`prevIndex`, `prevTerm`); perhaps none (Raft paper §5.3). */
+/**
+ * The leader's request to append zero or more entries after the entry at `prevIndex` and `prevTerm`
+ * (AppendEntries, Raft paper §5.3).
+ */
 export interface AppendRequest extends Envelope {
   readonly type: "append-request";
   readonly prevIndex: LogIndex;
   readonly prevTerm: Term;
   readonly entries: readonly EntryBatch[];
   readonly commitIndex: LogIndex;
-  /** All voters with data hold the entries up to here: witnesses may drop them. */
+  /** The index up to which all voters with data have the entries, so witnesses may drop them. */
   readonly stableIndex: LogIndex;
 }
 
-/** A follower's log and the leader's agree up to `matchIndex`, or not at `rejectedIndex`. */
+/**
+ * A follower's response to an `AppendRequest`. Either its log matches the leader's up to
+ * `matchIndex`, or it does not match at `rejectedIndex`.
+ */
 export interface AppendResponse extends Envelope {
   readonly type: "append-response";
   readonly accepted: boolean;
-  /** Durable and equal to the leader's up to here; meaningless in a rejection. */
+  /**
+   * The index up to which the follower's log is durable and matches the leader's. It has no meaning
+   * if the request was rejected.
+   */
   readonly matchIndex: LogIndex;
-  /** The `prevIndex` that did not match; 0 in an acceptance. */
+  /** The `prevIndex` that did not match, or 0 if the request was accepted. */
   readonly rejectedIndex: LogIndex;
-  /** Where the follower suggests to look: its last entry with a term not above the leader's. */
+  /**
+   * The index from which the leader should retry after a rejection: the follower's last entry, up
+   * to `prevIndex`, whose term is at most the request's `prevTerm`.
+   */
   readonly hintIndex: LogIndex;
   readonly hintTerm: Term;
 }
 
-/** The leader is alive, and asks whether it still leads. */
+/**
+ * A heartbeat, which tells a follower that the leader is alive. The responses confirm that the
+ * sender is still the leader.
+ */
 export interface HeartbeatRequest extends Envelope {
   readonly type: "heartbeat-request";
-  /** Grows with each round of heartbeats of a term: what a response confirms. */
+  /** The number of this heartbeat round, which the response repeats. It increases within a term. */
   readonly round: number;
-  /** Never above what this follower is known to match. */
+  /** The leader's commit index, capped at the last index that this follower is known to match. */
   readonly commitIndex: LogIndex;
   readonly stableIndex: LogIndex;
-  /** Of the leader's data: followers raise theirs to it. Absent: the first. */
+  /** The format version of the leader's data, to which followers upgrade theirs. Default: 1. */
   readonly format?: number;
 }
 
@@ -74,25 +92,31 @@ export interface HeartbeatResponse extends Envelope {
   readonly type: "heartbeat-response";
   readonly round: number;
   /**
-   * For so many ticks this node votes for nobody else, even if it loses the leader's connection: what a lease
-   * rests on. 0: it promises nothing.
+   * The number of ticks for which the sender promises not to vote for another node, even if its
+   * connection to the leader breaks. Leases rely on this promise. 0 means no promise.
    */
   readonly patienceTicks: number;
-  /** The newest format of data that the program of this node knows. Absent: the first. */
+  /** The newest data format version that the sender's software supports. Default: 1. */
   readonly newestFormat?: number;
-  /** The format that its data durably have. Absent: the first. */
+  /** The format version of the sender's data on disk. Default: 1. */
   readonly format?: number;
-  /** Whether this node must not be handed leadership. It is sent only together with the formats. */
+  /**
+   * Whether the sender must not be handed leadership. It is sent only together with `format` and
+   * `newestFormat`.
+   */
   readonly isWithdrawn?: boolean;
 }
 
-/** Which format of data a node's program knows, and which its data have, durably. */
+/**
+ * A node's data format versions: the newest that its software supports, and the current one of its
+ * data on disk.
+ */
 export interface NodeFormats {
   readonly newest: number;
   readonly current: number;
 }
 
-/** The leader has nothing to say any more: followers at this very point may stop their clocks. */
+/** An idle leader's request that followers pause their timers if they are fully caught up. */
 export interface HibernateRequest extends Envelope {
   readonly type: "hibernate-request";
   readonly lastIndex: LogIndex;
@@ -102,49 +126,58 @@ export interface HibernateRequest extends Envelope {
 export interface HibernateResponse extends Envelope {
   readonly type: "hibernate-response";
   readonly accepted: boolean;
-  /** The last index of the request that is answered. */
+  /** The `lastIndex` of the request that this message responds to. */
   readonly lastIndex: LogIndex;
 }
 
-/** What identifies a snapshot of the state, and describes its bytes. */
+/** Identifies a snapshot, and gives its size and checksum. */
 export interface SnapshotMetadata {
   readonly index: LogIndex;
   readonly term: Term;
   readonly configuration: Configuration;
-  /** Length of the snapshot; 0 for a witness, which gets none. */
+  /** The size of the snapshot. It is 0 for a witness, which receives no snapshot data. */
   readonly sizeBytes: number;
-  /** Of the whole snapshot, to be verified by who installs it. */
+  /** The checksum of the whole snapshot. The receiver must verify it before installing. */
   readonly checksum: number;
 }
 
-/** A chunk of a snapshot. Without data it only asks how much the receiver has already. */
+/**
+ * Carries one chunk of a snapshot. If `data` is empty, it only asks how many bytes the receiver
+ * already has.
+ */
 export interface SnapshotRequest extends Envelope {
   readonly type: "snapshot-request";
   readonly snapshot: SnapshotMetadata;
   readonly offset: number;
   readonly data: Uint8Array;
-  /** Of `data`. */
+  /** The checksum of `data`. */
   readonly checksum: number;
 }
 
-/** The receiver has this many bytes of the snapshot, durably. */
+/** Reports that the receiver has durably stored the first `offset` bytes of a snapshot. */
 export interface SnapshotResponse extends Envelope {
   readonly type: "snapshot-response";
   readonly index: LogIndex;
   readonly offset: number;
 }
 
-/** The leader hands over: campaign at once, if your log ends where mine does (Ongaro's dissertation §3.10). */
+/**
+ * Transfers leadership. It tells the receiver to start an election immediately, provided that its
+ * log ends at the same entry as the leader's (Ongaro's dissertation §3.10).
+ */
 export interface TimeoutNow extends Envelope {
   readonly type: "timeout-now";
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
 }
 
-/** A follower asks for an index at which a read is linearizable (Ongaro's dissertation §6.4). */
+/**
+ * A follower's request for an index at which a read is linearizable (ReadIndex, Ongaro's
+ * dissertation §6.4).
+ */
 export interface ReadRequest extends Envelope {
   readonly type: "read-request";
-  /** Unique to this attempt. */
+  /** A unique id for this request, which the response repeats. */
   readonly context: number;
 }
 
@@ -154,7 +187,10 @@ export interface ReadResponse extends Envelope {
   readonly index: LogIndex;
 }
 
-/** A node that lost payloads, or learnt of a witness with a longer log, asks for what follows. */
+/**
+ * Requests the entries after `prevIndex` from a peer. A node sends it if it has lost payloads, or
+ * has learned that a witness has a longer log.
+ */
 export interface FetchRequest extends Envelope {
   readonly type: "fetch-request";
   readonly prevIndex: LogIndex;
@@ -165,12 +201,15 @@ export interface FetchResponse extends Envelope {
   readonly type: "fetch-response";
   readonly prevIndex: LogIndex;
   readonly prevTerm: Term;
-  /** Empty if the responder's log differs at `prevIndex`, or no longer reaches back to it. */
+  /**
+   * The entries after `prevIndex`. Empty if the responder's log differs at `prevIndex`, or was
+   * compacted past it.
+   */
   readonly entries: readonly EntryBatch[];
-  /** The whole log of the responder, which may be longer than `entries`. */
+  /** The last index of the responder's log, which may be beyond the end of `entries`. */
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
-  /** If nothing matched: an earlier point to ask for. */
+  /** An earlier `prevIndex` to retry with, if the logs did not match. */
   readonly hintIndex: LogIndex;
 }
 

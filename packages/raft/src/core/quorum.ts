@@ -10,14 +10,14 @@ import { assert } from "@kvs/env";
 
 import { type LogIndex, type NodeId } from "./ids.ts";
 
-/** The part of a configuration that decides: voters now, and voters before the change under way. */
+/** The voters of a configuration: the current voters and, during a change, the old voters. */
 export interface Electorate<Id = NodeId> {
   readonly incoming: readonly Id[];
-  /** Empty unless the configuration is joint. */
+  /** The old voters during a change of voters (joint consensus). Empty at all other times. */
   readonly outgoing?: readonly Id[];
 }
 
-/** How an election stands. */
+/** The outcome of an election so far. */
 export type VoteResult = "won" | "lost" | "pending";
 
 /** How many of `count` voters are a majority. */
@@ -26,9 +26,10 @@ export function majorityOf(count: number): number {
 }
 
 /**
- * The largest index that a quorum has acknowledged: a majority of `incoming` and, in a joint
- * configuration, a majority of `outgoing` too. A voter without an entry in `acknowledged` has
- * acknowledged nothing. A half without voters asks for nothing: `Infinity` if both are empty.
+ * Returns the largest index that a quorum has acknowledged: a majority of `incoming` and, in a
+ * joint configuration, also a majority of `outgoing`. A voter that is missing from `acknowledged`
+ * has acknowledged nothing. An empty list of voters sets no limit, so the result is `Infinity` if
+ * both lists are empty.
  *
  * Cost: sorts a copy of the voters' indices.
  */
@@ -43,8 +44,9 @@ export function quorumCommitted<Id = NodeId>(
 }
 
 /**
- * Whether an election is won: a majority of each half said yes. It is lost once one half can no
- * longer be won. Votes of nodes that are not voters do not count.
+ * Returns the outcome of an election. It is won once a majority of `incoming`, and of `outgoing` if
+ * there is one, has granted its vote. It is lost once either majority is out of reach. Votes from
+ * non-voters are ignored.
  */
 export function voteResult<Id = NodeId>(
   configuration: Electorate<Id>,

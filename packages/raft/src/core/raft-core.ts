@@ -72,8 +72,9 @@ export interface Proposed {
  * The Raft algorithm for one replica of one group, without a clock, disk or network.
  *
  * Pass it any number of messages, ticks and requests. Then take one `Ready` for all of them, and do
- * what it asks. ready.ts numbers the driver's duties. Calls must not nest. After an
- * `AssertionFailure`, the core's state cannot be trusted, so stop using it.
+ * what it asks. The header of ready.ts lists all duties of the calling code, which is called the
+ * driver. Calls must not nest. After an `AssertionFailure`, the core's state cannot be trusted, so
+ * stop using it.
  */
 export class RaftCore {
   readonly #state: RaftState;
@@ -107,7 +108,7 @@ export class RaftCore {
     this.#call(onTick, nowMs, count);
   }
 
-  /** Sets the formats that this node announces to its peers in heartbeats. */
+  /** Sets the data format versions that this node announces to its peers in heartbeats. */
   tellFormats(formats: NodeFormats): void {
     this.#state.formats = formats;
   }
@@ -194,43 +195,43 @@ export class RaftCore {
     this.#call(setWithdrawn, isWithdrawn);
   }
 
-  /** Reports that the content of all Readys up to this number is durable (duty 3). */
+  /** Reports that the writes of every `Ready` up to this `Ready.number` are durable. */
   persisted(number: number): void {
     this.#call(onPersisted, number);
   }
 
-  /** Reports that the state machine has applied all entries up to `index` (duty 5). */
+  /** Reports that the state machine has applied all entries up to `index`. */
   applied(index: LogIndex): void {
     this.#call(onApplied, index);
   }
 
   /**
-   * Reports that the snapshot is installed and durable, or with `false` that it is damaged (duty
-   * 4).
+   * Reports that the snapshot from `Ready.install` is installed and durable. Pass `false` if the
+   * snapshot is damaged.
    */
   snapshotInstalled(isGood: boolean): void {
     this.#call(onSnapshotInstalled, isGood);
   }
 
-  /** Reports that a snapshot at an applied index can be sent to peers (duty 7). */
+  /** Reports that a snapshot was taken at an applied index, and can be sent to peers. */
   snapshotTaken(snapshot: TakenSnapshot): void {
     this.#call(onSnapshotTaken, snapshot);
   }
 
   /**
-   * Reports that there is no snapshot at this index (duty 7). Peers that need a snapshot are sent
+   * Reports that the snapshot at this index no longer exists. Peers that need a snapshot are sent
    * another one.
    */
   snapshotLost(index: LogIndex): void {
     this.#call(onSnapshotLost, index);
   }
 
-  /** Whether a snapshot is being sent to a peer, and so must not be replaced (duty 7). */
+  /** Whether a snapshot is being sent to a peer, and so must not be replaced. */
   get isSendingSnapshot(): boolean {
     return isSendingSnapshot(this.#state);
   }
 
-  /** Sends a snapshot chunk that a `Ready` asked for (duty 7). */
+  /** Sends a snapshot chunk that `Ready.wantedChunks` asked for. */
   sendSnapshotChunk(to: NodeId, chunk: SnapshotChunk): void {
     this.#call(sendChunk, to, chunk);
   }
@@ -267,8 +268,8 @@ export class RaftCore {
   }
 
   /**
-   * Reports that the event loop was blocked for more than a tick or two (duty 8). Until the waiting
-   * messages have been read, silence does not count against the leader, and no lease is valid.
+   * Reports that the event loop was blocked for more than a tick or two. Until the waiting messages
+   * have been read, the leader's silence does not cause an election, and no lease is valid.
    *
    * @param count The length of the stall in ticks. Do not also report these ticks with `tick`.
    */
@@ -276,7 +277,7 @@ export class RaftCore {
     this.#call(onStall, count);
   }
 
-  /** Reports that the connection to a peer broke, or that the peer has gone silent (duty 9). */
+  /** Reports that the connection to a peer broke, or that the peer has gone silent. */
   peerLost(node: NodeId): void {
     this.#call(onPeerLost, node);
   }

@@ -55,9 +55,10 @@ export interface RaftSettings {
   /** Makes a group hibernate after this many idle ticks. 0 means never. */
   readonly quietAfterTicks: number;
   /**
-   * How many committed entries a follower may leave unapplied until its next tick. If it is set, a
-   * busy leader also sends a message that only announces commits at most once a tick, and otherwise
-   * announces them with the next entries. Default: 0, which does both at once.
+   * How many committed entries a follower may leave unapplied until its next tick. If it is above
+   * 0, a busy leader also sends at most one message per tick that only announces commits, and
+   * announces the other commits with the next entries. Default: 0, so commits are announced and
+   * applied immediately.
    */
   readonly followerLagEntries?: number;
   /** Enables leader leases, which let reads skip the network. `undefined` turns them off. */
@@ -75,7 +76,10 @@ export interface LeaseSettings {
   readonly driftBound: number;
 }
 
-/** Ticks of 10 ms assumed: elections after 150–300 ms, heartbeats every 50 ms. */
+/**
+ * The default settings. With ticks of 10 ms, the election timeout is 150–300 ms, and heartbeats are
+ * sent every 50 ms.
+ */
 export const DEFAULT_SETTINGS: RaftSettings = {
   electionTicksMin: 15,
   electionTicksMax: 30,
@@ -99,20 +103,27 @@ export const DEFAULT_SETTINGS: RaftSettings = {
 export interface RaftOptions {
   readonly self: NodeId;
   readonly group: GroupId;
-  /** Votes and stores entries, but holds no state and never leads. For life. Default: false. */
+  /**
+   * Whether this node is a witness, which votes and stores entries, but has no state machine and
+   * never leads. It cannot be changed later. Default: false.
+   */
   readonly isWitness?: boolean;
-  /** What the log store found. */
+  /** The stored state of the log, as `GroupLog.image` returns it. */
   readonly image: LoadedLog;
   /**
-   * The last entry whose effect is durable in the state machine, and the members then. Absent for a
-   * witness, and while the state is as old as the log's base. If it lies beyond the log's end, a
-   * crash came between installing a snapshot and resetting the log; the core then resets it.
+   * The last entry whose effect is durable in the state machine, with the membership at that entry.
+   * Omit it for a witness, or if the state is at the log's base. If it is beyond the end of the
+   * log, the node crashed between installing a snapshot and resetting the log, so the core resets
+   * the log.
    */
   readonly appliedPoint?: LogPoint;
   readonly reader: EntryReader;
-  /** For election timeouts and contexts of reads. */
+  /** The source of random numbers for election timeouts and for the ids of read requests. */
   readonly random: Random;
-  /** Of chunks of snapshots: CRC-32, or any function on which all members agree. */
+  /**
+   * Computes the checksum of a snapshot chunk. Use CRC-32, or any function that is the same on all
+   * members.
+   */
   readonly checksum: (bytes: Uint8Array) => number;
   readonly settings?: Partial<RaftSettings>;
   /** Whether a learner that has caught up becomes a voter now. Default: never. */

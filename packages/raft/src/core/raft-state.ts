@@ -87,7 +87,7 @@ export class RaftState extends ManyFields {
   role: Role = "follower";
   term: Term;
   votedFor: NodeId;
-  /** Whether term or vote differ from what a Ready carried last. */
+  /** Whether the term or vote has changed since it was last included in a `Ready`. */
   isHardStateDirty = false;
   /** The last term that is durable. */
   durableTerm: Term;
@@ -95,48 +95,67 @@ export class RaftState extends ManyFields {
   commitIndex: LogIndex;
   /** The last entry that the driver reported as applied. */
   appliedIndex: LogIndex;
-  /** The last entry that was handed out to be applied. */
+  /** The index of the last entry that was passed to the driver to be applied. */
   handedIndex: LogIndex;
-  /** What all voters with data hold, as far as this node was told. */
+  /** The index up to which all voters with data have the entries, as far as this node knows. */
   stableIndex: LogIndex = 0;
 
-  /** Ticks since construction. */
+  /** The number of ticks since the core was created. */
   ticks = 0;
   /** The driver's monotonic clock at the last tick, for leases. */
   nowMs = 0;
-  /** Follower: ticks since the leader was heard. Leader: since the quorum was checked. */
+  /**
+   * The number of ticks since a follower last heard from its leader, or since a leader last checked
+   * its quorum.
+   */
   electionElapsed = 0;
   electionTimeout = 0;
-  /** What was drawn for `electionTimeout` from the configured range. */
+  /**
+   * The random part of `electionTimeout`, drawn from the configured range. It excludes any increase
+   * for observed delays.
+   */
   drawnTicks = 0;
-  /** Absent once this node has heard a leader, or has been elected. */
+  /**
+   * Why this node started an election or stepped down. It is `undefined` once the node has heard
+   * from a leader or has been elected.
+   */
   electionCause: ElectionCause | undefined;
-  /** The Ready that makes this term's vote durable; Infinity until there is one, and 0 if no vote is on its way to the disk. */
+  /**
+   * The number of the `Ready` that makes this term's vote durable. It is `Infinity` until that
+   * `Ready` is created, and 0 if no vote is waiting to be written.
+   */
   voteNumber = 0;
-  /** When the last vote became durable. */
+  /** The tick at which the last vote became durable. */
   votedTick = 0;
-  /** When the last sync ended. */
+  /** The tick at which the last disk sync finished. */
   syncedTick = 0;
   /** Whether `electionElapsed` was restarted since the last call of `tick`. */
   hasWaitBegun = false;
-  /** Whether it let another node campaign first, since it heard a leader or entered its term. */
+  /**
+   * Whether this node has let another node campaign first since it last heard from a leader or
+   * entered the current term.
+   */
   hasGivenWay = false;
   /**
-   * With leases: no vote is given before this tick, whatever becomes of term and leader meanwhile. A
-   * restarted node may have made the promise in an earlier life. Infinity: promised since the last call of
-   * `tick`, and the next one knows from when on it counts.
+   * The tick before which this node grants no vote, even if the term or leader changes, so that the
+   * leader's lease stays valid. It also applies after a restart, because the node may have made
+   * that promise before. `Infinity` means that the promise was just made, and the next call of
+   * `tick` computes its end.
    */
   voteBarrierTick: number;
-  /** Whether the state here cannot be trusted; see `setWithdrawn` in election.ts. */
+  /**
+   * Whether this node's state is untrusted, so that other nodes should lead. See
+   * `RaftCore.setWithdrawn`.
+   */
   isWithdrawn = false;
-  /** What this node tells of its program and its data. */
+  /** The data format versions that this node announces to its peers. */
   formats: NodeFormats = FIRST_FORMATS;
-  /** Of the leader's data, as it told this follower. */
+  /** The format version of the leader's data, as the leader reported it to this follower. */
   leaderFormat = 1;
-  /** An idle group: no clocks run, nothing is sent. */
+  /** Whether the group is idle, so that its timers are paused and it sends no messages. */
   isHibernating = false;
 
-  /** There while this node is a candidate, or would like to be one. */
+  /** The election in progress while this node is a candidate or pre-candidate. */
   election: Election | undefined;
   #leading: Leadership | undefined;
   #hibernatingLeadership: HibernatingLeadership | undefined;
@@ -144,22 +163,24 @@ export class RaftState extends ManyFields {
   lastNumber = 0;
   #pendingWrites: PendingWrite[] | undefined;
 
-  /** Context of the reads that were asked for in this turn; 0: none. */
+  /**
+   * The id shared by the reads that were requested since the last `Ready`, or 0 if there are none.
+   */
   openReadContext = 0;
   lastReadContext = 0;
   #forwardedReads: ForwardedRead[] | undefined;
 
   incoming: IncomingSnapshot | undefined;
-  /** A snapshot is complete, and the driver is installing it. */
+  /** The fully received snapshot that the driver is installing, if any. */
   installing: SnapshotMetadata | undefined;
-  /** The newest snapshot of the own state that can be sent. */
+  /** The newest snapshot of this node's state that can be sent to peers. */
   snapshot: SnapshotMetadata | undefined;
 
-  /** Up to here the log was compared with the present leader's. */
+  /** The index up to which this node's log is known to match the current leader's. */
   matchedIndex: LogIndex = 0;
   fetchTicks = 0;
   fetchFrom: NodeId = NOBODY;
-  /** Who asked last for entries that are being loaded. */
+  /** The latest fetch request that is waiting for entries to be loaded from the log store. */
   fetchWaiting: FetchRequest | undefined;
 
   /** No map: nearly every core has counted one late vote. */
@@ -199,7 +220,7 @@ export class RaftState extends ManyFields {
     assert(this.handedIndex <= this.commitIndex, "only committed entries were ever applied");
   }
 
-  /** Raft paper §5.2: a new timeout each time, so that split votes do not repeat. */
+  /** Picks a new random election timeout, so that split votes do not repeat (Raft paper §5.2). */
   drawElectionTimeout(): void {
     const { electionTicksMin, electionTicksMax } = this.settings;
     const spread = electionTicksMax - electionTicksMin + 1;
@@ -209,30 +230,39 @@ export class RaftState extends ManyFields {
     this.electionTimeout = this.isSoleVoter ? 1 : this.drawnTicks + raisedTicks;
   }
 
-  /** For how long the sync under way has run; 0 if there is none. */
+  /** The number of ticks that the current disk sync has taken so far, or 0 if none is running. */
   get syncingTicks(): number {
     const oldest = this.#pendingWrites?.[0];
     if (oldest === undefined) return 0;
     return Math.max(0, this.ticks - Math.max(oldest.tick, this.syncedTick));
   }
 
-  /** The extra time for a peer's response that has to be synced first. Its disk is assumed to be like this node's. */
+  /**
+   * The extra ticks to wait for a response that a peer must sync to disk first. The peer's disk is
+   * assumed to be as fast as this node's.
+   */
   get voteTicks(): number {
     return this.detector.voteTicks(this.syncingTicks);
   }
 
-  /** The effective `electionTicksMax`, for an exchange with peers that may involve their disks. */
+  /**
+   * The number of ticks to allow for a round trip to peers that may have to write to disk:
+   * `electionTicksMax`, plus allowances for observed delays and disk syncs.
+   */
   get exchangeTicks(): number {
     return this.settings.electionTicksMax + this.detector.raisedTicks + this.voteTicks;
   }
 
-  /** Whether this node decides alone: there is nobody to wait for, or who could lead instead. */
+  /** Whether this node is the group's only voter. */
   get isSoleVoter(): boolean {
     const { incoming, outgoing } = this.membership.current;
     return incoming.length === 1 && incoming[0] === this.self && outgoing.length === 0;
   }
 
-  /** Whether a leader is known to live, which others must not disturb (Ongaro's dissertation §4.2.3). */
+  /**
+   * Whether this node believes that a leader is alive, which candidates must not disrupt (Ongaro's
+   * dissertation §4.2.3).
+   */
   get hearsLeader(): boolean {
     if (this.ticks < this.voteBarrierTick) return true;
     if (this.leader === NOBODY) return false;
@@ -240,7 +270,10 @@ export class RaftState extends ManyFields {
     return this.electionElapsed < this.settings.electionTicksMin;
   }
 
-  /** The leader spoke: this node waits anew, and with leases promises to vote for nobody else. */
+  /**
+   * Records a message from the leader, and restarts the election timer. With leases, this node also
+   * promises not to vote for another node.
+   */
   hearLeader(): void {
     this.detector.heardLeader(this.leader, this.term);
     this.electionElapsed = 0;
@@ -252,14 +285,20 @@ export class RaftState extends ManyFields {
     this.voteBarrierTick = Infinity;
   }
 
-  /** Whether the disk has not answered for too long, and another node might do better. */
+  /**
+   * Whether a write has been pending for at least `diskStallTicks`. It is always false for a sole
+   * voter, because no other node could take over.
+   */
   get isDiskHung(): boolean {
     const oldest = this.pendingWrites[0];
     if (oldest === undefined || this.isSoleVoter) return false;
     return this.ticks - oldest.tick >= this.settings.diskStallTicks;
   }
 
-  /** What a leader knows. While the group hibernates, most of it is not there, until somebody asks. */
+  /**
+   * The state that only a leader has, or `undefined` on other nodes. Most of it is released while
+   * the group hibernates, and is rebuilt on access.
+   */
   get leading(): Leadership | undefined {
     const kept = this.#hibernatingLeadership;
     if (kept !== undefined) {
@@ -275,8 +314,9 @@ export class RaftState extends ManyFields {
   }
 
   /**
-   * Gives back what a hibernating group does not need: what is empty, what its store has, what follows from the log.
-   * Whoever asks for it makes it anew. A process has thousands of groups, most of them idle.
+   * Releases memory that a hibernating group does not need: empty collections, entries that the log
+   * store has, and state that can be derived from the log. Each is recreated on access. This
+   * matters because a process may have thousands of idle groups.
    */
   hibernate(): void {
     const kept = this.#leading?.hibernate(this);
@@ -293,34 +333,40 @@ export class RaftState extends ManyFields {
     this.membership.pack();
   }
 
-  /** Readys that are not durable yet, oldest first. */
+  /** The writes of each `Ready` that is not durable yet, oldest first. */
   get pendingWrites(): PendingWrite[] {
     return (this.#pendingWrites ??= []);
   }
 
-  /** Reads of this follower that its leader has not answered, oldest first. */
+  /**
+   * The reads that this follower has forwarded to its leader and that await a response, oldest
+   * first.
+   */
   get forwardedReads(): ForwardedRead[] {
     return (this.#forwardedReads ??= []);
   }
 
-  /** What the next Ready will carry. */
+  /** The work collected so far for the next `Ready`. */
   get nextReady(): NextReady {
     return (this.#nextReady ??= new NextReady());
   }
 
-  /** Begins a new one; what the last one has belongs to the caller. */
+  /**
+   * Returns the work collected for the next `Ready`, and starts a new collection. The caller owns
+   * the result.
+   */
   takeNextReady(): NextReady {
     const { nextReady } = this;
     this.#nextReady = undefined;
     return nextReady;
   }
 
-  /** Messages that were not taken in, by reason. */
+  /** The number of dropped messages for each reason. */
   get drops(): ReadonlyMap<DropReason, number> {
     return new Map(Object.entries(this.#drops ?? {}) as [DropReason, number][]);
   }
 
-  /** Counts a message that is not taken in. */
+  /** Counts a dropped message. */
   drop(reason: DropReason): void {
     this.#drops ??= {};
     this.#drops[reason] = (this.#drops[reason] ?? 0) + 1;

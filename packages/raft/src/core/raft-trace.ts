@@ -30,7 +30,9 @@ export type RaftEventName =
   | "SendSnapshot"
   | "ReceiveSnapshot";
 
-/** One event, after which the node's state is as told. Ids are text, as in etcd's traces. */
+/**
+ * A trace event, with the node's state after the event. Node ids are strings, as in etcd's traces.
+ */
 export interface RaftEvent {
   readonly name: RaftEventName;
   readonly nid: string;
@@ -48,7 +50,7 @@ export interface RaftEventMessage {
   readonly term: number;
   readonly from: string;
   readonly to: string;
-  /** How many; of a snapshot, its index. */
+  /** The number of entries in the message. For a snapshot message, it is the snapshot's index. */
   readonly entries: number;
   readonly logTerm: number;
   readonly index: number;
@@ -58,7 +60,7 @@ export interface RaftEventMessage {
   readonly rejectHint: number;
 }
 
-/** Called at once, in the order in which things happen. It must not call back into the core. */
+/** Receives trace events synchronously and in order. It must not call back into the core. */
 export interface RaftObserver {
   event(event: RaftEvent): void;
 }

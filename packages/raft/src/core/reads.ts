@@ -200,7 +200,10 @@ export function abortReads(state: RaftState): void {
  * So the driver looks again after the read (`confirmsLeaseRead`), and after a stall only rounds sent since count.
  */
 
-/** A permission to read a state that has applied `index`, to be confirmed after the read. */
+/**
+ * Permission to read under the leader's lease, once the state machine has applied `index`. Check it
+ * with `RaftCore.confirmsLeaseRead` after the read.
+ */
 export interface LeaseRead {
   readonly term: Term;
   readonly index: LogIndex;

@@ -179,7 +179,7 @@ function waitForPeer(progress: Progress): void {
   progress.isProbeSent = true;
 }
 
-/** A snapshot of the own state, which the driver made and keeps. */
+/** A snapshot of this node's state, which the driver has taken and stored. */
 export interface TakenSnapshot {
   readonly index: LogIndex;
   readonly sizeBytes: number;

@@ -175,26 +175,27 @@ function findPositionProblem(
 }
 
 /**
- * Why a message was not taken in. Counted for each reason; the state stays as it was.
+ * Why a message was dropped. Drops are counted by reason, and do not change the node's state.
  *
- * Damaged or hostile:
- * - `wrong-group`, `not-addressed`, `from-self`: it was never meant for this replica.
- * - `malformed`: a field is no number, out of range, or contradicts another one.
- * - `malformed-entries`: entries with gaps, descending terms, or terms above the message's.
- * - `malformed-configuration`: members that no group can have.
- * - `term-jump`: it would use up the terms there are.
- * - `second-leader`: another node than the known leader claims to lead this term.
- * - `beyond-log`: it acknowledges entries that were never sent.
- * - `chunk-checksum`, `chunk-gap`: a chunk of a snapshot is damaged, or not the next one.
+ * Damaged or hostile messages:
+ * - `wrong-group`, `not-addressed`, `from-self`: the message was not meant for this replica.
+ * - `malformed`: a field is not a number, is out of range, or contradicts another field.
+ * - `malformed-entries`: the entries have gaps, descending terms, or terms above the message's.
+ * - `malformed-configuration`: the membership is invalid.
+ * - `term-jump`: the term is so far ahead that accepting it could exhaust the range of terms.
+ * - `second-leader`: a node other than the known leader claims to lead this term.
+ * - `beyond-log`: the message acknowledges entries that were never sent.
+ * - `chunk-checksum`, `chunk-gap`: a snapshot chunk is damaged, or is not the next chunk.
  *
- * Late or misdirected, as happens on healthy networks:
- * - `stale-term`: the sender had not heard of the present term.
- * - `unknown-member`: an answer from a node that is no member.
- * - `unexpected`: an answer to a question that is no longer open.
- * - `leader-alive`: a candidate asks for votes although the leader is heard.
- * - `installing`: entries arrive while a snapshot replaces the state.
- * - `not-leader`: a request that only a leader answers.
- * - `unsuitable-transfer`: this node was told to lead, but lacks entries or may not.
+ * Late or misdirected messages, which also occur on healthy networks:
+ * - `stale-term`: the sender did not know the current term yet.
+ * - `unknown-member`: a response came from a node that is not a member.
+ * - `unexpected`: a response arrived for a request that is no longer pending.
+ * - `leader-alive`: a candidate requested a vote while this node still hears from the leader.
+ * - `installing`: entries arrived while a snapshot was being installed.
+ * - `not-leader`: only a leader can handle the request.
+ * - `unsuitable-transfer`: this node was asked to take over leadership, but lacks entries or is not
+ *   allowed to lead.
  */
 export type DropReason =
   | "wrong-group"

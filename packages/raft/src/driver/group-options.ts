@@ -24,8 +24,10 @@ export interface GroupOptions<Result = unknown> {
    */
   readonly snapshots?: SnapshotStore;
   /**
-   * Set it if `durablePoint()` returns nothing at a start, and the machine itself detects lost state and skips the entries
-   * that it has. The whole remaining log is then applied again. Default: a truncated log fails with `RAFT_STATE_MISSING`.
+   * Whether the state machine itself detects lost state and skips entries that it has already
+   * applied. Set it if `durablePoint()` returns nothing at startup; the whole remaining log is then
+   * applied again. By default, opening a truncated log in that case fails with
+   * `RAFT_STATE_MISSING`.
    */
   readonly checksOwnState?: boolean;
   /**
@@ -38,9 +40,9 @@ export interface GroupOptions<Result = unknown> {
   /** How many entries remain in the log after it is truncated. Default: 10,000. */
   readonly keptEntries?: number;
   /**
-   * Truncates the log after this many applied bytes, and keeps about a quarter of them. For a
-   * larger state in memory, the threshold is the size of its last snapshot. Default: 64 MiB in
-   * `openReplica`, and no limit in `MultiRaft.open`.
+   * Truncates the log after this many bytes of entries were applied, and keeps about a quarter of
+   * them. If the state is in memory and its last snapshot is larger, the snapshot's size is the
+   * threshold instead. Default: 64 MiB in `openReplica`, and no limit in `MultiRaft.open`.
    */
   readonly snapshotBytes?: number;
   /**
@@ -68,10 +70,10 @@ export const KEPT_ENTRIES: number = 10_000;
 /** Ten seconds, at ticks of 10 ms. */
 export const PROPOSAL_TIMEOUT_TICKS: number = 1000;
 
-/** Where a replica goes on after a start. */
+/** The log and the applied position from which a replica resumes at startup. */
 export interface StartPoint {
   readonly log: LoadedLog;
-  /** The last entry whose effect the state machine has. */
+  /** The last entry that the state machine has applied. */
   readonly point: LogPoint;
 }
 

@@ -7,23 +7,29 @@ import { type EntryMemory } from "./entry-memory.ts";
 import type { RaftNode } from "./raft-node.ts";
 import type { LeaseClock } from "./read-by-lease.ts";
 
-/** What a node needs of the process that hosts it: `MultiRaft`. */
+/** The services that a `RaftNode` needs from its host process. `MultiRaft` provides them. */
 export interface NodeHost {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly leaseClock: LeaseClock;
-  /** For the cores: each draws numbers of its own. Small, and no secret. */
+  /**
+   * A lightweight random number generator, from which each core draws its own numbers. It is not
+   * suitable for secrets.
+   */
   readonly random: Random;
   readonly budget: TurnBudget;
-  /** Of all groups together. */
+  /** Tracks the memory used by the entries of all groups. */
   readonly memory: EntryMemory;
-  /** Settings as replicas are given them, filled in: those of equal settings share one object. */
+  /**
+   * A cache from partial settings to complete settings, so that replicas with the same settings
+   * share one object.
+   */
   readonly settings: Map<Partial<RaftSettings> | undefined, RaftSettings>;
-  /** Sends at the end of this turn. */
+  /** Queues a message, which is sent at the end of this turn of the event loop. */
   send(message: Message): void;
-  /** As in `RaftTransport`. */
+  /** Returns why a peer is unreachable, or `undefined` if no problem is known. */
   problemWith(peer: NodeId): string | undefined;
-  /** Calls `turn` later in this turn, or in the next. */
+  /** Schedules a call of `node.turn`, later in this turn of the event loop or in the next. */
   wake(node: RaftNode): void;
   closed(node: RaftNode): void;
 }

@@ -15,12 +15,17 @@ import { countOf } from "../core/entry.ts";
 import { type Message } from "../core/message.ts";
 
 /**
- * How entries are compressed on their way to the peers that compress too. Each is compressed alone, because one message
- * carries the entries of many callers. Snapshots, which mix them all, stay plain.
+ * Configures the compression of entries sent to peers that also have compression enabled. Each
+ * entry is compressed separately, because one message carries the entries of many callers.
+ * Snapshots mix the data of all callers, so they are not compressed.
  */
 export interface PeerCompression {
   readonly method: CompressionMethod;
-  /** Whether a command holds no secret beside text that somebody else has chosen. It is asked about long ones only. */
+  /**
+   * Returns whether a command is safe to compress. Return false if it holds a secret together with
+   * data that someone else controls, because the compressed size could reveal the secret. It is
+   * called only for commands of at least 1 KiB.
+   */
   readonly mayCompress: (command: Uint8Array) => boolean;
 }
 

@@ -64,9 +64,12 @@ export interface RaftNodeStats {
   readonly timeoutTicks: number;
   /** The longest pause of this replica or its leader within the last 6,000 ticks. */
   readonly longestPauseTicks: number;
-  /** Why this replica campaigns, or has resigned. Absent once it knows a working leader. */
+  /**
+   * Why this replica started an election or stepped down. It is `undefined` once the replica knows
+   * a working leader.
+   */
   readonly electionCause: ElectionCause | undefined;
-  /** Messages that were not taken in, by reason. */
+  /** The number of dropped messages for each reason. */
   readonly drops: ReadonlyMap<DropReason, number>;
 }
 
@@ -75,7 +78,7 @@ export interface RaftNodeStats {
  * `Result`s.
  */
 export class RaftNode<Result = unknown> implements AsyncDisposable {
-  /** The core, for `findViolation` and tests. Not to be called. */
+  /** The underlying `RaftCore`, exposed for `findViolation` and tests. Do not call its methods. */
   readonly core: RaftCore;
   /** @internal */
   readonly host: NodeHost;
@@ -127,8 +130,9 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   }
 
   /**
-   * As `submit`, without a promise. A refusal may come within this call. The submitter must not call into the replica:
-   * it may be told in the middle of a turn.
+   * Proposes a command like `submit`, but reports the outcome to `submitter` instead of returning a
+   * promise. `submitter.reject` may be called before this call returns. The submitter must not call
+   * into the replica, because it may be notified while the replica is processing.
    */
   submitFor(payload: Uint8Array, submitter: Submitter<Result>): void {
     checkSubmitter(submitter);
@@ -155,10 +159,11 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Proposes commands that follow each other; resolves with the index of the last one. One promise serves
-   * all of them.
+   * Proposes several commands as consecutive entries, and resolves with the index of the last one
+   * once all are committed and applied on this node.
    *
-   * @throws {KvsError} as `propose`. Of a batch, the beginning may be committed and the rest dropped.
+   * @throws {KvsError} The errors of `propose`. The first commands of a batch may be committed even
+   *   though the rest are dropped.
    */
   proposeBatch(payloads: readonly Uint8Array[]): Promise<LogIndex> {
     return this.#propose(payloads, false) as Promise<LogIndex>;
@@ -213,9 +218,11 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Says whether the state here cannot be trusted. A withdrawn replica votes and acknowledges entries, in bounded memory
-   * even if its state machine waits. It sends no snapshot, is not handed leadership, and leads only for as long as no other
-   * voter has its entries. Do not propose on it. A restart forgets the setting.
+   * Sets whether this replica is withdrawn, which means that its state cannot be trusted. A
+   * withdrawn replica still votes and acknowledges entries, with bounded memory even if its state
+   * machine is blocked. It sends no snapshots, is not handed leadership, and leads only until
+   * another voter has its entries. Do not propose commands on it. The setting does not survive a
+   * restart.
    */
   setWithdrawn(isWithdrawn: boolean): void {
     aBoolean("isWithdrawn", isWithdrawn);
@@ -233,17 +240,21 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     return this.core.state.isWithdrawn;
   }
 
-  /** Tells the other members which format of data this node's program knows, and which its data have. */
+  /**
+   * Sets the data format versions that this node announces to its peers: the newest that its
+   * software supports, and the current one of its data.
+   */
   tellFormats(formats: NodeFormats): void {
     checkFormats("formats", formats);
     this.core.tellFormats(formats);
   }
 
   /**
-   * Cuts the log to what the state here lacks after a crash, and peers lack now: for a disk that is full. A peer that is
-   * away may have to be sent a snapshot instead. The space is given back by the log's `prune`, some time later.
+   * Truncates the log to free space on a full disk. It keeps only the entries that this node needs
+   * to recover from a crash and, on a leader, those that peers still lack. A peer that is offline
+   * may need a snapshot afterwards. The disk space is freed later, by the log's `prune`.
    *
-   * @param upTo Cuts up to this entry at most, also if peers lack it.
+   * @param upTo Truncates at most up to this index, even if peers lack the entries.
    */
   shortenLog(upTo?: LogIndex): void {
     if (upTo !== undefined) checkLogBound("upTo", upTo);
@@ -268,12 +279,15 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     }
   }
 
-  /** Why the replica stopped by itself, if it did: an error of disk or state machine, or `RAFT_BROKEN`. */
+  /**
+   * The error that stopped the replica, if any: a disk error, a state machine error or
+   * `RAFT_BROKEN`.
+   */
   get failure(): unknown {
     return this.#failure?.error;
   }
 
-  /** Whether it was closed, or stopped by itself. */
+  /** Whether the replica was closed or has failed. */
   get isStopped(): boolean {
     return this.#isClosed || this.#failure !== undefined;
   }
@@ -298,12 +312,12 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     return this.core.configuration;
   }
 
-  /** Whether the group is idle, and none of its clocks runs. */
+  /** Whether the group is idle and its timers are paused. */
   get isHibernating(): boolean {
     return this.core.isHibernating;
   }
 
-  /** @deprecated The node drives its core itself. */
+  /** @deprecated Returns this node. Use the node directly. */
   get replica(): this {
     return this;
   }
@@ -357,8 +371,8 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Says that the state here can be used no more: the replica stops, as if the state machine had failed to
-   * apply an entry, and the others do without it.
+   * Stops the replica because its state is no longer usable, as if the state machine had failed to
+   * apply an entry. The other members continue without it.
    */
   fail(error: unknown): void {
     if (this.isStopped) return;

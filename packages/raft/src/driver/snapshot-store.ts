@@ -3,53 +3,61 @@ import { assert } from "@kvs/env";
 
 import { type LogPoint } from "../core/log.ts";
 
-/** A snapshot that is whole and saved. */
+/** A complete, saved snapshot. */
 export interface StoredSnapshot {
-  /** The entry whose effect is the last in it. */
+  /** The last log entry that the snapshot includes. */
   readonly point: LogPoint;
   readonly sizeBytes: number;
-  /** CRC-32 of all of it. */
+  /** The CRC-32 of the whole snapshot. */
   readonly checksum: number;
-  /** The bytes [offset, offset + length), which it has; `undefined` once another snapshot took its place. */
+  /**
+   * Reads `length` bytes at `offset`. The range must be within the snapshot. Resolves with
+   * `undefined` if another snapshot has replaced this one.
+   */
   read(offset: number, length: number): Promise<Uint8Array | undefined>;
 }
 
-/** A snapshot that is being written, from its beginning to its end. */
+/** A snapshot that is being written sequentially. */
 export interface SnapshotDraft {
-  /** Bytes that it has. */
+  /** The number of bytes appended so far. */
   readonly sizeBytes: number;
-  /** CRC-32 of them. */
+  /** The CRC-32 of the bytes appended so far. */
   readonly checksum: number;
-  /** Adds bytes at its end. If this fails, none of them count. */
+  /** Appends bytes to the draft. If the call fails, none of them are appended. */
   append(bytes: Uint8Array): Promise<void>;
   /**
-   * Makes it the store's snapshot. It is durable when this resolves; a crash leaves the one before or this one.
+   * Makes this draft the store's snapshot, and resolves once it is durable. A crash leaves either
+   * the previous snapshot or this one.
    *
-   * @throws {KvsError} Retryable ones, of a full disk: call it again, or discard it.
+   * @throws {KvsError} A retryable error if the disk is full. Call `save` again, or `discard`.
    */
   save(point: LogPoint): Promise<StoredSnapshot>;
-  /** Gives it up. */
+  /** Discards the draft without saving it. */
   discard(): Promise<void>;
 }
 
-/** Of one replica there may be two at a time: of its own state, and one that another replica sends. */
+/**
+ * Identifies one of the two drafts that a replica may have at a time: `made` for a snapshot of its
+ * own state, and `received` for a snapshot from another replica.
+ */
 export type DraftName = "made" | "received";
 
-/** Where one replica keeps the snapshot of its state, for a start of its own and for others. */
+/** Stores a replica's snapshot, which is used to restart the replica and to catch up its peers. */
 export interface SnapshotStore {
   /**
-   * The snapshot saved last, durable now; `undefined` if there is none. Called before anything else.
+   * Returns the last saved snapshot, which must be durable by then, or `undefined` if there is
+   * none. It is called before any other method.
    *
    * @throws {KvsError} `RAFT_LOG_DAMAGED`
    */
   load(): Promise<StoredSnapshot | undefined>;
-  /** Begins a snapshot; a draft of this name that was never saved is gone. */
+  /** Starts writing a new snapshot, and discards any unsaved draft with the same name. */
   draft(name: DraftName): Promise<SnapshotDraft>;
-  /** Removes all snapshots: nobody needs them. */
+  /** Deletes all snapshots. It is called when they are no longer needed. */
   clear(): Promise<void>;
 }
 
-/** Keeps the snapshot in memory: for tests, together with `MemoryLogStore`. */
+/** Stores the snapshot in memory. Use it in tests, together with `MemoryLogStore`. */
 export class MemorySnapshotStore implements SnapshotStore {
   #snapshot: StoredSnapshot | undefined;
 
@@ -116,7 +124,7 @@ class MemoryDraft implements SnapshotDraft {
 /** Read at a time: long enough for the speed of a disk, short enough for the turns of others. */
 const CHUNK_BYTES: number = 256 << 10;
 
-/** A saved snapshot from its beginning to its end. Nothing takes its place meanwhile. */
+/** Yields all bytes of a saved snapshot in chunks. The snapshot must not be replaced meanwhile. */
 export async function* chunksOf(
   snapshot: StoredSnapshot,
 ): AsyncGenerator<Uint8Array, void, undefined> {

@@ -54,8 +54,8 @@ export interface StateMachine<Returned extends Results = void> {
 }
 
 /**
- * The bytes of a snapshot of a state, in chunks of any length, in order. A chunk is valid until the next one is
- * asked for; nobody writes into it.
+ * The bytes of a snapshot, as a sequence of chunks of any length. A chunk is valid only until the
+ * next one is requested, and must not be modified.
  */
 export type SnapshotStream = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 

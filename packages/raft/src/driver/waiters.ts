@@ -29,33 +29,47 @@ type Resolve<T> = (value: T) => void;
 type Reject = (error: unknown) => void;
 
 /**
- * Ties a command to earlier ones whose effect it takes for granted. A leader may refuse one command for want of memory
- * and take the next, and its proposer hears of the refusal too late to hold the next one back.
+ * Links a command to earlier commands that it depends on, so that it is refused if they were.
+ * Without a link, a leader that is low on memory may refuse one command and accept the next, before
+ * the caller learns of the refusal.
  */
 export interface ProposalLink {
-  /** The command is refused if one of these was. */
+  /** The links of the commands that this command depends on. It is refused if any of them was. */
   readonly after: readonly ProposalLink[] | undefined;
-  /** The driver sets it when it keeps the command out of the log that this node goes on leading. */
+  /**
+   * The error with which the command was refused. The driver sets it when it declines to append the
+   * command to the log while this node remains the leader.
+   */
   refusal: KvsError | undefined;
 }
 
-/** Learns what became of a command, in place of a promise: `resolve` or `reject` is called once. No method may throw. */
+/**
+ * Receives the outcome of a command, as an alternative to a promise. Either `resolve` or `reject`
+ * is called, exactly once. The methods must not throw.
+ */
 export interface Submitter<Result = unknown> {
   /**
-   * The command is committed as an entry of this term, and not applied yet. Only a leader tells this, and only if all
-   * that was submitted before is applied or has been answered here.
+   * Is called when the command is committed in `term` but not yet applied. This happens only on the
+   * leader, and only if every earlier command was applied or its `committed` returned true.
    *
-   * @returns Whether the submitter has answered its caller. The answer then gets a turn to leave before the command is
-   *   applied. If not, it may be called again.
+   * @returns Whether the submitter has responded to its caller. If true, the response gets a turn
+   *   of the event loop to be sent before the command is applied. If false, this method may be
+   *   called again.
    */
   committed?(term: Term): boolean;
-  /** The command is applied, and this is what the state machine returned for it. */
+  /** Is called with the state machine's result once the command is applied. */
   resolve(result: Result | undefined): void;
-  /** @param error As `RaftNode.propose` throws it. */
+  /** Is called if the command fails, with one of the errors of `RaftNode.propose`. */
   reject(error: unknown): void;
-  /** Of a command that makes sense only behind others, or that others may follow. */
+  /**
+   * The command's link. Set it if the command depends on earlier commands, or if later commands may
+   * depend on it.
+   */
   readonly link?: ProposalLink | undefined;
-  /** Gets the child `kvs.sync`, for the sync of this node's log that makes the command durable. */
+  /**
+   * A tracing span. It gets a child span `kvs.sync` for the sync of this node's log that makes the
+   * command durable.
+   */
   readonly span?: Span | undefined;
 }
 

@@ -8,10 +8,12 @@ import { writeSoleVoter } from "../store/sole-voter.ts";
 import { logDamaged } from "../wal/log-error.ts";
 import { NodeFile } from "./node-file.ts";
 
-/** What a recovered node has in its log. */
+/** Describes the log of a node after `recoverService`. */
 export interface ServiceRecovery {
   readonly self: number;
-  /** The last entry. Later ones, which only other nodes had, are lost. */
+  /**
+   * The index of the last entry in the log. Later entries, which only other nodes had, are lost.
+   */
   readonly lastIndex: number;
 }
 

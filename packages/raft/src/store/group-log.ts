@@ -1,45 +1,55 @@
 import { type EntryReader, type LoadedLog } from "../core/log.ts";
 import { type Ready } from "../core/ready.ts";
 
-/** What a Ready asks a log store to write (duty 2); received chunks of snapshots go elsewhere. */
+/**
+ * The parts of a `Ready` that a log store must write. Received snapshot chunks are not included,
+ * because they go to the snapshot store.
+ */
 export type LogWrite = Pick<Ready, "hardState" | "newBase" | "cutFrom" | "entries"> &
   Partial<Pick<Ready, "repairs">>;
 
 /**
- * Where one replica of one group keeps its log.
+ * Stores the log of one replica of one group. It must guarantee the following:
  *
- * 1. What `write` was given is durable once a `sync` that was called later has resolved; in order: if
- *    one write is, all before it are. A crash may leave the first part of a write.
- * 2. `image` tells what was found when the store was opened. After a crash that is everything that
- *    was synced, and perhaps more of what was written, in order.
- * 3. `read` answers what was written, durable or not.
+ * 1. A `write` is durable once a later call of `sync` has resolved. Writes become durable in order.
+ *    A crash may leave only the first part of a write.
+ * 2. `image` returns what the store found when it was opened. After a crash, that includes all
+ *    synced writes, and possibly some later writes, in order.
+ * 3. `read` returns the entries that were written, whether they are durable or not.
  *
- * The conformance suite `logStoreConformance` of `@kvs/raft/conformance` checks this.
+ * The test suite `logStoreConformance` in `@kvs/raft/conformance` checks these guarantees.
  */
 export interface GroupLog extends EntryReader {
   image(): LoadedLog;
   /**
-   * Takes over what a Ready asks for. The entries belong to the store from now on.
+   * Performs the log writes that a `Ready` asks for. The store takes ownership of the entries.
    *
-   * @throws {KvsError} if the store failed before: nothing was written.
+   * @throws {KvsError} If the store has already failed. In that case, nothing is written.
    */
   write(write: LogWrite): void;
   /**
-   * Waits until all that was written is durable.
+   * Waits until all earlier writes are durable.
    *
-   * @param mayBlock A hint: only one caller waits, and the event loop may stand still for the disk.
-   * @throws {KvsError} Retryable ones, of a full disk, may be tried again; after all others the store is
-   *   unusable, and nobody knows what is durable: end the process.
+   * @param mayBlock A hint that only one caller is waiting, so the sync may block the event loop.
+   * @throws {KvsError} A retryable error if the disk is full. After any other error, the store is
+   *   unusable and it is unknown which writes are durable, so end the process.
    */
   sync(mayBlock?: boolean): Promise<void>;
   /**
-   * The base moved on, durably: space can be given back. Absent: there is nothing to do.
+   * Frees the disk space of compacted entries. It is called once a new base of the log is durable.
+   * Omit it if there is nothing to free.
    *
-   * @throws {KvsError} Retryable ones, of a full disk: it is tried again after the next base.
+   * @throws {KvsError} A retryable error if the disk is full. The call is then retried after the
+   *   next compaction.
    */
   prune?(): Promise<void>;
-  /** The group is at rest: gives back memory that only work needs. Absent: there is none. */
+  /**
+   * Releases memory that the log does not need while its group is idle. Omit it if there is none.
+   */
   rest?(): void;
-  /** Tells when entries for which `read` answered `undefined` can be read. One listener. */
+  /**
+   * Sets the log's only listener. It is called when the entries for which `read` returned
+   * `undefined` have been loaded, or with an error if loading failed.
+   */
   onLoaded(listener: (error?: unknown) => void): void;
 }

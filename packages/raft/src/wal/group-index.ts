@@ -72,7 +72,10 @@ export class GroupIndex {
     return this.#hardState;
   }
 
-  /** Whether a crash came while the group was made: nobody was told that it exists. */
+  /**
+   * Whether a crash interrupted the creation of the group, so that no caller was told that it
+   * exists.
+   */
   get isUnborn(): boolean {
     return this.#isFresh && this.#hardState?.term === 0;
   }
@@ -83,12 +86,12 @@ export class GroupIndex {
   }
 
   /**
-   * Adds entries behind the last.
+   * Adds a batch after the last entry.
    *
-   * A gap before them means that what lies between was pruned: a later base drops it, or it was moved
-   * and comes later.
+   * A gap before the batch means that the entries in between were pruned. Either a later base drops
+   * them, or they were moved and appear later in the shared log.
    *
-   * @throws {KvsError} `RAFT_LOG_DAMAGED` if they are there already.
+   * @throws {KvsError} `RAFT_LOG_DAMAGED` if the index already has these entries.
    */
   append(placement: Placement): void {
     const { firstIndex, lastIndex } = placement;
@@ -107,9 +110,9 @@ export class GroupIndex {
   }
 
   /**
-   * Takes a new place for entries that are there already, or were before the head of the log went.
+   * Records a new location for entries that are already indexed, or whose old location was pruned.
    *
-   * @throws {KvsError} `RAFT_LOG_DAMAGED` if others are in their place.
+   * @throws {KvsError} `RAFT_LOG_DAMAGED` if entries with another term have the same indices.
    */
   replace(placement: Placement): void {
     const { firstIndex, lastIndex } = placement;
@@ -131,7 +134,7 @@ export class GroupIndex {
     this.#lastIndex = Math.max(this.#lastIndex, lastIndex);
   }
 
-  /** Makes the entries from `from` on void. */
+  /** Removes the entry at `from` and all later entries. */
   cut(from: LogIndex): void {
     while (this.#placements.length > 0 && this.#placements.at(-1)!.lastIndex >= from) {
       const last = this.#placements.pop()!;
@@ -156,12 +159,14 @@ export class GroupIndex {
     this.#lastIndex = kept.at(-1)?.lastIndex ?? point.index;
   }
 
-  /** The first position that is still needed. */
+  /** The earliest position in the shared log that this group still needs. */
   get neededFrom(): number {
     return Math.min(this.#hardStatePosition, this.#basePosition, this.entriesFrom);
   }
 
-  /** The same, of entries alone; `Infinity` if there are none. */
+  /**
+   * The earliest position of this group's entries in the shared log, or `Infinity` if it has none.
+   */
   get entriesFrom(): number {
     if (!this.#isShuffled) return this.#placements[0]?.position ?? Infinity;
     let least = Infinity;
@@ -169,46 +174,52 @@ export class GroupIndex {
     return least;
   }
 
-  /** What the entries behind the base take of the log, about. */
+  /**
+   * The approximate number of bytes that this group's uncompacted entries use in the shared log.
+   */
   get liveBytes(): number {
     let bytes = 0;
     for (const { payloadsBytes } of this.#placements) bytes += payloadsBytes + BATCH_HEAD_BYTES;
     return bytes;
   }
 
-  /** The batches that begin before a position of the log, in the order of their indices. */
+  /** Returns the batches that start before `position` in the shared log, ordered by log index. */
   before(position: number): Placement[] {
     if (this.#isShuffled) return this.#placements.filter((each) => each.position < position);
     const end = this.#placements.findIndex((each) => each.position >= position);
     return this.#placements.slice(0, end === -1 ? undefined : end);
   }
 
-  /** Whether this very place of a batch is still its place. */
+  /** Returns whether `placement` is still the current location of its batch. */
   isPlace(placement: Placement): boolean {
     return this.find(placement.firstIndex) === placement;
   }
 
-  /** The batch with this entry. */
+  /** Returns the batch that contains the entry at `index`. */
   find(index: LogIndex): Placement | undefined {
     return this.#placements[lastStartAt(this.#placements, index)];
   }
 
-  /** How many batches there are from the one with this entry on. */
+  /** Returns the number of batches from the one that contains `index` to the end of the log. */
   countFrom(index: LogIndex): number {
     return this.#placements.length - lastStartAt(this.#placements, index);
   }
 
-  /** The batch after the one with this entry. */
+  /** Returns the batch that follows `placement`, or `undefined` if there is none. */
   after(placement: Placement): Placement | undefined {
     return placement.lastIndex < this.#lastIndex ? this.find(placement.lastIndex + 1) : undefined;
   }
 
-  /** Gives back room for more. */
+  /** Releases the unused capacity of the index, to save memory. */
   pack(): void {
     this.#placements = this.#placements.slice();
   }
 
-  /** What a core is made from. @throws {KvsError} `RAFT_LOG_DAMAGED` */
+  /**
+   * Returns the stored state from which to create a `RaftCore`.
+   *
+   * @throws {KvsError} `RAFT_LOG_DAMAGED`
+   */
   image(): LoadedLog {
     const hardState = this.#hardState;
     if (hardState === undefined || !this.#hasBase) {

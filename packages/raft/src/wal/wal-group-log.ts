@@ -6,21 +6,26 @@ import { type LoadedLog } from "../core/log.ts";
 import { type GroupLog, type LogWrite } from "../store/group-log.ts";
 import { type GroupIndex, type Placement } from "./group-index.ts";
 
-/** What the log of one group needs of the log of all. */
+/** The operations that one group's log needs from the write-ahead log that all groups share. */
 export interface SharedLog {
   write(group: GroupId, index: GroupIndex, write: LogWrite): void;
   sync(mayBlock?: boolean): Promise<void>;
   prune(): Promise<void>;
-  /** Payloads that are in memory. */
+  /** Returns a batch's payloads if they are cached in memory, and otherwise `undefined`. */
   cached(placement: Placement): Payloads | undefined;
-  /** Reads them from the disk, into memory: of the first at least, of the others as many as have room there. */
+  /**
+   * Loads the payloads of these batches from disk into the cache. It always loads the first batch,
+   * and as many of the others as fit.
+   */
   load(placements: readonly Placement[]): Promise<void>;
 }
 
 /** Loaded at a time for one call of `read`: a few messages. */
 const READ_AHEAD_BYTES: number = 1 << 20;
 
-/** The log of one group in a log of many. Made by `WalLogStore.group`. */
+/**
+ * One group's log within a write-ahead log that many groups share. `WalLogStore.group` creates it.
+ */
 export class WalGroupLog implements GroupLog {
   readonly group: GroupId;
   readonly #index: GroupIndex;
@@ -38,7 +43,7 @@ export class WalGroupLog implements GroupLog {
     return this.#index.lastIndex;
   }
 
-  /** The last entry that was dropped, as far as that is written. */
+  /** The index of the last compacted entry, according to the writes so far. */
   get baseIndex(): LogIndex {
     return this.#index.base.index;
   }
@@ -55,7 +60,10 @@ export class WalGroupLog implements GroupLog {
     return this.#shared.sync(mayBlock);
   }
 
-  /** Gives back the space of what no group needs, if the log has grown enough for that. */
+  /**
+   * Frees the disk space that no group needs, if the shared log has grown enough to be worth
+   * pruning.
+   */
   prune(): Promise<void> {
     return this.#shared.prune();
   }
@@ -98,10 +106,11 @@ export class WalGroupLog implements GroupLog {
   }
 
   /**
-   * As `read`, for a reader other than the core: it waits for the disk, and a failure goes to the caller alone.
+   * Reads entries like `read`, but waits for the disk if necessary. It is meant for readers other
+   * than the core, so a failure is reported only to the caller.
    *
-   * @returns No entries if the first is damaged, or has been dropped.
-   * @throws {KvsError} as `Wal.readAll`.
+   * @returns The entries, or an empty array if the first one is damaged or no longer in the log.
+   * @throws {KvsError} The errors of `Wal.readAll`.
    */
   async fetch(from: LogIndex, to: LogIndex, maxBytes: number): Promise<readonly EntryBatch[]> {
     for (;;) {
@@ -116,7 +125,10 @@ export class WalGroupLog implements GroupLog {
     }
   }
 
-  /** Where the entries after this one begin in the shared log, if there are any, and how many records they take. */
+  /**
+   * Returns the position in the shared log at which the entries after `index` start, and the number
+   * of records that hold them. `position` is absent if there are no such entries.
+   */
   placeAfter(index: LogIndex): { readonly position?: number; readonly records: number } {
     const first = index < this.lastIndex ? this.#index.find(index + 1) : undefined;
     if (first === undefined) return { records: 0 };
