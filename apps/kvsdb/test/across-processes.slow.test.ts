@@ -60,8 +60,8 @@ test("a server asks its configured peer what became of the transactions of a kil
     .poll(() => other.log.map(({ message }) => message))
     .toEqual(
       expect.arrayContaining([
-        "a transaction across stores is committed, as its home has decided",
-        "a transaction across stores is rolled back, as its home says",
+        "a transaction across stores was committed, as decided by its home store",
+        "a transaction across stores was rolled back, as decided by its home store",
       ]),
     );
   const read = (key: string): Promise<unknown> => Promise.all([from.kv.get(key), to.kv.get(key)]);

@@ -129,8 +129,8 @@ test("a program that never closes ends by itself, as the owner of a folder that 
 test("the option is refused in memory, and for a folder that this thread has open without it", async () => {
   await using _plain = await open(folder);
 
-  await expect(open(folder, { shared: true })).rejects.toThrow("another setting of shared");
-  await expect(open(":memory:", { shared: true })).rejects.toThrow("needs a folder");
+  await expect(open(folder, { shared: true })).rejects.toThrow("a different value for shared");
+  await expect(open(":memory:", { shared: true })).rejects.toThrow("requires a folder");
 });
 
 test("opens in one thread share its part, and a copy of the folder is a database of its own", async () => {
@@ -165,7 +165,7 @@ test("a joined process flushes the continuous backup, and continues it as the ne
   const options = { shared: true, backupTo: join(root, "link", "backups") };
   const owner = await open(folder, options);
   Reflect.deleteProperty(globalThis, Symbol.for("kvsdb.openFolders")); // the next open is then like that of another thread
-  await expect(open(folder, { shared: true })).rejects.toThrow("another setting of backupTo");
+  await expect(open(folder, { shared: true })).rejects.toThrow('a different value of "backupTo"');
   await using joined = await open(folder, options);
   const backup = joined.continuousBackup!;
 

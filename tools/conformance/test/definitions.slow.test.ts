@@ -212,20 +212,25 @@ test("wrong arguments of a typed handle get the errors of a plain one", async ()
   const things = db.collection("things");
 
   await expect(things.insert(Promise.resolve({}) as never)).rejects.toThrow("await it first");
-  await expect(things.insertMany({} as never)).rejects.toThrow("takes a list");
-  await expect(things.bulkWrite([null as never])).rejects.toThrow("an operation of bulkWrite is");
-  await expect(db.transaction({} as never)).rejects.toThrow("takes a function first");
+  await expect(things.insertMany({} as never)).rejects.toThrow("expects an array");
+  await expect(things.bulkWrite([null as never])).rejects.toThrow("a bulkWrite operation must be");
+  await expect(db.transaction({} as never)).rejects.toThrow(
+    "the first argument of transaction must be a function",
+  );
 });
 
 test.each([
-  [undefined, "collections is an object such as"],
+  [undefined, '"collections" must be an object such as'],
   [{ colections: {} }, "did you mean collections?"],
-  [{ collections: { a: Counted } }, 'collection "a" of the definition: write its options as'],
+  [
+    { collections: { a: Counted } },
+    'collection "a" of the definition: the options must be an object such as',
+  ],
   [{ collections: { a: { shema: Counted } } }, "did you mean schema?"],
   [{ collections: { a: { schema: Counted.shape } } }, "z.object"],
-  [{ collections: { a: { indexes: [{ n: 1 }] } } }, "indexes is a list such as"],
+  [{ collections: { a: { indexes: [{ n: 1 }] } } }, '"indexes" must be an array such as'],
   [{ collections: { a$: {} } }, "QUERY_BAD_NAME"],
-  [{ collections: {}, queues: { mail: {} } }, 'queue "mail" of the definition: its schema'],
+  [{ collections: {}, queues: { mail: {} } }, 'queue "mail" of the definition: the schema'],
 ])("a wrong definition is refused with its cause: %#", async (definition, words) => {
   await expect(opened(definition as never)).rejects.toThrow(words);
 });

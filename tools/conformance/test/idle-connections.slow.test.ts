@@ -66,7 +66,7 @@ test.skipIf(missingDescriptors !== undefined)(
     await expect(connect(server.url("default"))).rejects.toMatchObject({
       code: "CONNECTION_FAILED",
       retryable: true,
-      message: expect.stringContaining("as many connections as it takes") as string,
+      message: expect.stringContaining("has reached its connection limit") as string,
     });
 
     await work.during(second.waitUntilOpen(HALF - ACTIVE));

@@ -162,17 +162,17 @@ test("what only Node.js has is refused, with what to do", async () => {
   await using db = (await web.connect(server.url("default"), PATIENCE)) as ConnectedDatabase;
 
   await expect(web.connect(`kvss://127.0.0.1:${server.port}`, tls)).rejects.toThrow(
-    /^BAD_OPTION: .* no option tls; .* install the authority/,
+    /^BAD_OPTION: .* not support the option "tls"; .* install the CA certificate/,
   );
   for (const method of ["users", "cluster", "operations", "tenants"] as const) {
-    expect(() => db[method]()).toThrow(`no db.${method}(); use the HTTP API`);
+    expect(() => db[method]()).toThrow(`does not support db.${method}(); use the HTTP API`);
   }
 });
 
 test.each([
-  ["http://app.test", "kvs", /allowed_origins names http:\/\/app.test; .* without TLS/],
+  ["http://app.test", "kvs", /allowed_origins includes http:\/\/app.test; .* without TLS/],
   ["https://app.test", "kvs", /begins with kvss:\/\/, since an https page blocks mixed content/],
-  ["https://app.test", "kvss", /allowed_origins names https:\/\/app.test; .* certificate/],
+  ["https://app.test", "kvss", /allowed_origins includes https:\/\/app.test; .* certificate/],
 ])(
   "a connection that fails from %s to a %s URL names the likely causes",
   async (origin, scheme, causes) => {

@@ -128,7 +128,7 @@ export class TutorialReader {
       await waitFor(this.#servers.get(server)!, output);
       // A new server is ready a moment before it has an administrator, and no person types that fast.
       if (this.#servers.size === 1)
-        await waitFor(this.#servers.get(server)!, /the first administrator is created/);
+        await waitFor(this.#servers.get(server)!, /the first administrator was created/);
       return;
     }
     const filled = line.replace("VERSION", () => this.#lastPrinted(/--at (\d+)/));
@@ -167,7 +167,7 @@ export class TutorialReader {
   }
 
   async #killLeader(): Promise<void> {
-    const leader = this.#servers.get(this.#lastPrinted(/(\w+) leads/))!;
+    const leader = this.#servers.get(this.#lastPrinted(/(\w+) is the leader/))!;
     const [, pid] = await waitFor(leader, /process ID is (\d+)\./);
     expect(Number(pid)).toBe(leader.child.pid);
     await kill(leader);

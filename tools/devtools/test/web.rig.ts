@@ -157,7 +157,7 @@ test("a page that is not allowed, and mixed content, fail with their causes", as
   const secure = await openPage("https://kvs.test");
 
   expect(await call(foreign, "failureOf", `kvs://127.0.0.1:${port}`)).toContain(
-    `network.allowed_origins names http://kvs.test:${sitePort}`,
+    `network.allowed_origins includes http://kvs.test:${sitePort}`,
   );
   expect(await call(secure, "failureOf", `kvs://kvs.test:${port}`)).toContain("mixed content");
 });

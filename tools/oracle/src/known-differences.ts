@@ -309,7 +309,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     name: "exists-operand",
     reason: 'MongoDB takes every text or object as true, also "false"',
     documented: ["query-language.md", "`$exists` takes only booleans, 0 and 1"],
-    explains: refusesWith(/\$exists takes true or false/),
+    explains: refusesWith(/\$exists must be true or false/),
   },
   {
     name: "large-size",
@@ -363,7 +363,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     reason: "one check refuses all paths that overlap",
     documented: ["expressions.md", "even if one is set to `{}`"],
     explains: (comparison) =>
-      refusesWith(/and another path overlap/)(comparison) &&
+      refusesWith(/overlaps another path/)(comparison) &&
       /: \{\}/.test(show(comparison.call.operand)),
   },
   {

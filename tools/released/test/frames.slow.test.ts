@@ -110,12 +110,22 @@ function messagesOf(frame: Uint8Array, statusIds: readonly unknown[]): Message[]
   const text = JSON.stringify(toPlain(compared), (_name, value: unknown) => {
     if (typeof value === "number" && value > LONG_MIN) return "a version";
     if (typeof value !== "string") return value;
-    return value
+    return reworded(value)
       .replace(/\b\d{13,}\b/, "a version")
       .replace(/^t-\w+-\d+$/, "a transaction")
       .replace(/^t-\w+-$/, "a transaction prefix");
   });
   return JSON.parse(text) as Message[];
+}
+
+/** Today's wording of the error messages that the recorded releases sent. */
+function reworded(message: string): string {
+  return message
+    .replace(
+      /, not (\d+); read it again, and decide$/,
+      ", but version $1 was expected; read it again before retrying",
+    )
+    .replace('" has a document with the _id', '" already has a document with the _id');
 }
 
 function byId([left]: Message, [right]: Message): number {

@@ -44,7 +44,7 @@ export async function askReleasedUnderRules(
     () => tasks.delete("a"),
     () => ada.begin(),
   ])
-    await expect(call()).rejects.toThrow("the server knows no rules for documents");
+    await expect(call()).rejects.toThrow("the server does not support document rules");
   await expect(db.collection("tasks").setRules({})).rejects.toThrow(/upgrade it|newer server/);
   expect(await db.collection("tasks").count()).toBe(1);
   if (format === 1) return;
@@ -112,7 +112,9 @@ export async function extendRulesWhileHalfUpgraded(
   await nodes.start("n2");
 
   await vi.waitFor(() => tasks.setRules(EXTENDED.at(-1)!), PATIENCE_MS);
-  await expect(db.as({}).collection("tasks").delete("a")).rejects.toThrow('"delete" is false');
+  await expect(db.as({}).collection("tasks").delete("a")).rejects.toThrow(
+    'the "delete" rule is false',
+  );
 }
 
 function jwtFor(role: string): string {

@@ -415,7 +415,7 @@ function testRefusalsOfFirstRelease(): void {
     await expect(connectReleased(server.url, options)).rejects.toMatchObject({
       code: "UNAUTHENTICATED",
       retryable: false,
-      message: expect.stringContaining("must be upgraded") as string,
+      message: expect.stringContaining("upgrade the client") as string,
     });
     expect(await admin.kv.get("k")).toBe(1);
   });

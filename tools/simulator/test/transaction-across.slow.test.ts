@@ -245,7 +245,12 @@ test.each([
       const alone = await resolveAcross([b]);
       const together = await resolveAcross([b, a]);
 
-      expect(alone.inDoubt).toEqual([{ globalId, reason: expect.stringContaining("is its home") }]);
+      expect(alone.inDoubt).toEqual([
+        {
+          globalId,
+          reason: expect.stringContaining("home store, which decides its outcome, was not found"),
+        },
+      ]);
       expect(together).toEqual({ ...NOTHING_DONE, [list]: [globalId] });
       expect([await counts(a, b), await decisionCount(a)]).toEqual([[count, count], 0]);
     }),
@@ -464,11 +469,13 @@ test("wrong arguments are named", () =>
     const call = transactionAcross as (...given: unknown[]) => Promise<unknown>;
     const body = async (): Promise<void> => {};
 
-    await expect(call(a, body)).rejects.toThrow(/takes a list/);
-    await expect(call([], body)).rejects.toThrow(/takes a list/);
+    await expect(call(a, body)).rejects.toThrow(/must be an array/);
+    await expect(call([], body)).rejects.toThrow(/must be an array/);
     await expect(call([a, Promise.resolve(a)], body)).rejects.toThrow(/\[1\] is a promise/);
-    await expect(call([a, a.kv], body)).rejects.toThrow(/\[1\] is no database/);
-    await expect(call([a])).rejects.toThrow(/takes a function second/);
+    await expect(call([a, a.kv], body)).rejects.toThrow(/\[1\] must be a database/);
+    await expect(call([a])).rejects.toThrow(
+      /second argument of transactionAcross must be a function/,
+    );
     await expect(call([a], body, { readOnly: true })).rejects.toThrow(/no common snapshot/);
     await expect(call([a], body, { atempts: 1 })).rejects.toThrow(/attempts/);
   }));

@@ -82,7 +82,7 @@ test("openService refuses wrong options, and leaves its folder usable", async ()
     ["snapshotBytes", [...NOT_COUNTS, 0], (snapshotBytes) => openWith({ snapshotBytes })],
   ]);
 
-  await expect(openWith({ join: "a:1" })).rejects.toThrow("either `members`");
+  await expect(openWith({ join: "a:1" })).rejects.toThrow("exactly one of `members`");
   await (await openService(path, options)).close();
 });
 

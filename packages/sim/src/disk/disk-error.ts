@@ -2,18 +2,21 @@ import { type DiskErrorCode, type ErrorDetails, KvsError, type Outcome } from "@
 
 /** What each code tells its reader: what happened, and what to do. */
 const MESSAGES: Readonly<Record<DiskErrorCode, string>> = {
-  DISK_NOT_FOUND: "there is no file or directory of this name; check the path",
-  DISK_EXISTS: "the name is taken; choose another or open without `exclusive`",
-  DISK_DENIED: "the file system refuses this on such an object; check what the path names",
-  DISK_FULL: "no space is left; free some and repeat",
-  DISK_IO: "the device failed; the range may be lost, restore it from a copy",
-  DISK_SYNC_FAILED: "a sync failed, nobody knows what is stored; close, and recover from the log",
-  DISK_READ_ONLY: "the file was opened read-only; open it for writing",
-  DISK_TOO_MANY_FILES: "the process has too many open files; close some and repeat",
-  DISK_LOCKED: "another process holds this lock; stop it first",
-  DISK_LOCK_LOST: "another process had the lock meanwhile; close, and open again",
-  DISK_NOT_EMPTY: "the directory is not empty; remove what is in it first",
-  DISK_CLOSED: "the file was closed; open it again",
+  DISK_NOT_FOUND: "no such file or directory: check the path",
+  DISK_EXISTS: "the path already exists: choose another, or remove the existing file or directory",
+  DISK_DENIED: "access was denied: check the file's owner, permissions and type",
+  DISK_FULL: "no space is left, or a quota or size limit is reached: free space, then try again",
+  DISK_IO: "the device or file system failed: check the kernel log",
+  DISK_SYNC_FAILED:
+    "recent writes may not have reached the disk: close and reopen the store to recover from the log",
+  DISK_READ_ONLY: "the file or its file system is read-only: open or mount it for writing",
+  DISK_TOO_MANY_FILES: "too many files are open: raise the limit (ulimit -n)",
+  DISK_LOCKED: "another process is using it: stop that process first",
+  DISK_LOCK_LOST:
+    "the lock file was removed or replaced, or another process took the lock: " +
+    "close the store, check for such a process, and reopen the store",
+  DISK_NOT_EMPTY: "the directory is not empty: remove its contents first",
+  DISK_CLOSED: "the file has already been closed: open it again",
 };
 
 const RETRYABLE: readonly DiskErrorCode[] = ["DISK_FULL", "DISK_TOO_MANY_FILES"];

@@ -144,7 +144,11 @@ export class Attempt<T> {
   #refused(): KvsError {
     const { port } = this.url;
     const details = { host: this.host, port };
-    return networkError("NET_REFUSED", "nobody listens at this address: try again", details);
+    return networkError(
+      "NET_REFUSED",
+      "the connection was refused or closed by the peer: check the address and port, then try again",
+      details,
+    );
   }
 
   /** @returns false if it had ended already. */

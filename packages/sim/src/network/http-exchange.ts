@@ -100,7 +100,7 @@ async function respond(
     const response = handler(request);
     answer(response instanceof Promise ? await response : response);
   } catch (error) {
-    arrival.trace.event("error", "sim.network", "an HTTP handler threw", {
+    arrival.trace.event("error", "sim.network", "an HTTP request handler failed", {
       path: request.path,
       error: String(error),
     });
@@ -148,11 +148,12 @@ function lowerCased(headers: ReadonlyMap<string, string>): ReadonlyMap<string, s
 }
 
 function serverGone(host: string): KvsError {
-  const message = "the server went away before it answered: find out whether it acted";
+  const message =
+    "the connection was lost before the server responded: check whether the request took effect";
   return networkError("NET_UNREACHABLE", message, { host }, "unknown");
 }
 
 function tooLarge(bytes: number): KvsError {
-  const message = "the answer's body is longer than allowed: ask for less or raise maxBodyBytes";
+  const message = "the response exceeds the size limit: request less data";
   return networkError("NET_TOO_LARGE", message, { bytes }, "unknown");
 }

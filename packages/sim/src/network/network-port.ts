@@ -157,11 +157,12 @@ export class NetworkPort implements Network {
       return networkError("NET_UNREACHABLE", "this host has no such interface", details);
     }
     if (tls !== undefined && !isUsableTls(tls)) {
-      return networkError("NET_TLS", "certificate or key is empty: give both", { port });
+      return networkError("NET_TLS", "the certificate or key is empty: provide both", { port });
     }
     const claimed = this.#network.claimPort(host, port);
     if (claimed === undefined) {
-      const message = "another listener has this port: choose another one";
+      const message =
+        "another process is listening on this address: stop it, or choose another port";
       return networkError("NET_ADDRESS_IN_USE", message, { port });
     }
     const listener = new SimListener({
@@ -178,7 +179,8 @@ export class NetworkPort implements Network {
   #admit<T>(attempt: Attempt<T>, { options }: SimListener): (() => void) | undefined {
     if (options.admitSocket === undefined) return () => undefined;
     const release = options.admitSocket(attempt.incarnation.host.name);
-    if (release === undefined) this.#refuse(attempt, "NET_REFUSED", "the server hung up at once");
+    if (release === undefined)
+      this.#refuse(attempt, "NET_REFUSED", "the connection was closed by the peer");
     return release;
   }
 
@@ -204,7 +206,7 @@ export class NetworkPort implements Network {
       return undefined;
     }
     if (listener.options.acceptsPath?.(url.path) === false) {
-      this.#refuse(attempt, "NET_REJECTED", "the server opens no connections at this path", {
+      this.#refuse(attempt, "NET_REJECTED", "the server does not accept connections at this path", {
         status: 404,
       });
       return undefined;
@@ -294,7 +296,7 @@ export class NetworkPort implements Network {
       timeoutMs: timeoutMs ?? TIMEOUT_MS,
       timedOut: () => {
         const details = { host: target.host, port: target.url.port };
-        const message = "no answer in time: the host or the way to it may be down";
+        const message = "timed out: the peer is slow, stopped or unreachable; try again";
         return networkError("NET_TIMEOUT", message, details, outcome);
       },
     });
@@ -307,12 +309,16 @@ export class NetworkPort implements Network {
   ): { readonly url: NetworkUrl; readonly host: string } | KvsError {
     const url = parseUrl(address, schemes);
     if (url === undefined) {
-      const message = `an address has the form ${schemes[0]}://host:port/path: correct it`;
+      const message = `the address must have the form ${schemes[0]}://host:port/path`;
       return networkError("NET_UNREACHABLE", message, { address });
     }
     const host = LOOPBACK.includes(url.host) ? this.#incarnation.host.name : url.host;
     if (this.#network.hasHost(host)) return { url, host };
-    return networkError("NET_UNREACHABLE", "no host has this name", { host });
+    return networkError(
+      "NET_UNREACHABLE",
+      "the address is unreachable: check the host name and the network",
+      { host },
+    );
   }
 
   #reject<T>(error: KvsError): Promise<T> {

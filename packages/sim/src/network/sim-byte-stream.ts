@@ -67,7 +67,7 @@ export async function connectStream(
     return new SimByteStream(connection, randomTo, undefined);
   } catch (error) {
     if (!isKvsError(error, "NET_REJECTED")) throw error;
-    throw networkError("NET_REFUSED", "the server hung up at once", { host, port });
+    throw networkError("NET_REFUSED", "the connection was closed by the peer", { host, port });
   }
 }
 
@@ -86,7 +86,8 @@ export async function connectLocal(
   address: string,
 ): Promise<ByteStream> {
   const [, host, port] = /^(.+):(\d+)$/.exec(address) ?? [];
-  if (host === undefined) throw networkError("NET_REFUSED", "nobody listens there", { address });
+  if (host === undefined)
+    throw networkError("NET_REFUSED", "the connection was refused", { address });
   return network.connectStream({ host, port: Number(port) });
 }
 

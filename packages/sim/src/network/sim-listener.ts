@@ -64,7 +64,7 @@ export class SimListener implements Listener {
   renewTls(tls: ServerTls): void {
     assert(this.options.tls !== undefined, "only a listener with TLS renews it");
     if (!isUsableTls(tls))
-      throw networkError("NET_TLS", "certificate or key is empty: give both", {});
+      throw networkError("NET_TLS", "the certificate or key is empty: provide both", {});
     this.options = { ...this.options, tls };
   }
 

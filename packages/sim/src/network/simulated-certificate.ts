@@ -54,7 +54,7 @@ export function simulatedCredentials(
     identity,
     validFromMs: 0,
     ...(!authorities.includes(issuer) && {
-      peerProblem: "it is not signed by one of the authorities",
+      peerProblem: "it is not signed by a trusted authority",
     }),
     authorities: new Set(authorities),
     revoked: new Set(revoked.map((text) => fingerprint(text))),
@@ -88,7 +88,7 @@ export function shakeHands(
   }
   if (server === undefined || !target.isSecure) {
     const plainSide = target.isSecure ? "server" : "client";
-    return { type: "failed", reason: "one side speaks TLS and the other does not", plainSide };
+    return { type: "failed", reason: "one side uses TLS and the other does not", plainSide };
   }
   const reason = refusalOfServer(server, client ?? {}, target.host);
   return reason === undefined ? checkClient(server, client) : { type: "failed", reason };
@@ -104,13 +104,16 @@ function refusalOfServer(server: ServerTls, client: ClientTls, host: string): st
   }
   if (client.refusalOf !== undefined) return client.refusalOf(identity);
   const isNamed = covers(identity, client.serverName ?? host);
-  return isNamed ? undefined : "the server's certificate is for another name";
+  return isNamed ? undefined : "the server's certificate does not match the host name";
 }
 
 function checkClient(server: ServerTls, client: ClientTls | undefined): Handshake {
   const ofClient = verifiedClient(server, client);
   if (ofClient === undefined && server.requireClientCertificate === true) {
-    return { type: "failed", reason: "the server wants a client certificate it can verify" };
+    return {
+      type: "failed",
+      reason: "the server requires a client certificate that it can verify",
+    };
   }
   const isShown = client?.certificate !== undefined && server.authority !== undefined;
   const certificateProblem = "the certificate is not signed by a known authority";

@@ -26,7 +26,7 @@ test("names, issuers and alternatives come through the text", () => {
   }
   expect(shakeHands(ours, {}, secure)).toMatchObject({ type: "failed" });
   expect(shakeHands(ours, { authority: "our ca" }, { ...secure, host: "n2" })).toMatchObject({
-    reason: "the server's certificate is for another name",
+    reason: "the server's certificate does not match the host name",
   });
 });
 

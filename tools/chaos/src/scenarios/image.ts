@@ -240,7 +240,7 @@ async function tryImage(
 
   const refused = container.start();
   const [code] = (await once(refused, "exit")) as [number | null];
-  const isTold = container.written.includes(`user ${USER} may not write`);
+  const isTold = container.written.includes(`user ${USER} has no permission to write`);
   if (code !== 1 || !isTold) violations.push(`a volume of root: ${code}, ${container.written}`);
 
   chownSync(volume, USER, USER);

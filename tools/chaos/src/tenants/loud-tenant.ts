@@ -94,7 +94,7 @@ export class LoudTenant {
       try {
         return await open();
       } catch (error) {
-        if (this.#isClosed || !String(error).includes("may connect again")) throw error;
+        if (this.#isClosed || !String(error).includes("it can reconnect in")) throw error;
         await wait(RECONNECT_MS);
       }
     }

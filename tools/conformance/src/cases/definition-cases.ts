@@ -71,7 +71,7 @@ export const DEFINITION_CASES: readonly ConformanceCase[] = [
         orders.insertMany([{ n: 1 }, { n: "2" as never }], { ordered: false }),
       );
 
-      assert.match(message, /collection "orders" refuses the item at index 1: n: .*number/u);
+      assert.match(message, /collection "orders" rejected the item at index 1: n: .*number/u);
       assert.deepEqual([details["path"], details["index"]], ["n", 1]);
       assert.equal(await orders.count(), 0);
     },

@@ -119,7 +119,7 @@ export const FIRST_CALL_CASES: readonly ConformanceCase[] = [
       ] as const) {
         const { message } = await expectError("BAD_OPTION", Reflect.get(owner, name) as () => void);
 
-        assert.ok(message.includes(`${name}; write ${advice}`), message);
+        assert.ok(message.includes(`${name} does not exist; use ${advice}`), message);
       }
     },
   },
@@ -142,7 +142,7 @@ export const FIRST_CALL_CASES: readonly ConformanceCase[] = [
           people.bulkWrite([{ deleteOne: { filter: {} } }, { deleteMany: { filter: wrapped } }]),
         () => database.transaction((tx) => tx.collection("people").deleteMany(wrapped)),
       ]) {
-        assert.match((await expectError("BAD_OPTION", write)).message, /takes the filter itself/);
+        assert.match((await expectError("BAD_OPTION", write)).message, /takes the filter directly/);
       }
 
       assert.deepEqual(await people.find().toArray(), PEOPLE);

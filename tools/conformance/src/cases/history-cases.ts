@@ -134,7 +134,7 @@ export const HISTORY_CASES: readonly ConformanceCase[] = [
       const { history } = await database.stats();
       assert.equal(history?.windowMs, 3_600_000);
       assert.ok(old.message.includes(new Date(old.details["oldestMs"] as number).toISOString()));
-      assert.match((await expectError("MOMENT_TOO_OLD", get(Date.now()))).message, /as a Date/);
+      assert.match((await expectError("MOMENT_TOO_OLD", get(Date.now()))).message, /pass a Date/);
       await expectError("MOMENT_TOO_OLD", () => database.at(new Date(0)).kv.scan().toArray());
       await expectError("MOMENT_IN_FUTURE", get(new Date(Date.now() + 3_600_000)));
       await expectError("MOMENT_IN_FUTURE", get(new Date(8e15)));

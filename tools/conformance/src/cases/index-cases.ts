@@ -61,7 +61,7 @@ export const INDEX_CASES: readonly ConformanceCase[] = [
       const error = await expectError("DUPLICATE_KEY", () => things.insert({ email: "a" }));
       assert.match(
         error.message,
-        /the document 1 has the key \{email: "a"\} of the unique index "email_1"/,
+        /the document 1 already has the key \{email: "a"\} in the unique index "email_1"/,
       );
       await expectError("DUPLICATE_KEY", () => things.insert({ email: null }));
       await expectError("DUPLICATE_KEY", () => things.insertMany([{ email: "x" }, { email: "x" }]));
@@ -138,7 +138,7 @@ export const INDEX_CASES: readonly ConformanceCase[] = [
       assert.match(
         (await expectError("DUPLICATE_KEY", () => things.createIndex("a", { unique: true })))
           .message,
-        /document 1 has the key \{a: 1\}/,
+        /document 1 already has the key \{a: 1\}/,
       );
       await expectError("INDEX_BAD_DOCUMENT", () => things.createIndex({ b: 1, c: 1 }));
       await expectError("INDEX_BAD_DOCUMENT", () => things.createIndex({ b: "hashed" }));

@@ -58,33 +58,33 @@ interface MistakenCalls {
   readonly notes: any;
 }
 
-const KEY_KINDS = "a key is null, a boolean, a number, a text, bytes, or an array of these";
+const KEY_KINDS = "a key must be null, a boolean, a number, a string, bytes, or an array of these";
 const NO_CALLBACK = "returns a promise and takes no callback; await it";
-const BATCH_KINDS = 'an operation of a batch is {type: "put", key, value} or {type: "delete", key}';
+const BATCH_KINDS = 'a batch operation must be {type: "put", key, value} or {type: "delete", key}';
 
 const callback = (): void => undefined;
 
 const MISTAKES: readonly Mistake[] = [
-  [`CODEC_UNSUPPORTED: ${KEY_KINDS}, but not undefined`, ({ kv }) => kv.get()],
-  [`CODEC_UNSUPPORTED: ${KEY_KINDS}, but not an object`, ({ kv }) => kv.get({ key: "a" })],
+  [`CODEC_UNSUPPORTED: ${KEY_KINDS}, but got undefined`, ({ kv }) => kv.get()],
+  [`CODEC_UNSUPPORTED: ${KEY_KINDS}, but got an object`, ({ kv }) => kv.get({ key: "a" })],
   [
-    `CODEC_UNSUPPORTED: ${KEY_KINDS}, but not a promise; await it first`,
+    `CODEC_UNSUPPORTED: ${KEY_KINDS}, but got a promise; await it first`,
     ({ kv }) => kv.get(Promise.resolve("a")),
   ],
   [
-    `BAD_OPTION: the options of a read are an object, not a function; the call ${NO_CALLBACK}`,
+    `BAD_OPTION: the options of a read must be an object, but got a function; the call ${NO_CALLBACK}`,
     ({ kv }) => kv.get("key", callback),
   ],
   [
-    "BAD_OPTION: the options of put are an object, not null; it takes ttlMs, ifVersion",
+    "BAD_OPTION: the options of put must be an object, but got null; valid options: ttlMs, ifVersion",
     ({ kv }) => kv.put("key", 1, null),
   ],
   [
-    'BAD_OPTION: ttlMs is an integer from 1 to 1099511627776, not "5"',
+    'BAD_OPTION: "ttlMs" must be an integer from 1 to 1099511627776, but got "5"',
     ({ kv }) => kv.put("key", 1, { ttlMs: "5" }),
   ],
   [
-    "BAD_OPTION: ifVersion is an integer of at least 0, not null",
+    'BAD_OPTION: "ifVersion" must be an integer of at least 0, but got null',
     ({ kv }) => kv.delete("key", { ifVersion: null }),
   ],
   [
@@ -92,38 +92,38 @@ const MISTAKES: readonly Mistake[] = [
     ({ kv }) => kv.put("key", Promise.resolve(1)),
   ],
   [
-    "CODEC_UNSUPPORTED: a document cannot hold undefined, at document; write null in its place",
+    "CODEC_UNSUPPORTED: a document cannot hold undefined, at document; use null instead",
     ({ kv }) => kv.put("key"),
   ],
   [
-    'BAD_OPTION: limit is an integer of at least 0, not "5"',
+    'BAD_OPTION: "limit" must be an integer of at least 0, but got "5"',
     ({ kv }) => keysOf(kv.scan({ limit: "5" })),
   ],
-  ["BAD_OPTION: batch takes a list, not undefined", ({ kv }) => kv.batch()],
+  ["BAD_OPTION: batch expects an array, but got undefined", ({ kv }) => kv.batch()],
   [`BAD_OPTION: batch ${NO_CALLBACK}`, ({ kv }) => kv.batch([], callback)],
-  [`BAD_OPTION: ${BATCH_KINDS}, not null`, ({ kv }) => kv.batch([null])],
-  [`BAD_OPTION: ${BATCH_KINDS}, not a list`, ({ kv }) => kv.batch([["key", 1]])],
-  ["BAD_OPTION: insert takes an object, not undefined", ({ notes }) => notes.insert()],
-  ["BAD_OPTION: insert takes an object, not a list", ({ notes }) => notes.insert([{}])],
+  [`BAD_OPTION: ${BATCH_KINDS}, but got null`, ({ kv }) => kv.batch([null])],
+  [`BAD_OPTION: ${BATCH_KINDS}, but got an array`, ({ kv }) => kv.batch([["key", 1]])],
+  ["BAD_OPTION: insert expects an object, but got undefined", ({ notes }) => notes.insert()],
+  ["BAD_OPTION: insert expects an object, but got an array", ({ notes }) => notes.insert([{}])],
   [
-    "BAD_OPTION: insert takes an object, not a promise; await it first",
+    "BAD_OPTION: insert expects an object, but got a promise; await it first",
     ({ notes }) => notes.insert(Promise.resolve({})),
   ],
   [`BAD_OPTION: insert ${NO_CALLBACK}`, ({ notes }) => notes.insert({}, callback)],
   [`BAD_OPTION: insertMany ${NO_CALLBACK}`, ({ notes }) => notes.insertMany([], callback)],
   [
-    "BAD_OPTION: insertMany takes a list, not an object; write [ … ] around it",
+    "BAD_OPTION: insertMany expects an array, but got an object; wrap it in [ … ]",
     ({ notes }) => notes.insertMany({}),
   ],
-  ["QUERY_BAD_ID: an _id cannot be a list", ({ notes }) => notes.insert({ _id: [5] })],
+  ["QUERY_BAD_ID: an _id cannot be an array", ({ notes }) => notes.insert({ _id: [5] })],
   [
-    "QUERY_BAD_ID: an _id is a text, a number, an ObjectId or another single value, not an object; " +
-      "to search by other members write find({filter: …})",
+    "QUERY_BAD_ID: _id must be a string, a number, an ObjectId or another scalar value, but got an object; " +
+      "to search by other fields, use find({filter: …})",
     ({ notes }) => notes.delete({ owner: "ada" }),
   ],
-  ["BAD_OPTION: update takes an object, not undefined", ({ notes }) => notes.update("a")],
+  ["BAD_OPTION: update expects an object, but got undefined", ({ notes }) => notes.update("a")],
   [
-    "BAD_OPTION: the options of update are an object, not true; it takes upsert, ifVersion",
+    "BAD_OPTION: the options of update must be an object, but got true; valid options: upsert, ifVersion",
     ({ notes }) => notes.update("a", {}, true),
   ],
   [
@@ -133,23 +133,23 @@ const MISTAKES: readonly Mistake[] = [
   ],
   [
     'BAD_OPTION: a read has no option "limit"; ' +
-      "it is part of the query: find({filter: …, limit: …})",
+      "put it in the query: find({filter: …, limit: …})",
     ({ notes }) => notes.find({}, { limit: 1 }).toArray(),
   ],
   [
-    "QUERY_BAD_OPERAND: at filter: a function is no filter; write an object of fields and conditions",
+    "QUERY_BAD_OPERAND: at filter: a function is not a valid filter; use an object of fields and conditions",
     ({ notes }) => notes.find({ filter: callback }).toArray(),
   ],
   [
-    "QUERY_BAD_OPERAND: at filter.owner: a promise is no value of documents; await it first",
+    "QUERY_BAD_OPERAND: at filter.owner: a promise is not a valid document value; await it first",
     ({ notes }) => notes.count({ owner: Promise.resolve("ada") }),
   ],
   [
-    "QUERY_BAD_OPERAND: at filter.owner.$in: an instance of Set is no value of documents; write [...it]",
+    "QUERY_BAD_OPERAND: at filter.owner.$in: an instance of Set is not a valid document value; convert it to an array with [...set]",
     ({ notes }) => notes.count({ owner: { $in: new Set(["ada"]) } }),
   ],
   [
-    'BAD_OPTION: consistency is "linearizable", "bounded" or "local", not "eventual"',
+    'BAD_OPTION: "consistency" must be "linearizable", "bounded" or "local", but got "eventual"',
     ({ kv }) => keysOf(kv.scan({ consistency: "eventual" })),
   ],
   [`BAD_OPTION: toArray ${NO_CALLBACK}`, ({ notes }) => notes.find().toArray(callback)],
@@ -264,8 +264,8 @@ export const INPUT_CASES: readonly ConformanceCase[] = [
       await kv.batch(operations as unknown as KeyOperation[]);
       assert.equal(await kv.get("a"), 1);
       assert.deepEqual(await notes.insertMany(new Set([{ _id: "n" }]) as never), ["n"]);
-      await expectBadOption("a list", () => kv.batch({ type: "delete", key: "a" } as never));
-      await expectBadOption("a list", () => notes.insertMany({ _id: "m" } as never));
+      await expectBadOption("an array", () => kv.batch({ type: "delete", key: "a" } as never));
+      await expectBadOption("an array", () => notes.insertMany({ _id: "m" } as never));
     },
   },
   {
@@ -340,9 +340,12 @@ export const INPUT_CASES: readonly ConformanceCase[] = [
         }
       }
       const savepoint = tx.savepoint() as never;
-      const awaited = "rollbackTo takes what savepoint returned, not a promise; await it first";
+      const awaited =
+        "the argument of rollbackTo must be a value returned by savepoint(), but got a promise; await it first";
       await expectBadOption(awaited, () => tx.rollbackTo(savepoint));
-      await expectBadOption("returned, not undefined", () => tx.rollbackTo(undefined as never));
+      await expectBadOption("savepoint(), but got undefined", () =>
+        tx.rollbackTo(undefined as never),
+      );
       await tx.rollback();
       assert.equal(await database.collection("notes").count(), 1);
     },
@@ -352,14 +355,19 @@ export const INPUT_CASES: readonly ConformanceCase[] = [
     async run(database) {
       const none = undefined as never;
       const noName = await expectError("QUERY_BAD_NAME", () => database.collection(none));
-      assert.match(noName.message, /: undefined is no name of a collection; /);
-      const body = "transaction takes a function first: transaction(async (tx) => { … })";
-      await expectBadOption(`${body}, not undefined`, () => database.transaction(none));
-      await expectBadOption(`${body}, not an object`, () => database.transaction({} as never));
-      await expectBadOption("1 to 200 bytes, not undefined", () => database.commitPrepared(none));
-      await expectBadOption("isolation is one of ", () => database.begin("repeatable" as never));
+      assert.match(noName.message, /: invalid collection name undefined: /);
+      const body =
+        "the first argument of transaction must be a function, as in transaction(async (tx) => { … })";
+      await expectBadOption(`${body}, but got undefined`, () => database.transaction(none));
+      await expectBadOption(`${body}, but got an object`, () => database.transaction({} as never));
+      await expectBadOption("1 to 200 bytes, but got undefined", () =>
+        database.commitPrepared(none),
+      );
+      await expectBadOption('"isolation" must be one of ', () =>
+        database.begin("repeatable" as never),
+      );
       const stale = { consistency: "eventual" } as never;
-      await expectBadOption('"local", not "eventual"', () => keysOf(database.kv.scan(stale)));
+      await expectBadOption('"local", but got "eventual"', () => keysOf(database.kv.scan(stale)));
       assert.equal(await database.kv.get("key", null as never), undefined);
       assert.deepEqual(
         await database

@@ -122,12 +122,12 @@ export const PAGING_CASES: readonly ConformanceCase[] = [
             .page();
 
       for (const [reason, call] of [
-        [/not a token/, paged({ after: after.slice(0, -1) })],
-        [/not a token/, paged({ after: 7 as never })],
-        [/another collection, sort/, paged({ sort: { a: -1 } })],
-        [/another collection, sort/, paged({ collation: { locale: "en" } })],
-        [/another collection, sort/, paged({}, "others")],
-        [/skip cannot be paged/, paged({ skip: 1 })],
+        [/not a valid page token/, paged({ after: after.slice(0, -1) })],
+        [/not a valid page token/, paged({ after: 7 as never })],
+        [/a different collection, sort/, paged({ sort: { a: -1 } })],
+        [/a different collection, sort/, paged({ collation: { locale: "en" } })],
+        [/a different collection, sort/, paged({}, "others")],
+        [/"skip" cannot be paged/, paged({ skip: 1 })],
         [/\$near cannot be paged/, paged({ filter: { at: { $near: [0, 0] } } })],
         [/time series cannot be paged/, paged({ after: "" }, "points")],
         [

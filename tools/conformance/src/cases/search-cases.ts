@@ -188,14 +188,16 @@ export const SEARCH_CASES: readonly ConformanceCase[] = [
       await refused("INDEX_NOT_FOUND", /createIndex/, "whale");
       await library(database);
 
-      await refused("BAD_OPTION", /words, a vector or both/);
+      await refused("BAD_OPTION", /text, a vector or both/);
       await refused("BAD_OPTION", /did you mean limit/, "a", { limt: 1 });
-      await refused("BAD_OPTION", /no \$text/, "a", { filter: { $text: { $search: "a" } } });
+      await refused("BAD_OPTION", /cannot contain \$text/, "a", {
+        filter: { $text: { $search: "a" } },
+      });
       await refused("BAD_OPTION", /skip plus limit/, "a", { vector: [1], skip: 100_000 });
       await refused("QUERY_BAD_OPERAND", /^\w+: boundaries: expected/, "a", {
         facets: { year: { boundaries: [2, 1] } },
       });
-      await refused("INDEX_NOT_FOUND", /it has "title_search/, "a", { index: "x" });
+      await refused("INDEX_NOT_FOUND", /available indexes: "title_search/, "a", { index: "x" });
       await refused("QUERY_BAD_OPERAND", /^\w+: the search index .* mean "title"/, "a", {
         fields: "titel",
       });

@@ -32,12 +32,12 @@ export const TRANSACTION_END_CASES: readonly ConformanceCase[] = [
       const error = await expectError("TXN_DEADLOCK", () => three.put("a", 3));
       assert.equal(error.retryable, true);
       const waits = [
-        `${one.id} waits for key "b" of database ${database.name}, which ${two.id} has`,
-        `${two.id} waits for document "doc" of collection c of database ${database.name}, which ${three.id} has`,
-        `${three.id} waits for key "a" of database ${database.name}, which ${one.id} has`,
+        `${one.id} waits for key "b" of database ${database.name}, blocked by ${two.id}`,
+        `${two.id} waits for document "doc" of collection c of database ${database.name}, blocked by ${three.id}`,
+        `${three.id} waits for key "a" of database ${database.name}, blocked by ${one.id}`,
       ];
       // In its own process it tells where in the program, too.
-      const told = error.message.replaceAll(/ \(asked for at [^)]*\)/gu, "");
+      const told = error.message.replaceAll(/ \(requested at [^)]*\)/gu, "");
       for (const text of waits) assert.ok(told.includes(text), error.message);
       assert.equal(await second, true);
       await two.commit();
