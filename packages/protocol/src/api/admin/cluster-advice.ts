@@ -78,7 +78,7 @@ export function memberAdvice(status: ClusterStatus): readonly string[] {
     );
     const names = namesOf(missing);
     return [
-      `${nodeName} has no data yet and is waiting for the other founding nodes${names === "" ? "" : `: start ${names}`}`,
+      `${nodeName} has no data yet and is waiting for the other initial nodes${names === "" ? "" : `: start ${names}`}`,
     ];
   }
   if (status.leaderName === undefined) {
