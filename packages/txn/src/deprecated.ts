@@ -21,21 +21,25 @@ import type { TwoPhaseCommitDependencies } from "./transactions/two-phase-commit
 
 /** @deprecated Use `CommitLog`. */
 export interface CommitPipe {
-  /** As `CommitLog.appliesBeforeSync`. */
+  /** Whether a batch is applied before it is synced, like `CommitLog.appliesBeforeSync`. */
   readonly tellsPlaces?: boolean;
   /**
-   * As `CommitLog.append`, with a promise of the outcome.
+   * Appends a batch like `CommitLog.append`, and returns a promise of the outcome.
    *
-   * @param origin What the caller of `Transactions.write` or `Transaction.commit` gave that is no pipe.
+   * @param origin The object that was passed to `Transactions.write` or `Transaction.commit`,
+   *   unless that object is a pipe.
    */
   propose(
     batch: Uint8Array,
     origin?: object,
     writer?: BatchWriter,
   ): Promise<{ readonly version: Timestamp }>;
-  /** As `ReplicatedCommitLog.acceptsBlind`. */
+  /**
+   * Returns whether `proposeBlind` may be called with this batch now, like
+   * `ReplicatedCommitLog.acceptsBlind`.
+   */
   takesBlind?(batch: Uint8Array): boolean;
-  /** As `ReplicatedCommitLog.appendBlind`. */
+  /** Appends a batch whose key is not locked, like `ReplicatedCommitLog.appendBlind`. */
   proposeBlind?(batch: Uint8Array, origin: object, writer: BlindWriter): void;
   sync?(): Promise<void>;
   nowMs?(): number;
@@ -83,12 +87,16 @@ export interface TwoPhaseCommitParts extends Omit<TwoPhaseCommitDependencies, "l
 }
 
 /**
- * What a caller may say about one write: its number. Earlier releases also took a pipe for that write alone, or any
- * object, which their pipe got as `origin`. Both still work.
+ * The number that a caller gives to a write. For compatibility with earlier releases, it may also
+ * be a pipe to use for this write only, or any other object, which is passed to the pipe as
+ * `origin`.
  */
 export type Via = WriteNumber | CommitPipe | object;
 
-/** Makes a commit log of a `CommitPipe`. The clock and the store give the time if the pipe has none. */
+/**
+ * Wraps a `CommitPipe` as a commit log. If the pipe has no `nowMs`, the time comes from the clock
+ * and the store.
+ */
 export function commitLogOf(
   pipe: CommitPipe,
   clock: Clock,

@@ -9,7 +9,7 @@ const NO_BYTES = new Uint8Array(0);
 export const BATCH_ENTRIES_MAX = 512;
 const BATCH_BYTES_SOFT: number = 1 << 20;
 
-/** One key of a scan, with bytes of its own. */
+/** A key, value and version returned by a scan. The bytes are copies that belong to the caller. */
 export interface Entry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -22,9 +22,9 @@ export function isBatchFull(count: number, bytes: number): boolean {
 }
 
 /**
- * Some entries of a scan, in order, with their bytes in one buffer of the reader's own: no
- * object is made for an entry. `key` and `value` are views of it, so one that is kept keeps all in
- * memory; `slice` it then.
+ * Consecutive entries of a scan, stored in one buffer that belongs to the reader, with no object
+ * per entry. `key` and `value` return views of that buffer, so keeping a view keeps the whole
+ * buffer in memory. Use `slice` to copy what you keep.
  */
 export class EntryBatch {
   readonly count: number;
@@ -42,7 +42,11 @@ export class EntryBatch {
     this.#long = parts.long;
   }
 
-  /** @param index 0 to `count` − 1. */
+  /**
+   * Returns a view of an entry's key.
+   *
+   * @param index From 0 to `count` − 1.
+   */
   key(index: number): Uint8Array {
     return this.#bytes.subarray(this.#startOf(index), this.#ends[2 * index]);
   }
@@ -52,7 +56,10 @@ export class EntryBatch {
     return long ?? this.#bytes.subarray(this.#ends[2 * index], this.#ends[2 * index + 1]);
   }
 
-  /** Points `row` at an entry. The views that `key` and `value` make take longer than the scan of a short entry. */
+  /**
+   * Points `row` at an entry's key and value, and returns it. This avoids the views that `key` and
+   * `value` allocate, which cost more than scanning a short entry.
+   */
   point(index: number, row: RowBytes): RowBytes {
     const long = this.#long.size === 0 ? undefined : this.#long.get(index);
     row.key = this.#bytes;
@@ -64,7 +71,7 @@ export class EntryBatch {
     return row;
   }
 
-  /** Timestamp of the batch of mutations that wrote the value. */
+  /** Returns the timestamp of the commit that wrote an entry's value. */
   version(index: number): Timestamp {
     return this.#versions[index]!;
   }
@@ -77,7 +84,8 @@ export class EntryBatch {
 
 /**
  * Internal to KVS.
- * Where the key and the value of a row lie: in [keyFrom, keyTo) of `key`, and [valueFrom, valueTo) of `value`.
+ * The location of a row's bytes. The key is the range [keyFrom, keyTo) of `key`, and the value is
+ * the range [valueFrom, valueTo) of `value`.
  */
 export class RowBytes {
   key: Uint8Array = NO_BYTES;
@@ -87,12 +95,12 @@ export class RowBytes {
   valueFrom = 0;
   valueTo = 0;
 
-  /** The bytes of the key and the value together. */
+  /** The combined length of the key and the value, in bytes. */
   get length(): number {
     return this.keyTo - this.keyFrom + this.valueTo - this.valueFrom;
   }
 
-  /** Points at two whole arrays. */
+  /** Points this row at the whole of `key` and the whole of `value`. */
   set(key: Uint8Array, value: Uint8Array): this {
     this.key = key;
     this.keyFrom = 0;

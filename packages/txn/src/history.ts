@@ -31,7 +31,7 @@ import {
   timestampToMs,
 } from "./timestamp.ts";
 
-/** The longest window: a year. */
+/** The maximum history window, in milliseconds: one year. */
 export const HISTORY_MS_MAX: number = 366 * 86_400_000;
 /** Writes are worth a sweep from this share of the data on, so a sweep reads at most eight bytes for each that was written, */
 const SWEEP_SHARE = 1 / 8;
@@ -40,12 +40,12 @@ const SWEEP_BYTES_MIN: number = 64 << 10;
 /** Sweeps, and checkpoints that only raise the base, come at most so often in one window. */
 const STEPS_PER_WINDOW = 4;
 
-/** The past that a store can read. */
+/** Describes how far into the past a store can read. */
 export interface KeptHistory {
   readonly windowMs: number;
-  /** The oldest timestamp that `Store.snapshotAt` takes. It never goes back. */
+  /** The oldest timestamp that `Store.snapshotAt` accepts. It never decreases. */
   readonly oldestTs: Timestamp;
-  /** Whether the limit in bytes has removed a part of the window. */
+  /** Whether the history is shorter than `windowMs` because it has reached its size limit. */
   readonly isShortened?: boolean;
 }
 

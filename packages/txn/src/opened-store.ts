@@ -15,8 +15,8 @@ import { checkOpenOptions, checkTransactions, storeChecks } from "./store-checks
 export type OpenStoreOptions = Omit<StoreOptions, "path" | "isReplicated">;
 
 /**
- * A store with its transactions. Its batches and loads respect their locks, and count as conflicts.
- * `close` first rolls back the transactions that are open.
+ * A store together with its transaction manager. Its `batch` and `load` respect the locks of
+ * transactions, and can cause conflicts for them. `close` first rolls back any open transactions.
  */
 export interface OpenedStore extends Store {
   /** Begins and coordinates the transactions of this store. */

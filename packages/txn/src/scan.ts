@@ -44,40 +44,54 @@ export interface ScanRange {
   readonly reverse?: boolean;
   /** Stops after this many entries. Default: no limit. */
   readonly limit?: number;
-  /** Entries of the first batch at most. Each later batch may have twice as many, up to the default: 512. */
+  /**
+   * The maximum number of entries in the first batch. The limit doubles with each later batch, up
+   * to 512. Default: 512.
+   */
   readonly firstBatch?: number;
   /**
-   * Tests each value in its page, so that what is not wanted is never copied. Entries that fail are left out, and do not
-   * count for `limit`. A transaction does not test its own writes.
+   * Filters entries by testing each value in its page, so that rejected values are never copied.
+   * Rejected entries do not count towards `limit`. A transaction does not apply the filter to its
+   * own writes.
    */
   readonly keeps?: ValueTest | undefined;
   /**
-   * With `keeps`: may be asked first about a value that is longer than a page, and reads only the parts that it needs. It
-   * returns what `keeps` would, or `undefined` if it needs the whole value. Only then is `keeps` called for that value.
+   * An optional shortcut for `keeps`, which may be called first for a value that is longer than a
+   * page, and reads only the parts that it needs. It must return the same result as `keeps`, or
+   * `undefined` if it needs the whole value. Only then is `keeps` called for that value.
    */
   readonly keepsParts?: ((value: ValueParts) => boolean | undefined) | undefined;
   /**
-   * Is offered the number of entries in a leaf, and returns whether it has counted them: then they are left out,
-   * untested. A reverse scan offers none, and a transaction does not offer its own writes.
+   * Lets the caller count entries without reading them. It receives the number of entries in a leaf
+   * page. If it returns true, the scan skips those entries without testing them. It is not called
+   * in a reverse scan, or for a transaction's own writes.
    */
   readonly counts?: ((entries: number) => boolean) | undefined;
   /**
-   * May give the memory into which a value is read from pages of its own: exactly so many bytes, with any content. The scan's
-   * entries may then be views of it. A caller that reuses this memory leaves no garbage.
+   * Supplies the buffer for a value that is stored in pages of its own. It returns exactly `length`
+   * bytes with any content, or `undefined` to let the scan allocate them. The scan's entries may be
+   * views of this buffer. Reusing the buffer avoids garbage.
    */
   readonly roomFor?: ((length: number) => Uint8Array | undefined) | undefined;
 }
 
 /**
- * Looks at the value in [from, to) and keeps no reference to it. `from` equals `to` for a long value that is not at hand: one
- * that is compressed, is longer than 128 KiB, or has a page that must be waited for.
+ * Tests the value in the range [from, to) of `bytes`, and must not keep a reference to the bytes.
+ * The range is empty if a long value is not immediately available, because it is compressed, is
+ * longer than 128 KiB, or has a page that must be waited for.
  */
 export type ValueTest = (bytes: Uint8Array, from: number, to: number) => boolean;
 
-/** A long value in its pages. It is valid only during the call that gets it. */
+/**
+ * Gives access to parts of a long value without copying all of it. It is valid only during the
+ * callback that receives it.
+ */
 export interface ValueParts {
   readonly length: number;
-  /** Copies the bytes [from, to) of the value to `at` in `target`. Returns false if one of their pages is not at hand. */
+  /**
+   * Copies the bytes [from, to) of the value into `target`, at offset `at`. Returns false if one of
+   * the pages that hold them is not immediately available.
+   */
   read(from: number, to: number, target: Uint8Array, at: number): boolean;
 }
 

@@ -26,7 +26,10 @@ export class Snapshot {
     return this.#registry.share(this.timestamp);
   }
 
-  /** Whether both are views of one store, opened since it was opened last. */
+  /**
+   * Returns whether both snapshots come from the same store instance. A store that was closed and
+   * reopened is a different instance.
+   */
   hasSameStore(other: Snapshot): boolean {
     return this.#registry === other.#registry;
   }
@@ -42,14 +45,18 @@ export class Snapshot {
     this.close();
   }
 
-  /** @throws {KvsError} `TXN_SNAPSHOT_CLOSED`. */
+  /**
+   * Checks that the snapshot is still open.
+   *
+   * @throws {KvsError} `TXN_SNAPSHOT_CLOSED`.
+   */
   requireOpen(): void {
     if (this.#isOpen) return;
     throw txnError("TXN_SNAPSHOT_CLOSED", "the snapshot is closed; open a new one");
   }
 }
 
-/** Knows which snapshots are open, so that nothing they see is pruned. */
+/** Tracks the open snapshots, so that the versions they see are not pruned. */
 export class SnapshotRegistry {
   /** Timestamps in ascending order. */
   readonly #timestamps: Timestamp[] = [];
@@ -60,12 +67,12 @@ export class SnapshotRegistry {
     return this.#openCount;
   }
 
-  /** The oldest timestamp in use, `undefined` if there is none. */
+  /** The timestamp of the oldest open snapshot, or `undefined` if none is open. */
   get oldest(): Timestamp | undefined {
     return this.#timestamps[0];
   }
 
-  /** Whether one is open at a timestamp in [from, below). */
+  /** Returns whether an open snapshot has a timestamp in [from, below). */
   hasBetween(from: Timestamp, below: Timestamp): boolean {
     const at = this.#firstFrom(from);
     return at < this.#timestamps.length && this.#timestamps[at]! < below;
@@ -82,7 +89,10 @@ export class SnapshotRegistry {
     return low;
   }
 
-  /** Opens a view at this timestamp, which is not below any that was opened before. */
+  /**
+   * Opens a snapshot at this timestamp, which must not be older than that of any snapshot opened
+   * before.
+   */
   open(timestamp: Timestamp): Snapshot {
     const newest = this.#timestamps.at(-1);
     assert(newest === undefined || newest <= timestamp, "snapshots are opened in their order");
@@ -95,7 +105,7 @@ export class SnapshotRegistry {
     return new Snapshot(this, timestamp);
   }
 
-  /** Opens a view at any timestamp whose versions the caller knows to be there. */
+  /** Opens a snapshot at any timestamp. The caller must make sure that its versions still exist. */
   openPast(timestamp: Timestamp): Snapshot {
     const at = this.#firstFrom(timestamp);
     if (this.#timestamps[at] !== timestamp) {
@@ -105,7 +115,10 @@ export class SnapshotRegistry {
     return this.share(timestamp);
   }
 
-  /** For {@link Snapshot.share} and `openPast` alone. */
+  /**
+   * Opens another snapshot at a timestamp that is already registered. Only {@link Snapshot.share}
+   * and `openPast` call this.
+   */
   share(timestamp: Timestamp): Snapshot {
     const at = this.#timestamps.indexOf(timestamp);
     assert(at >= 0, "an open snapshot is registered");
@@ -114,7 +127,7 @@ export class SnapshotRegistry {
     return new Snapshot(this, timestamp);
   }
 
-  /** For {@link Snapshot.close} alone. */
+  /** Unregisters one snapshot at this timestamp. Only {@link Snapshot.close} calls this. */
   release(timestamp: Timestamp): void {
     const at = this.#timestamps.indexOf(timestamp);
     assert(at >= 0, "an open snapshot is registered");

@@ -3,14 +3,15 @@ import { checkWal } from "@kvs/wal";
 
 export { replaceFile } from "@kvs/env/internal";
 
-/** The files below a store's directory. */
+/** Returns the paths of the lock file, the page file and the log in a store's directory. */
 export function storePaths(path: string): { lock: string; pages: string; log: string } {
   return { lock: `${path}/lock`, pages: `${path}/pages.kvs`, log: `${path}/log` };
 }
 
 /**
  * Internal to KVS.
- * The file that vouches that the store in this directory has lost no commit. A copy never holds it, and a restore removes it.
+ * Returns the path of the timeline file, which attests that the store in this directory has not
+ * lost any commit. A copy never includes this file, and a restore removes it.
  */
 export function timelinePath(path: string): string {
   return `${path}/timeline`;
@@ -18,8 +19,8 @@ export function timelinePath(path: string): string {
 
 /**
  * Internal to KVS.
- * Makes a directory and the missing ones above it. When this resolves, no crash takes the directory away, nor
- * what is made durable in it.
+ * Durably creates a directory and any missing parents. Once the call resolves, a crash cannot lose
+ * the directory, or the files that are made durable in it.
  */
 export async function makeDirectory({ disk }: Environment, path: string): Promise<void> {
   // A process that died may have made it a moment ago: its name is never taken for durable.
@@ -29,7 +30,10 @@ export async function makeDirectory({ disk }: Environment, path: string): Promis
   for (const holder of holders) await disk.syncDirectory(holder);
 }
 
-/** Internal to KVS. Removes a file, or a directory with all that is in it, if it is there. */
+/**
+ * Internal to KVS.
+ * Removes a file, or a directory with all its contents. It does nothing if the path does not exist.
+ */
 export async function removeTree(disk: Disk, path: string): Promise<void> {
   const stat = await disk.stat(path);
   if (stat === undefined) return;
@@ -40,7 +44,8 @@ export async function removeTree(disk: Disk, path: string): Promise<void> {
 
 /**
  * Internal to KVS.
- * Where the log in this directory ends, which nobody has open; `undefined` if it is damaged. Cost: reads the log once.
+ * Returns the end LSN of the log in this directory, or `undefined` if the log is damaged. The log
+ * must not be open. The call reads the whole log once.
  */
 export async function findLogEnd(
   environment: Environment,

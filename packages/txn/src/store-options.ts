@@ -24,8 +24,8 @@ export interface StoreOptions {
    */
   readonly readOnly?: boolean;
   /**
-   * The directory for the temporary files of a `readOnly` store, which others may use too. Default:
-   * the store has no temporary files.
+   * The directory for the temporary files of a `readOnly` store. Other programs may use the same
+   * directory. Default: the store has no temporary files.
    */
   readonly temporaryPath?: string;
   /**

@@ -41,18 +41,28 @@ export interface ReadOptions {
   /** Reads the store as this snapshot sees it. Default: as of the newest published batch. */
   readonly snapshot?: Snapshot;
   /**
-   * As of the newest batch that is applied, durable or not: for a caller that evaluates a write under locks, and answers
-   * nobody before what it has read is durable. Of single rows.
+   * Reads the newest applied batch, even if it is not durable yet. This applies only to single-row
+   * reads. It is meant for a caller that evaluates a write under locks, and does not respond until
+   * what it has read is durable.
    */
   readonly isNewest?: boolean;
-  /** Whether others may wait for the reader: long values do not wait for memory then, as with `isNewest`. */
+  /**
+   * Whether the reader holds locks that others may be waiting for. If so, reading a long value does
+   * not wait for memory. `isNewest` has the same effect.
+   */
   readonly holdsLocks?: boolean;
-  /** Where a single row with a long value waits for memory. If it gives nothing, the store's own rules hold. */
+  /**
+   * Returns the memory budget to wait on when a single-row read finds a long value. If it returns
+   * `undefined`, the store's own limits apply.
+   */
   readonly memoryFor?: (key: Uint8Array, valueBytes: number) => ReaderMemory | undefined;
 }
 
 export interface ScanOptions extends ScanRange, ReadOptions {
-  /** For `scanBatches`: the caller is done with each batch when it asks for the next, which saves a copy. Default: false. */
+  /**
+   * Lets `scanBatches` reuse a batch's memory, which saves a copy. The caller must be done with
+   * each batch before it requests the next. Default: false.
+   */
   readonly isLent?: boolean;
 }
 

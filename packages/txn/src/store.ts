@@ -58,7 +58,7 @@ import { closedError, notEncrypted, readOnlyStore } from "./txn-error.ts";
  * the store works, and docs/formats describes its files.
  */
 export class Store implements CommitPipe, AsyncDisposable {
-  /** The store's own log, as `Transactions` take it. */
+  /** The store's write-ahead log, as the `CommitLog` that `Transactions` needs. */
   readonly commitLog: LocalCommitLog = {
     appliesBeforeSync: true,
     append: (commit) => void this.#append(commit),
@@ -116,10 +116,10 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Recovers a store and closes it: afterwards it opens at once. For after a crash, before a copy is
-   * taken or a server started.
+   * Recovers a store and closes it, so that the next open is fast. Use it after a crash, before you
+   * take a copy or start a server.
    *
-   * @throws {KvsError} `TXN_NO_STORE`; `DISK_LOCKED`; as `open`.
+   * @throws {KvsError} `TXN_NO_STORE`; `DISK_LOCKED`; the errors of `open`.
    */
   static async recover(environment: Environment, options: StoreOptions): Promise<RecoveryReport> {
     await requireStore(environment, options.path);
@@ -146,7 +146,7 @@ export class Store implements CommitPipe, AsyncDisposable {
     return true;
   }
 
-  /** Whether a failure ended all writing; reopening the store recovers it. */
+  /** Whether a failure has stopped all writes. Reopen the store to recover. */
   get isPoisoned(): boolean {
     return this.#deps.engine.guard.isPoisoned;
   }
@@ -155,14 +155,16 @@ export class Store implements CommitPipe, AsyncDisposable {
     return this.#deps.isReadOnly;
   }
 
-  /** The newest format that the store's data may have; see `Feature` of `@kvs/codec`. */
+  /** The newest data format that the store may contain. See `Feature` in `@kvs/codec`. */
   get format(): number {
     return this.#deps.checkpointer.format;
   }
 
   /**
-   * Internal to KVS. Whether format 24 would help now: since the store was opened, a batch has put a value that it
-   * would store in less space, and no hot copy is under way, which raising the format would end.
+   * Internal to KVS.
+   * Whether raising the format to 24 would help now. True if a value that format 24 stores in less
+   * space has been written since the store was opened, and no hot copy is in progress. Raising the
+   * format would abort such a copy.
    */
   get wantsSharedPages(): boolean {
     const { application, engine } = this.#deps;
@@ -170,10 +172,12 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Allows data of a newer format: programs that do not know it will not open the store any more.
+   * Allows the store to contain data in a newer format. Versions of KVS that do not know that
+   * format can no longer open the store.
    *
-   * @returns When that is durable: only then may such data be written.
-   * @throws {KvsError} as `checkpoint`.
+   * @returns A promise that resolves when the change is durable. Do not write data in the new
+   *   format before then.
+   * @throws {KvsError} The errors of `checkpoint`.
    */
   async raiseFormat(format: number): Promise<void> {
     this.#requireOpen();
@@ -181,12 +185,15 @@ export class Store implements CommitPipe, AsyncDisposable {
     await this.#deps.checkpointer.raiseFormat(format);
   }
 
-  /** The newest batch that readers see. */
+  /** The timestamp of the newest batch that readers see. */
   get publishedTs(): Timestamp {
     return this.#deps.publisher.publishedTs;
   }
 
-  /** Calls `listener` whenever `publishedTs` grows, until the returned function is called. It must not use the store. */
+  /**
+   * Calls `listener` whenever `publishedTs` advances, until the returned function is called. The
+   * listener must not use the store.
+   */
   onPublished(listener: () => void): () => void {
     const { listeners } = this.#deps.publisher;
     listeners.add(listener);
@@ -201,19 +208,26 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Milliseconds since 1970 by which values expire: the wall clock's, but it goes on where that goes back.
-   * Of a replicated store: the time of its log.
+   * Returns the time that is used to expire values, in milliseconds since 1970. It follows the wall
+   * clock, but keeps advancing if that clock is set back. A replicated store uses the time of its
+   * log.
    */
   nowMs(): number {
     return this.#deps.time.nowMs();
   }
 
-  /** The commits of a store that was opened with the option `commitStream`. */
+  /**
+   * The stream of this store's commits. `undefined` unless the store was opened with the option
+   * `commitStream`.
+   */
   get commitStream(): CommitStream | undefined {
     return this.#deps.stream;
   }
 
-  /** Internal to KVS. The way in for batches of the log that a store with `isReplicated` follows. */
+  /**
+   * Internal to KVS.
+   * Applies batches from the external log to a store that was opened with `isReplicated`.
+   */
   get replicated(): ReplicatedWrites {
     return this.#deps.replicated;
   }
@@ -255,9 +269,10 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * As `getSync`, but the bytes are those in the page cache: read them at once, do not change them, and
-   * take a copy of what you keep. They mean nothing after the next call of any method of this store, or
-   * the end of this turn. For values within their page (up to some 1,300 bytes) nothing is copied.
+   * Reads a key like `getSync`, but returns a view into the page cache. Do not modify the bytes,
+   * and copy any that you keep. The view is invalid after the next call of any method of this
+   * store, or after this turn of the event loop. A value that fits in its page (up to about 1,300
+   * bytes) is not copied.
    */
   getView(key: Uint8Array, options: ReadOptions = {}): Uint8Array | undefined {
     return this.#reads.getView(key, options);
@@ -300,9 +315,11 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * As `batch`, with mutations that are encoded already. The other parameters are those of the deprecated `CommitPipe`.
+   * Applies mutations like `batch`, but takes them already encoded. The other parameters belong to
+   * the deprecated `CommitPipe`.
    *
-   * @throws {KvsError} as `batch`; `TXN_DAMAGED_BATCH` if the bytes are none.
+   * @throws {KvsError} The errors of `batch`; `TXN_DAMAGED_BATCH` if the bytes are not a valid
+   *   batch.
    */
   async propose(
     batch: Uint8Array,
@@ -360,24 +377,29 @@ export class Store implements CommitPipe, AsyncDisposable {
     }
   }
 
-  /** As `scan`, up to 512 entries at once, none of them an object. A batch's memory is the caller's, unless `isLent`. */
+  /**
+   * Iterates over a range like `scan`, but in batches of up to 512 entries, with no object per
+   * entry. Each batch's memory belongs to the caller, unless `isLent` is set.
+   */
   scanBatches(options: ScanOptions = {}): AsyncGenerator<EntryBatch, void, undefined> {
     return this.#reads.scanBatches(options, options.isLent);
   }
 
   /**
-   * The first `limit` entries of a range, or all that it has, at once: for a caller that expects few.
+   * Synchronously returns up to `limit` entries from the start of a range. Use it when you expect
+   * only a few.
    *
-   * @returns `undefined` where that would take waiting; scan the range then.
+   * @returns `undefined` if the read would have to wait. Use `scan` in that case.
    */
   readFirst(range: KeyInterval, limit: number, options: ReadOptions = {}): Entry[] | undefined {
     return this.#reads.readFirst(range, limit, options);
   }
 
   /**
-   * About how many rows a range has now, each version and tombstone included: exact up to 64, else mostly within a fifth.
+   * Estimates the current number of rows in a range, including every version and tombstone. The
+   * count is exact up to 64 rows, and usually within 20% above that.
    *
-   * Cost: at most nine descents.
+   * It descends the tree at most nine times.
    */
   estimateRows(
     range: KeyInterval,
@@ -387,9 +409,10 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * The key of a random row of a range of the main tree as it is now. No snapshot need see that row.
+   * Returns the key of a random row in a range of the main tree, as the tree is now. The row may
+   * not be visible to any snapshot.
    *
-   * Cost: one descent.
+   * It descends the tree once.
    */
   drawKey(range: KeyInterval, random: Random): Promise<DrawnKey> {
     return this.#reads.drawKey(range, random);
@@ -410,20 +433,24 @@ export class Store implements CommitPipe, AsyncDisposable {
     return this.#reads.snapshots.open(this.#deps.publisher.publishedTs);
   }
 
-  /** The length of all batches that were applied since the store was opened. */
+  /** The total size of the batches applied since the store was opened, in bytes. */
   get writtenBytes(): number {
     return this.#deps.vacuum.notedBytes;
   }
 
-  /** The past that `snapshotAt` can read; `undefined` without `historyMs`. */
+  /**
+   * Describes how far into the past `snapshotAt` can read. `undefined` if history is off: see
+   * `historyMs`.
+   */
   get history(): KeptHistory | undefined {
     return this.#deps.history.kept;
   }
 
   /**
-   * Opens a view of the batches up to a timestamp, as `snapshot` does for all. The newest batch can be read however old it is.
+   * Opens a snapshot of the store as it was at a timestamp. The newest batch can be read however
+   * old it is.
    *
-   * @returns `undefined` if the timestamp is older than `history` says, or there is none.
+   * @returns `undefined` if the timestamp is older than `history.oldestTs`, or if history is off.
    */
   snapshotAt(timestamp: Timestamp): Snapshot | undefined {
     this.#requireOpen();
@@ -451,11 +478,11 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Waits until every batch that was called for before is durable and visible, or has failed: for callers that
-   * did not keep the promises.
+   * Waits until every batch submitted so far is durable and visible, or has failed. Use it if you
+   * did not keep the batches' promises.
    *
-   * @throws {KvsError} `TXN_POISONED`, `WAL_DISK_FULL`, `WAL_SYNC_FAILED`: some are not durable, and
-   *   nobody knows whether they will be.
+   * @throws {KvsError} `TXN_POISONED`, `WAL_DISK_FULL` or `WAL_SYNC_FAILED` if some batches are not
+   *   durable, and it is unknown whether they will be.
    */
   async sync(): Promise<void> {
     this.#requireOpen();
@@ -499,14 +526,16 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Makes the store as small as it can be while it goes on: what no reader needs is removed, leaves are
-   * filled, pages move to the start of the file, and its end goes back to the file system, with the log.
-   * A store also does this by itself, slowly, when much of its files is unused. After `raiseFormat(24)` it
-   * also converts the long values that were written before.
+   * Shrinks the store as far as possible while it keeps running. It removes versions that no reader
+   * needs, packs the leaf pages, moves pages to the start of the page file, and then truncates that
+   * file and the log. A store also does this slowly in the background when much of its space is
+   * unused. After `raiseFormat(24)`, it also converts long values that were written in the earlier
+   * format.
    *
-   * @throws {KvsError} as `checkpoint`; errors of reading pages. What was done until then stays.
+   * It reads every leaf and rewrites those that are half empty, in steps of a few milliseconds.
    *
-   * Cost: reads every leaf, and writes those that were half empty; in turns of a few milliseconds.
+   * @throws {KvsError} The errors of `checkpoint`; page read errors. The work done before the error
+   *   is kept.
    */
   async compact(): Promise<CompactionReport> {
     this.#requireWritable();
@@ -514,10 +543,10 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Looks at every page: checksums, order, bounds, links, and that each page is in use exactly once
-   * or free. Holds up writers, not readers.
+   * Verifies every page: its checksum, key order, bounds and links, and that it is either free or
+   * used exactly once. It blocks writers, but not readers.
    *
-   * @returns What is wrong; empty if nothing is.
+   * @returns The problems found, or an empty array.
    */
   async check(): Promise<readonly StoreFinding[]> {
     this.#requireOpen();
@@ -526,10 +555,12 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Reads up to `countMax` pages of the page file, past the cache, and names the damaged ones. Begin at page 0, and go on at
-   * `next`. Writers wait only while a page that has failed is read again.
+   * Reads up to `countMax` pages from the page file, bypassing the cache, and reports the damaged
+   * ones. Start at page 0, and continue at the result's `next`. Writers are blocked only while a
+   * page that failed is read again.
    *
-   * @throws {KvsError} `TXN_CLOSED`, `TXN_POISONED`; errors of the disk, except `DISK_IO`, which counts as damage.
+   * @throws {KvsError} `TXN_CLOSED`, `TXN_POISONED`; disk errors other than `DISK_IO`, which is
+   *   reported as damage.
    */
   async scrub(fromPage: number, countMax: number): Promise<WalkedPages> {
     this.#requireOpen();
@@ -584,10 +615,10 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * A file for what has no room in memory for a while, sealed if the store is. Close it; it goes with the
-   * process in any case.
+   * Creates a temporary file for data that does not fit in memory. The file is encrypted if the
+   * store is. Close it when you are done; otherwise it is removed when the process ends.
    *
-   * @throws {KvsError} `TXN_CLOSED`; errors of the disk.
+   * @throws {KvsError} `TXN_CLOSED`; disk errors.
    */
   async temporaryFile(): Promise<TemporaryFile> {
     this.#requireOpen();
@@ -598,7 +629,10 @@ export class Store implements CommitPipe, AsyncDisposable {
     return TemporaryFile.createAmongOthers(this.#outside, this.#temporaryPath, isSealed);
   }
 
-  /** The store's data keys, oldest first; empty if it is plain. */
+  /**
+   * Returns the metadata of the store's data keys, oldest first. The array is empty if the store is
+   * not encrypted.
+   */
   keys(): readonly KeyInfo[] {
     return this.#deps.engine.keys?.keys() ?? [];
   }
@@ -608,7 +642,7 @@ export class Store implements CommitPipe, AsyncDisposable {
    * once no page or log record needs them. Earlier copies still contain the keys that they need. A
    * crash loses nothing, and the next open resumes the rotation.
    *
-   * It writes every page twice, once of them to the log.
+   * It writes every page twice: to the log, and to the page file.
    *
    * @throws {KvsError} `TXN_NOT_ENCRYPTED`, `TXN_TOO_MANY_KEYS`, `KEY_UNAVAILABLE`; the errors of
    *   `checkpoint`.
@@ -621,10 +655,10 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Wraps the store's keys with the provider's newest master key. The data stay as they are: this is
-   * what to do when the master key changes. Old copies still need the old master key.
+   * Wraps the store's data keys with the provider's newest master key. Call it when the master key
+   * changes. The data is not re-encrypted, and earlier copies still need the old master key.
    *
-   * @returns How many keys were wrapped.
+   * @returns The number of keys that were wrapped.
    * @throws {KvsError} `TXN_NOT_ENCRYPTED`; `KEY_UNAVAILABLE`, `KEY_UNKNOWN_MASTER`, `KEY_REFUSED`.
    */
   async rewrapKeys(): Promise<number> {
@@ -689,27 +723,30 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 }
 
-/** What a store is doing. Counters begin when it is opened. */
+/** A store's sizes and counters. The counters start at 0 when the store is opened. */
 export interface StoreStats {
   readonly publishedTs: Timestamp;
-  /** Batches applied and not yet durable. */
+  /** The number of batches that are applied but not yet durable. */
   readonly pendingBatches: number;
   readonly openSnapshots: number;
-  /** The oldest timestamp that a snapshot keeps, if any. */
+  /** The timestamp of the oldest open snapshot, if there is one. */
   readonly oldestSnapshot: Timestamp | undefined;
   /** Bytes of the page cache in use. */
   readonly memoryBytes: number;
-  /** Pages of the page file, and those of them that nobody uses. */
+  /** The number of pages in the page file. `freePages` counts the unused ones. */
   readonly pageCount: number;
   readonly freePages: number;
-  /** Bytes of the pages in use; and the length of the page file and the log together. */
+  /**
+   * The size of the pages in use, in bytes. `fileBytes` is the total size of the page file and the
+   * log.
+   */
   readonly dataBytes: number;
   readonly fileBytes: number;
   readonly treeCount: number;
   readonly checkpointCount: number;
-  /** Bytes of log since the latest checkpoint began: what recovery would read. */
+  /** The bytes logged since the latest checkpoint began, which recovery would have to read. */
   readonly logBytes: number;
-  /** Absent without `historyMs`. */
+  /** The extent and size of the store's history. Absent if history is off: see `historyMs`. */
   readonly history?: (KeptHistory & HistorySize) | undefined;
   readonly wal: ReturnType<Wal["stats"]>;
   readonly pager: ReturnType<Pager["stats"]>;

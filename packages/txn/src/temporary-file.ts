@@ -34,18 +34,20 @@ const KEPT_SHARE = 1 / 4;
 const PREFIX = "temporary-";
 
 /**
- * Bytes that are needed for a while, and have no room in memory. They are written once, from the front, and
- * read at any place.
+ * A temporary file for data that does not fit in memory. It is written once, sequentially, and can
+ * then be read at any offset.
  *
- *   block    up to 32 KiB, then 16 bytes: the tag of AES-256-GCM, or CRC-32 and zeros
+ * The file consists of blocks of up to 32 KiB. Each is followed by 16 bytes: an AES-256-GCM tag, or
+ * a CRC-32 padded with zeros.
  *
- * 1. The file has no name while it holds anything: it is removed as soon as it was opened, and the removal is
- *    durable before the first write. So nothing is left of it, however the process or the machine ends. A crash
- *    between the two leaves an empty file, which goes when the next one is made. Where Windows refuses to remove
- *    an open file, it keeps its name until it is closed, and a crash leaves all of it until the next one is made.
- * 2. If the store is sealed, so is the file: under a key that is made for it, and is nowhere but in memory.
- * 3. Damage is found when it is read.
- * 4. It never takes the last space of the disk, which writes need more.
+ * 1. The file is unlinked as soon as it is opened, and the unlink is durable before the first
+ *    write, so no data is left behind by a crash. A crash before the unlink leaves an empty file,
+ *    which is removed when the next temporary file is created. If Windows refuses to unlink an open
+ *    file, the file keeps its name until it is closed, and a crash leaves all of it until the next
+ *    temporary file is created.
+ * 2. If the store is encrypted, so is the file, with a key of its own that exists only in memory.
+ * 3. Reads detect corruption.
+ * 4. The file never uses the last of the disk space, which is left for the store's writes.
  */
 export class TemporaryFile {
   readonly #disk: Disk;
@@ -68,7 +70,11 @@ export class TemporaryFile {
     this.#seal = seal;
   }
 
-  /** @throws {KvsError} errors of the disk. */
+  /**
+   * Creates a temporary file in a directory. The file is encrypted if `isSealed` is true.
+   *
+   * @throws {KvsError} Disk errors.
+   */
   static create(
     environment: Environment,
     directory: string,
@@ -77,7 +83,10 @@ export class TemporaryFile {
     return TemporaryFile.#create(environment, directory, isSealed, true);
   }
 
-  /** As `create`, in a directory that other programs use too. It removes no file but its own. */
+  /**
+   * Creates a temporary file like `create`, but in a directory that is shared with other programs.
+   * It removes no file except its own.
+   */
   static async createAmongOthers(
     environment: Environment,
     directory: string,
@@ -132,9 +141,10 @@ export class TemporaryFile {
   }
 
   /**
-   * Adds bytes at the end; they may be changed once this is answered.
+   * Appends bytes to the file. The caller may reuse them once the promise resolves.
    *
-   * @throws {KvsError} `DISK_FULL` (retryable) while others need what is left; errors of the disk.
+   * @throws {KvsError} `DISK_FULL` (retryable) if the remaining disk space is reserved for other
+   *   writes; disk errors.
    */
   async append(bytes: Uint8Array): Promise<void> {
     assert(!this.#isComplete, "a temporary file is written before it is read");
@@ -150,13 +160,21 @@ export class TemporaryFile {
     }
   }
 
-  /** Ends writing; from now on it can be read. @throws {KvsError} errors of the disk. */
+  /**
+   * Finishes writing, after which the file can be read.
+   *
+   * @throws {KvsError} Disk errors.
+   */
   async complete(): Promise<void> {
     if (this.#filledBytes > 0) await this.#write();
     this.#isComplete = true;
   }
 
-  /** The bytes in [from, to). @throws {KvsError} `TXN_DAMAGED_TEMPORARY`; errors of the disk. */
+  /**
+   * Reads the bytes in the range [from, to).
+   *
+   * @throws {KvsError} `TXN_DAMAGED_TEMPORARY`; disk errors.
+   */
   async read(from: number, to: number): Promise<Uint8Array> {
     assert(this.#isComplete && from <= to && to <= this.#sizeBytes, "what is read was written");
     const first = Math.floor(from / BLOCK_BYTES);
@@ -175,7 +193,7 @@ export class TemporaryFile {
     return plain.subarray(from - first * BLOCK_BYTES, to - first * BLOCK_BYTES);
   }
 
-  /** Gives its room on the disk back. */
+  /** Closes the file, and frees its disk space. */
   async close(): Promise<void> {
     await this.#file.close();
     // If this fails, the next temporary file removes the name.

@@ -39,7 +39,10 @@ export function timestampToMs(timestamp: Timestamp): number {
   return Math.floor(timestamp / TICKS_PER_MS) + EPOCH_MS;
 }
 
-/** The first timestamp of a wall time; 0 for one before 2025. */
+/**
+ * Returns the first timestamp of a wall time, given in milliseconds since 1970. Returns 0 for a
+ * time before 2025.
+ */
 export function timestampFromMs(ms: number): Timestamp {
   return Math.min(Math.max(0, Math.floor(ms) - EPOCH_MS) * TICKS_PER_MS, TIMESTAMP_MAX);
 }
@@ -123,9 +126,10 @@ export class CountingClock implements TimestampSource {
 }
 
 /**
- * Gives out commit timestamps: each greater than all before, near the wall clock while that behaves.
- * Where that goes back, time goes on from where it was. One that leaps further than `WALL_LEAP_MS_MAX` is
- * ignored until the next start.
+ * Generates strictly increasing commit timestamps that stay close to the wall clock. If the wall
+ * clock is set back, time keeps advancing from where it was. A jump of more than `WALL_LEAP_MS_MAX`
+ * is ignored until the next restart. With `keepsHistory`, the limit for a forward jump is
+ * `SLEEP_MS_MAX`.
  */
 export class HybridClock implements TimestampSource {
   readonly #clock: Clock;
@@ -138,7 +142,11 @@ export class HybridClock implements TimestampSource {
 
   readonly #forwardMsMax: number;
 
-  /** @param last The newest timestamp ever given out before, 0 if none. */
+  /**
+   * Creates a clock whose timestamps continue after `last`.
+   *
+   * @param last The newest timestamp that was ever issued, or 0 if there is none.
+   */
   constructor(clock: Clock, last: Timestamp, keepsHistory = false) {
     this.#forwardMsMax = keepsHistory ? SLEEP_MS_MAX : WALL_LEAP_MS_MAX;
     this.#clock = clock;
@@ -148,24 +156,27 @@ export class HybridClock implements TimestampSource {
     this.#pace = new Pace(timestampToMs(last), this.#monotonicMs);
   }
 
-  /** The newest timestamp given out. */
+  /** The newest timestamp that was issued. */
   get last(): Timestamp {
     return this.#last;
   }
 
-  /** A timestamp greater than every one before. */
+  /** Returns a timestamp that is greater than all earlier ones. */
   next(): Timestamp {
     this.#last = Math.max(this.#last + 1, timestampFromMs(this.#runningMs()));
     assert(this.#last <= TIMESTAMP_MAX, "timestamps last until the year 2094");
     return this.#last;
   }
 
-  /** Notes a timestamp given out elsewhere: the next one will be greater. */
+  /** Records a timestamp that was issued elsewhere, so that the next timestamp is greater. */
   witness(timestamp: Timestamp): void {
     this.#last = Math.max(this.#last, timestamp);
   }
 
-  /** A machine that slept looks like one whose wall clock leapt ahead: that counts, however far it was. */
+  /**
+   * Returns the current time, in milliseconds since 1970. It follows a forward jump of the wall
+   * clock of any size, because a machine that wakes from sleep sees such a jump.
+   */
   nowMs(): number {
     return Math.max(this.#clock.wallMs(), this.#runningMs());
   }

@@ -40,9 +40,9 @@ export interface TreeLoaderDependencies extends TreeMakerDependencies {
   readonly packing: ValuePacking | undefined;
 }
 
-/** What a load did. */
+/** The result of `Store.load`. */
 export interface LoadResult {
-  /** The timestamp under which all rows are visible from now on. */
+  /** The timestamp of the load, which is the version of all its rows. */
   readonly version: Timestamp;
   readonly count: number;
 }

@@ -1,7 +1,7 @@
 import { type ErrorDetails, KvsError, type Outcome, isKvsError, withoutCode } from "@kvs/env";
 
 /**
- * Codes of this package.
+ * The error codes of the store.
  *
  * - `TXN_POISONED`: the store refuses writes after an earlier failure; close and reopen it to recover.
  * - `TXN_CLOSED`: the store is closed.
@@ -117,7 +117,9 @@ export function withoutEffect(error: unknown): unknown {
   });
 }
 
-/** Whether a read has failed because the store's file is damaged or unreadable in that place. */
+/**
+ * Returns whether an error means that a read hit a damaged or unreadable part of the store's file.
+ */
 export function isStoreDamage(error: unknown): boolean {
   return error instanceof KvsError && DAMAGE_CODES.has(error.code);
 }

@@ -1,12 +1,19 @@
 import { type Clock, MemoryBudget, TurnBudget } from "@kvs/env";
 
-/** Memory for long values, by their lengths. */
+/** A memory budget for reading long values, which reserves memory by a value's length. */
 export interface ReaderMemory {
-  /** Takes it, unless the reader has to wait. */
+  /** Reserves memory for a value if that needs no waiting, and returns whether it did. */
   tryTake(valueBytes: number): boolean;
-  /** @param owner The `TurnBudget.owner` of the read, as it was before the read waited for anything. */
+  /**
+   * Reserves memory for a value, and waits until it is available.
+   *
+   * @param owner The read's `TurnBudget.owner`, as it was before the read first waited.
+   */
   take(valueBytes: number, owner?: object): Promise<void>;
-  /** The value was handed over, or could not be read. */
+  /**
+   * Releases a value's memory, once the value has been returned to the caller or the read has
+   * failed.
+   */
   give(valueBytes: number): void;
 }
 

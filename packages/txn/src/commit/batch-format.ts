@@ -26,19 +26,19 @@ const MUTATION_PUT = 1;
 /** Internal to KVS. */
 export const MUTATION_DELETE = 2;
 
-/** The longest key of a store, in bytes: 1 KB, and a prefix for layers above. */
+/** The maximum key length, in bytes: 1 KB, plus room for a prefix that higher layers add. */
 export const KEY_BYTES_MAX = 1056;
-/** The longest value. */
+/** The maximum value length, in bytes. */
 export const VALUE_BYTES_MAX: number = 16 << 20;
-/** The longest batch, encoded. */
+/** The maximum size of an encoded batch, in bytes. */
 export const BATCH_BYTES_MAX: number = 64 << 20;
 
 /** What a mutation mostly takes besides key and value. */
 const MUTATION_HEAD_BYTES = 8;
 
 /**
- * Encodes mutations into `writer`, which is reset first, in whatever order. Of several mutations of
- * one key the last one counts.
+ * Resets `writer` and encodes the mutations into it, in no particular order. If several mutations
+ * have the same key, the last one wins.
  *
  * @throws {KvsError} `TXN_KEY_TOO_LARGE`, `TXN_VALUE_TOO_LARGE`, `TXN_BATCH_TOO_LARGE`.
  */
@@ -52,10 +52,10 @@ export function encodeBatch(writer: ByteWriter, mutations: readonly Mutation[]):
 
 /**
  * Internal to KVS.
- * A batch of one put into the main tree, whose value is its last `valueBytes` bytes. They are zero, and the caller
- * fills them: so the value is copied once.
+ * Returns a batch with a single put into the main tree. The value is the batch's last `valueBytes`
+ * bytes, which are zero. The caller fills them in, so the value is copied only once.
  *
- * @throws {KvsError} as `encodeBatch`.
+ * @throws {KvsError} The errors of `encodeBatch`.
  */
 export function onePut(memory: ByteSlabs, key: Uint8Array, valueBytes: number): Uint8Array {
   checkSizes(key.length, valueBytes);
@@ -85,9 +85,10 @@ export async function encodeBatchInTurns(
 
 /**
  * Internal to KVS.
- * As `encodeBatchInTurns`, of mutations whose keys all differ. The batch has headroom: see `takeHeadroom`.
+ * Encodes a batch like `encodeBatchInTurns`, but requires all keys to be distinct. The batch has
+ * headroom: see `takeHeadroom`.
  *
- * @param size How many they are, and about what they take.
+ * @param size The number of mutations, and their approximate size in bytes.
  */
 export async function encodeDistinctInTurns(
   mutations: Iterable<Mutation>,
@@ -127,8 +128,9 @@ const WITH_HEADROOM: WeakSet<Uint8Array> = new WeakSet();
 
 /**
  * Internal to KVS.
- * A view of a batch and of `headBytes` free bytes before it, so that a commit log can add a head without copying
- * the batch. `undefined` unless it has that much headroom: long batches have 64 bytes, which are given out once.
+ * Returns a view of the batch with `headBytes` free bytes in front, so that a commit log can add a
+ * header without copying the batch. Returns `undefined` if there is not enough headroom. Only long
+ * batches have any: 64 bytes, which can be taken only once.
  */
 export function takeHeadroom(batch: Uint8Array, headBytes: number): Uint8Array | undefined {
   if (batch.length <= SLICE_BYTES || headBytes > HEADROOM_BYTES) return undefined;
@@ -175,10 +177,12 @@ export function writeMutation(
 
 /**
  * Internal to KVS.
- * Encodes puts into the main tree as a batch, without an object for each. Their keys must all differ.
+ * Encodes puts into the main tree as a batch, without allocating an object for each. The keys must
+ * be distinct.
  *
- * @param bounds Three numbers for each put: where in `bytes` its key begins, where its value begins, and where that ends.
- * @throws {KvsError} as `encodeBatch`.
+ * @param bounds Three offsets into `bytes` for each put: the start of the key, the start of the
+ *   value, and the end of the value.
+ * @throws {KvsError} The errors of `encodeBatch`.
  */
 export function encodePuts(writer: ByteWriter, bytes: Uint8Array, bounds: readonly number[]): void {
   const count = bounds.length / 3;
@@ -225,18 +229,21 @@ function writeMutationHead(
 export class BatchReader {
   readonly #reader = new ByteReader(NO_BYTES);
   bytes: Uint8Array = NO_BYTES;
-  /** Mutations not read yet. */
+  /** The number of mutations that have not been read yet. */
   remaining = 0;
   type = 0;
   tree = 0;
-  /** The current key is bytes [keyFrom, keyTo). */
+  /** The offset of the current key in `bytes`. The key is the range [keyFrom, keyTo). */
   keyFrom = 0;
   keyTo = 0;
-  /** The current value is bytes [valueFrom, valueTo); empty for a delete. */
+  /**
+   * The offset of the current value in `bytes`. The value is the range [valueFrom, valueTo), which
+   * is empty for a delete.
+   */
   valueFrom = 0;
   valueTo = 0;
 
-  /** Starts over, with another batch: one reader serves for many. */
+  /** Starts reading another batch, so that the reader can be reused. */
   reset(bytes: Uint8Array): this {
     this.bytes = bytes;
     this.#reader.reset(bytes);
@@ -244,7 +251,7 @@ export class BatchReader {
     return this;
   }
 
-  /** Goes on where another reader is: `next` gives both the same mutation. */
+  /** Moves to the position of another reader, so that `next` gives both the same mutation. */
   resetTo(other: BatchReader): this {
     this.bytes = other.bytes;
     this.#reader.reset(other.bytes);
@@ -253,19 +260,19 @@ export class BatchReader {
     return this;
   }
 
-  /** Lets go of the batch: a reader that is kept would keep it in memory. */
+  /** Drops the reference to the batch, so that an idle reader does not keep it in memory. */
   release(): void {
     this.bytes = NO_BYTES;
     this.#reader.reset(NO_BYTES);
     this.remaining = 0;
   }
 
-  /** Where the next mutation begins. */
+  /** The byte offset of the next mutation in the batch. */
   get position(): number {
     return this.#reader.position;
   }
 
-  /** Moves to the next mutation; false at the end. */
+  /** Moves to the next mutation. Returns false at the end of the batch. */
   next(): boolean {
     if (this.remaining === 0) return false;
     const reader = this.#reader;
@@ -467,12 +474,12 @@ export type Mutation =
       readonly tree?: number;
       readonly key: Uint8Array;
       readonly value: Uint8Array;
-      /** For `Commit.history`. It is no part of the batch. */
+      /** A note that is passed on in `Commit.history`. It is not encoded in the batch. */
       readonly note?: string | undefined;
     }
   | { readonly type: "delete"; readonly tree?: number; readonly key: Uint8Array };
 
-/** The tree that a store has from the start. */
+/** The number of the default tree, which every store has. */
 export const MAIN_TREE = 2;
 const MUTATION_TYPES: readonly Mutation["type"][] = ["put", "delete"];
 

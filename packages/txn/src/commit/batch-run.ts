@@ -13,7 +13,7 @@ const RUN_BATCHES_MAX = 32;
 /** A longer batch has a value with pages of its own. */
 const RUN_BATCH_BYTES_MAX = 4096;
 
-/** A batch of a replicated log, and its place there. */
+/** A batch from a replicated log, with the timestamp that gives its position in that log. */
 export interface StampedBatch {
   readonly batch: Uint8Array;
   readonly timestamp: Timestamp;

@@ -4,41 +4,54 @@ import { type Timestamp, timestampToMs } from "../timestamp.ts";
 import { type WrittenKeys } from "../transactions/lock-key.ts";
 
 /**
- * Makes batches durable, applies them to the store, and publishes them to readers. It knows nothing of locks and
- * conditions. The two variants differ in what they do first, and `appliesBeforeSync` tells them apart.
+ * Makes batches durable, applies them to the store, and publishes them to readers. It does not deal
+ * with locks or conditions. The two variants differ in the order of these steps, and
+ * `appliesBeforeSync` tells them apart.
  *
- * 1. Batches are applied whole, in the order of the calls.
- * 2. The listener of each commit hears exactly one of `onPublished` and `onFailed`, perhaps within the call.
+ * 1. Batches are applied atomically, in the order of the calls.
+ * 2. Each commit's listener receives exactly one call of `onPublished` or `onFailed`, possibly
+ *    before `append` returns.
  */
 export type CommitLog = LocalCommitLog | ReplicatedCommitLog;
 
 interface AnyCommitLog {
   append(commit: Commit): void;
   /**
-   * Waits until all that was appended is durable, for a reader that may have seen a write whose outcome is unknown.
+   * Waits until every appended batch is durable. Call it when a reader may have seen a write whose
+   * outcome is unknown.
    *
-   * @returns `undefined` if the log lets nobody see a batch before it is durable.
-   * @throws {KvsError} if nobody can tell whether it will be durable.
+   * @returns `undefined` if this log never exposes a batch before it is durable.
+   * @throws {KvsError} If it is unknown whether the batches will become durable.
    */
   sync(): Promise<void> | undefined;
-  /** Throws what `append` would refuse a commit of this number with, because another copy of the write came first. */
+  /**
+   * Throws if another copy of the write with this number arrived first. The error is the one that
+   * `append` would reject the commit with.
+   */
   requireNew(number: WriteNumber): void;
-  /** Throws if a numbered autocommit write that has got its locks would overtake an earlier one that was refused. */
+  /**
+   * Throws if a numbered autocommit write, which now holds its locks, would overtake an earlier
+   * write that was refused.
+   */
   admit?(number: WriteNumber, lockKeys: readonly string[]): void;
   /**
-   * Hears that a numbered autocommit write gives up its locks without a commit, before the next write gets them.
-   * An empty key stands for all keys. A write that has been proposed is ignored.
+   * Notifies the log that a numbered autocommit write is releasing its locks without committing,
+   * before the next write acquires them. An empty key stands for all keys. The call is ignored if
+   * the write has already been proposed.
    *
-   * @param isRefused Whether it has failed for the moment, so that it will be tried again.
+   * @param isRefused Whether the failure is temporary, so that the write will be retried.
    */
   passOver?(number: WriteNumber, lockKeys: readonly string[], isRefused: boolean): void;
-  /** Milliseconds since 1970 by which values expire. */
+  /** Returns the time that is used to expire values, in milliseconds since 1970. */
   nowMs(): number;
 }
 
 /** The write-ahead log of an embedded store, `Store.commitLog`: apply → sync → publish. */
 export interface LocalCommitLog extends AnyCommitLog {
-  /** The log applies a batch before syncing it, and calls `onApplied`. The next write of its keys can then start. */
+  /**
+   * Always true: this log applies a batch and calls `onApplied` before it syncs the batch. The next
+   * write of the same keys can start at that point.
+   */
   readonly appliesBeforeSync: true;
 }
 
@@ -49,58 +62,82 @@ export interface ReplicatedCommitLog extends AnyCommitLog {
   readonly waitsForSpace: boolean;
   /** Whether `appendBlind` may be called with this batch now. */
   acceptsBlind(batch: Uint8Array, number?: WriteNumber): boolean;
-  /** As `append`, for a batch whose key nobody has locked. Earlier batches of that key may still be in flight. */
+  /**
+   * Appends a commit like `append`, but for a blind write, which has not locked its key. Earlier
+   * batches with that key may still be in flight.
+   */
   appendBlind(commit: Commit): void;
 }
 
-/** One batch on its way from validation to its readers. */
+/** A validated batch that is to be logged, applied and published. */
 export interface Commit {
-  /** As `encodeBatch` made it. It stays unchanged until the commit is published, or has failed. */
+  /**
+   * The batch, encoded by `encodeBatch`. It must stay unchanged until the commit is published or
+   * has failed.
+   */
   readonly batch: Uint8Array;
-  /** The keys that its writer has locked for it. A blind write has none. */
+  /** The keys that the writer has locked for this commit. A blind write has none. */
   readonly keys: WrittenKeys;
-  /** A replicated log commits a write that has a number at most once. */
+  /**
+   * The number that the client gave this write. A replicated log commits a numbered write at most
+   * once.
+   */
   readonly number: WriteNumber | undefined;
-  /** Only autocommit writes have one. */
+  /**
+   * Links this commit to the undecided commits whose rows it has read. Only autocommit writes have
+   * a dependency.
+   */
   readonly dependency: CommitDependency | undefined;
-  /** Gives the writes that have led to the batch, in their order, for the change log. */
+  /** Returns the individual writes that produced the batch, in order, for the change log. */
   readonly history: (() => Iterable<PastWrite>) | undefined;
   readonly listener: CommitListener;
   /** The parent for the spans of the log. Absent unless the request is traced. */
   readonly span?: Span;
 }
 
-/** Hears what becomes of a commit. The first three calls are early news, and a log may leave them out. */
+/**
+ * Receives the progress and the outcome of a commit. `onApplied`, `onProposed` and `onCommitted`
+ * are early notifications, which a log may skip.
+ */
 export interface CommitListener {
   /**
-   * A local log has applied the batch, and all later batches come after it, on the disk too. What it wrote can be read
-   * with `isNewest`. Only a failure that ends all writing takes it back.
+   * Called when a local log has applied the batch. All later batches are ordered after it, on disk
+   * too, and its writes can be read with `isNewest`. Only a failure that stops all writes can still
+   * undo the batch.
    */
   onApplied(): void;
   /**
-   * A replicated log has given the batch its position, and the version that it has if it takes effect. A log that calls
-   * this promises to refuse every commit whose `dependency` names a refused one.
+   * Called when a replicated log has assigned the batch its position, and the version that it will
+   * have if it takes effect. A log that calls this must refuse every commit whose `dependency`
+   * names a refused commit.
    */
   onProposed(version: Timestamp): void;
   /**
-   * A replicated log has made the batch durable, and has not applied it yet. If the listener answers its caller now, the
-   * log makes later reads wait for the batch, and so the first read of a transaction that begins meanwhile.
+   * Called when a replicated log has made the batch durable, but has not applied it yet. If the
+   * listener responds to its caller now, the log makes later reads wait for the batch. That
+   * includes the first read of a transaction that begins in the meantime.
    *
-   * @returns Whether the listener has answered its caller.
+   * @returns Whether the listener has responded to its caller.
    */
   onCommitted(version: Timestamp): boolean;
-  /** The batch is durable, and every later read sees it. */
+  /** Called when the batch is durable and visible to every later read. */
   onPublished(version: Timestamp): void;
   /**
-   * @param error A `KvsError` with the outcome "none" if the batch certainly has no effect, and "unknown" if nobody can
-   *   tell. If the batch may still take effect, `details.version` says under which timestamp.
+   * Called when the commit has failed.
+   *
+   * @param error A `KvsError` whose outcome is "none" if the batch certainly has no effect, and
+   *   "unknown" otherwise. If the batch may still take effect, `details.version` is the timestamp
+   *   that it would have.
    */
   onFailed(error: unknown): void;
 }
 
-/** Lets writes of one key be pipelined in a cluster: a batch takes effect only if those that it has read do. */
+/**
+ * Allows a cluster to pipeline writes of the same key. A batch takes effect only if the batches
+ * whose rows it has read take effect too.
+ */
 export interface CommitDependency {
-  /** The commits whose rows this one has read before they were decided. */
+  /** The commits that were still undecided when this commit read their rows. */
   readonly after: readonly CommitDependency[] | undefined;
   /** Set by the log when it rejects this commit. Dependent commits then fail too. */
   refusal: KvsError | undefined;
@@ -115,13 +152,16 @@ export interface WriteNumber {
   readonly owner?: number;
 }
 
-/** One write of a key. A batch holds only the last one of each key. */
+/**
+ * A single write of a key, as the change log sees it. The batch itself holds only the last write of
+ * each key.
+ */
 export interface PastWrite {
   readonly tree?: number | undefined;
   readonly key: Uint8Array;
-  /** Absent for a delete. */
+  /** The value that was written. Absent for a delete. */
   readonly value?: Uint8Array | undefined;
-  /** See `Transaction.annotate`. */
+  /** The note that `Transaction.annotate` attached to this write. */
   readonly note?: string | undefined;
   /** The write of the same key that this one overwrites, if there is one. */
   readonly earlier?: { readonly value: Uint8Array | undefined } | undefined;
@@ -130,17 +170,26 @@ export interface PastWrite {
 }
 
 /**
- * The stage "add changes" of the pipeline, which `@kvs/query` supplies. It appends to the commit log itself, because it stores long
- * changes ahead of their commit, and sends a commit again without them if the disk is full.
+ * The "add changes" stage of the commit pipeline, which `@kvs/query` supplies. The stage appends to
+ * the commit log itself, because it stores large changes ahead of their commit, and retries a
+ * commit without its changes if the disk is full.
  */
 export interface ChangeStage {
   /** Whether changes are logged. */
   readonly isOn: boolean;
-  /** Whether commits must pass the stage: it is on, or earlier commits are still in its queue. */
+  /**
+   * Whether commits must go through this stage, because it is on or still has earlier commits in
+   * its queue.
+   */
   readonly takesCommits: boolean;
-  /** As `CommitLog.append`, with the rows of the commit's changes added to its batch. */
+  /**
+   * Adds the commit's change log rows to its batch, and then appends it like `CommitLog.append`.
+   */
   append(commit: Commit): void;
-  /** Waits until the commits in its queue are appended or refused. `undefined` if there are none. */
+  /**
+   * Waits until the queued commits are appended or refused. Returns `undefined` if the queue is
+   * empty.
+   */
   idle(): Promise<void> | undefined;
 }
 
@@ -162,9 +211,10 @@ const NO_WRITER = { keys: NO_KEYS, number: undefined, dependency: undefined, his
 /**
  * Appends a batch, and waits until it is published.
  *
- * @param original The commit that the batch stands for. Its listener gets the early news, and not the outcome.
- * @param onApplied Called before that listener's own.
- * @throws {KvsError} as `CommitListener.onFailed` describes.
+ * @param original The commit that the batch stands for. Its listener receives the early
+ *   notifications, but not the outcome.
+ * @param onApplied Called before the `onApplied` of the original's listener.
+ * @throws {KvsError} The errors that `CommitListener.onFailed` describes.
  */
 export function appendAndWait(
   log: Pick<CommitLog, "append">,
@@ -188,8 +238,9 @@ export function appendAndWait(
 }
 
 /**
- * A log that is made of one function, which resolves when its commit is published. It takes no blind writes and ignores
- * the numbers of writes. Its time is the wall clock's, or that of the store's newest batch if that is later.
+ * Builds a commit log from a `write` function, which must resolve when its commit is published. The
+ * log accepts no blind writes and ignores write numbers. Its time is the later of the wall clock
+ * and the time of the store's newest batch.
  */
 export function simpleCommitLog(
   clock: Clock,

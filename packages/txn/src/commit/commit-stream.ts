@@ -33,7 +33,7 @@ const READ_BYTES = { min: 64 << 10, max: 4 << 20 } as const;
 const LOSSES = ["WAL_TRUNCATED", "WAL_DAMAGED", "WAL_KEY_UNKNOWN", "WAL_NOT_AUTHENTIC"] as const;
 
 export interface CommitStreamOptions {
-  /** The most log that is kept for commits that were not released. */
+  /** The maximum number of log bytes to retain for commits that have not been released. */
   readonly holdBytes: number;
 }
 
@@ -51,7 +51,7 @@ export interface CommitStreamDependencies extends CommitStreamOptions {
   readonly wal: Wal;
   readonly publisher: Publisher;
   readonly checkpointer: Checkpointer;
-  /** @throws {KvsError} once the store is closed. */
+  /** Throws a `KvsError` if the store is closed. */
   readonly requireOpen: () => void;
 }
 
@@ -62,6 +62,9 @@ interface Mark {
 }
 
 /**
+ * Retains a store's commits in its log, so that a reader such as a continuous backup can fetch them
+ * in order.
+ *
  * @example
  * ```ts
  * const store = await Store.open(environment, { path, commitStream: { holdBytes: 1 << 30 } });
@@ -91,9 +94,10 @@ export class CommitStream {
   }
 
   /**
-   * Records all batches from now on. Call it before the first write, or that write is a gap.
+   * Starts recording every batch. Call it before the first write, or that write leaves a gap in the
+   * stream. Older versions of KVS cannot open the store afterwards.
    *
-   * @throws {KvsError} as `Store.raiseFormat`: older programs cannot open the store afterwards.
+   * @throws {KvsError} The errors of `Store.raiseFormat`.
    */
   async start(): Promise<void> {
     this.#deps.requireOpen();
@@ -102,9 +106,10 @@ export class CommitStream {
   }
 
   /**
-   * The published commits that follow the one with this timestamp, up to a gap or until they have about `bytes`.
+   * Returns the published commits that follow the commit with this timestamp. It stops at a gap, or
+   * once the commits total about `bytes`.
    *
-   * @throws {KvsError} `TXN_CLOSED`; errors of the disk.
+   * @throws {KvsError} `TXN_CLOSED`; disk errors.
    */
   async after(timestamp: Timestamp, bytes: number): Promise<StreamedCommits> {
     const { publisher, requireOpen } = this.#deps;
@@ -138,7 +143,7 @@ export class CommitStream {
     }
   }
 
-  /** Lets the next checkpoint drop the commits up to this one. */
+  /** Allows the next checkpoint to drop the commits up to this timestamp. */
   release(timestamp: Timestamp): void {
     if (this.#hold === undefined) return;
     if (timestamp >= this.#newestTs) this.#letGo();
@@ -146,7 +151,7 @@ export class CommitStream {
     this.#lookBytes = LOOK_BYTES_MIN;
   }
 
-  /** For the store: logs a batch that is about to be applied. */
+  /** Logs a batch that is about to be applied. Only the store calls this. */
   record(batch: Uint8Array, timestamp: Timestamp): void {
     if (!this.#isStarted) return;
     const { wal, publisher } = this.#deps;
@@ -174,7 +179,11 @@ export class CommitStream {
     }
   }
 
-  /** For the store: the log or the page file could not grow. @returns Whether it has let go of log that a checkpoint can drop. */
+  /**
+   * Tells the stream that the log or the page file could not grow. Only the store calls this.
+   *
+   * @returns Whether the stream has released log that a checkpoint can now drop.
+   */
   noteFullDisk(): boolean {
     if (!this.#keepsOldLog) return false;
     this.#giveUp("full disk");

@@ -5,15 +5,16 @@ const BUCKETS = 257;
 
 /**
  * Internal to KVS.
- * Sorts keys that lie in one array of bytes, without an object or a call for each. Equal keys keep their order.
+ * Sorts keys that are stored in one byte array, without an allocation or a function call per key.
+ * The sort is stable.
  *
- * It is a radix sort from the first byte on: a group of keys that begin alike is divided by the next byte in which they
- * differ. The sort goes in steps, so that its caller can let others have their turns.
+ * It is a most-significant-byte radix sort: keys with a common prefix are partitioned by the next
+ * byte in which they differ. It runs in steps, so that the caller can yield to the event loop.
  *
  * Source: McIlroy, Bostic & McIlroy, "Engineering Radix Sort" (1993).
  */
 export class KeySorter {
-  /** The numbers of the keys. They are in the order of the keys once `step` has returned true. */
+  /** The indexes of the keys. They are in key order once `step` has returned true. */
   readonly order: Int32Array;
   readonly #bytes: Uint8Array;
   readonly #starts: Int32Array;
@@ -25,7 +26,10 @@ export class KeySorter {
   /** The groups that are still to be sorted: of each its start and end in `order`, and the bytes that its keys share. */
   readonly #groups: number[];
 
-  /** Key number `n` is the bytes [starts[n], ends[n]). None of the three may change until the sort has ended. */
+  /**
+   * Creates a sorter in which key `n` is the range [starts[n], ends[n]) of `bytes`. The three
+   * arrays must not change until the sort has finished.
+   */
   constructor(bytes: Uint8Array, starts: Int32Array, ends: Int32Array) {
     const count = starts.length;
     this.#bytes = bytes;
@@ -38,7 +42,10 @@ export class KeySorter {
     this.#groups = [0, count, 0];
   }
 
-  /** Goes on until it has passed over so many keys, and over one group at least. Returns whether all are sorted. */
+  /**
+   * Continues the sort until it has processed `keysMax` keys, and at least one group of keys.
+   * Returns whether the sort is complete.
+   */
   step(keysMax: number): boolean {
     const groups = this.#groups;
     for (let left = keysMax; left > 0 && groups.length > 0;) {
@@ -52,7 +59,10 @@ export class KeySorter {
     return groups.length === 0;
   }
 
-  /** The sign of the left key minus the right one, which share their first `depth` bytes. */
+  /**
+   * Compares two keys, given by index, whose first `depth` bytes are equal. The result is negative
+   * if the left key sorts first, positive if the right key does, and 0 if they are equal.
+   */
   compare(left: number, right: number, depth: number = 0): number {
     const bytes = this.#bytes;
     const leftEnd = this.#ends[left]!;

@@ -6,10 +6,12 @@ import { inDoubtUntil } from "../txn-error.ts";
 export type Published = Timestamp | Promise<Timestamp>;
 
 /**
- * Hears of a batch when it is published. It must neither use the store nor throw, and has to copy what it keeps of the bytes.
+ * Called when a batch is published. The listener must not use the store or throw, and must copy any
+ * bytes that it keeps.
  *
- * @param batch `undefined` if its bytes are not known: of a load, a new tree, a batch that was in doubt, or one that was
- *   applied before anybody listened. Such a batch may have changed any row.
+ * @param batch `undefined` if the bytes are unknown: for a bulk load, a new tree, a batch that was
+ *   in doubt, or a batch that was applied before there was a listener. Such a batch may have
+ *   changed any row.
  */
 export type BatchListener = (batch: Uint8Array | undefined, timestamp: Timestamp) => void;
 

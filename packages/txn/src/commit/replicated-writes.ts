@@ -15,7 +15,7 @@ export interface ReplicatedWritesDependencies {
   readonly schedule: CheckpointSchedule;
   /** Whether the store was opened with `isReplicated`. */
   readonly isReplicated: boolean;
-  /** @throws {KvsError} once the store is closed. */
+  /** Throws a `KvsError` if the store is closed. */
   readonly requireOpen: () => void;
 }
 
@@ -23,11 +23,11 @@ const ONE_ROW: Demand = { batchBytes: 0, rows: 1, isUrgent: false };
 
 /**
  * Internal to KVS.
- * How a replicated store changes: by the batches of a log that others keep, in its order, each with
- * the timestamp that stands there.
+ * Applies the batches of an external log to a replicated store, in log order, and each with the
+ * timestamp that the log gave it.
  *
- * The timestamp is the place in that log: after a crash the store has exactly the batches up to its
- * `publishedTs`, and those behind it are to be applied again.
+ * The timestamp is the batch's position in that log. After a crash, the store has exactly the
+ * batches up to its `publishedTs`, and the later ones must be applied again.
  */
 export class ReplicatedWrites {
   readonly #deps: ReplicatedWritesDependencies;
@@ -36,20 +36,24 @@ export class ReplicatedWrites {
     this.#deps = deps;
   }
 
-  /** The newest batch that a crash leaves in this store: up to it the log is needed no more. */
+  /**
+   * The timestamp of the newest batch that would survive a crash of this store. The store no longer
+   * needs the external log up to this point.
+   */
   get durableTs(): Timestamp {
     return this.#deps.publisher.durableTs;
   }
 
   /**
-   * Applies a batch. Readers see it when this returns, or resolves if it has to wait: for a page, for room,
-   * for others' turn. It is on the disk by `durableTs`.
+   * Applies a batch. Readers see it when the call returns, or when its promise resolves if it has
+   * to wait for a page, for space or for other work. The batch is on disk once `durableTs` reaches
+   * its timestamp. Do not call this again until the previous call has finished.
    *
-   * @param batch As `encodeBatch` made it; must stay unchanged until then.
-   * @param timestamp Greater than every one before. Call it again only after the one before resolved.
-   * @throws {KvsError} `DISK_FULL`, `WAL_DISK_FULL`, `TXN_OVERLOADED` (retryable): nothing happened, and
-   *   the same batch may be given again; `TXN_POISONED`, `TXN_CLOSED`, errors of reading pages. Some
-   *   reject, some are thrown at once.
+   * @param batch Encoded by `encodeBatch`. It must stay unchanged until the call has finished.
+   * @param timestamp Must be greater than every earlier timestamp.
+   * @throws {KvsError} `DISK_FULL`, `WAL_DISK_FULL`, `TXN_OVERLOADED` (retryable): nothing was
+   *   changed, and the same batch may be retried; `TXN_POISONED`, `TXN_CLOSED`, page read errors.
+   *   An error may be thrown synchronously or reject the promise.
    */
   apply(batch: Uint8Array, timestamp: Timestamp): void | Promise<void> {
     const { queue, isReplicated, requireOpen } = this.#deps;
@@ -61,10 +65,12 @@ export class ReplicatedWrites {
   }
 
   /**
-   * Applies some of the batches from `from` on together, within this call: those of one short row each, for which nothing
-   * has to be waited for. Each keeps its timestamp, and readers see them when this returns.
+   * Synchronously applies consecutive batches, starting at index `from`, as long as each has one
+   * short row and needs no waiting. Each batch keeps its timestamp, and readers see them all when
+   * the call returns.
    *
-   * @returns The first that is not applied. If that is `from`, give it to `apply`.
+   * @returns The index of the first batch that was not applied. If that is `from`, pass that batch
+   *   to `apply`.
    * @throws {KvsError} `TXN_POISONED`, `TXN_CLOSED`.
    */
   applyRun(batches: readonly StampedBatch[], from: number): number {
@@ -77,16 +83,19 @@ export class ReplicatedWrites {
   }
 
   /**
-   * What the file system must have free so that this store can apply batches of `pendingBytes` in all, and then `batch`;
-   * 0 if its files have room for them. Ask before a batch enters the log: once it is there, it has to be applied.
-   * Cost: well below a microsecond.
+   * Returns the free disk space that this store needs to apply batches that total `pendingBytes`,
+   * and then `batch`. Returns 0 if its files already have room. Call it before a batch enters the
+   * log, because a logged batch has to be applied. It takes well under a microsecond.
    */
   missingBytes(pendingBytes: number, batch?: Uint8Array): number {
     const { queue, space } = this.#deps;
     return space.missingBytes(batch === undefined ? ONE_ROW : queue.demandOf(batch), pendingBytes);
   }
 
-  /** Whether a batch only deletes: it may use what is kept for making room. */
+  /**
+   * Returns whether a batch contains only deletes. Such a batch may use the reserve that is kept
+   * for freeing space on a full disk.
+   */
   makesRoom(batch: Uint8Array): boolean {
     return this.#deps.queue.demandOf(batch).isUrgent;
   }

@@ -207,12 +207,19 @@ const FIXED_SEGMENT_BYTES_MAX: number = 1 << 20;
 /** A segment is as long as this share of the data at most, unless the log is busy. */
 const SEGMENT_SHARE = 1 / 4;
 
-/** Internal to KVS. The length with which a log begins whose segments may grow to `segmentBytes`. */
+/**
+ * Internal to KVS.
+ * Returns the initial segment size of a log whose segments may grow to `segmentBytes`.
+ */
 export function smallestSegmentBytes(segmentBytes: number): number {
   return segmentBytes > FIXED_SEGMENT_BYTES_MAX ? SEGMENT_BYTES_USUAL : segmentBytes;
 }
 
-/** Internal to KVS. What `Wal.preferSegments` is told for so much data. Longer segments also keep more for a full disk. */
+/**
+ * Internal to KVS.
+ * Returns the segment size to pass to `Wal.preferSegments` for a store with this much data. Longer
+ * segments also reserve more space for when the disk is full.
+ */
 export function preferredSegmentBytes(dataBytes: number): number {
   return dataBytes * SEGMENT_SHARE;
 }

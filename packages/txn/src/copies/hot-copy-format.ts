@@ -133,9 +133,10 @@ export async function* readFrames(source: AsyncIterable<Uint8Array>): AsyncGener
 
 /**
  * Internal to KVS.
- * Passes a copy on that came over a network, frame by frame, each checked.
+ * Yields the frames of a hot copy that is received over a network, and verifies each frame.
  *
- * @throws {KvsError} `TXN_DAMAGED_COPY` also if the source ends before the copy does: what was passed on is no copy then.
+ * @throws {KvsError} `TXN_DAMAGED_COPY` if a frame is damaged, or if the source ends before the
+ *   copy is complete. The frames yielded so far are then not a valid copy.
  */
 export async function* wholeCopy(
   source: AsyncIterable<Uint8Array>,

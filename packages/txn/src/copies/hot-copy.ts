@@ -49,7 +49,7 @@ export interface HotCopyOptions {
 
 export interface HotCopyDependencies {
   readonly environment: Environment;
-  /** The page file. */
+  /** The path of the page file. */
   readonly pagesPath: string;
   readonly pager: Pager;
   readonly wal: Wal;
@@ -58,28 +58,32 @@ export interface HotCopyDependencies {
   readonly holds: LogHolds;
   readonly rewriter: PageRewriter;
   readonly keys: KeyRing | undefined;
-  /** @throws {KvsError} once the store is closed. */
+  /** Throws a `KvsError` if the store is closed. */
   readonly requireOpen: () => void;
 }
 
 /**
- * A consistent copy of a living store, as a stream. Writers and readers go on.
+ * A stream of bytes that is a consistent copy of a running store. Reads and writes continue while
+ * the copy is made.
  *
- * 1. The latest checkpoint is where it begins: since then, the first change of each page is in the log
- *    as an image. Only if much was logged since is another one made: it costs writers dearly, for
- *    each page has its image logged anew.
- * 2. The log is held: no checkpoint cuts it until the copy ends.
- * 3. The pages as they are on the disk, each as of some moment since. One that is not whole there has
- *    its image in the log, for it is being written; one that the disk has lost is logged as an image.
- * 4. The log, from where redo begins to the end that is durable when the last page was read. If the file has
- *    grown by then, its new pages come first.
+ * 1. The copy starts from the latest checkpoint. Since then, the first change of each page has been
+ *    logged as a full page image. A new checkpoint is taken only if the log has grown a lot,
+ *    because it slows writers down: every page image must be logged again.
+ * 2. The log is retained: no checkpoint truncates it until the copy ends.
+ * 3. The pages are copied as they are on disk, each at some moment after the checkpoint. A torn
+ *    page is being written, so its image is in the log. A page that the disk has lost is logged as
+ *    an image.
+ * 4. The log is copied, from the start of redo to the end that was durable when the last page was
+ *    read. If the page file has grown by then, its new pages are copied first.
  *
- * Whoever restores it recovers as after a crash at that end: the copy holds every batch that was
- * answered before it was asked for, then a prefix of what came while it was made.
+ * A restored store recovers as if it had crashed at that end of the log. It has every batch that
+ * was acknowledged before the copy was requested, and a prefix of the batches written during the
+ * copy.
  *
- * Memory: three buffers of 1 MiB, whatever the store's size. The log grows meanwhile.
+ * The copy uses three buffers of 1 MiB, whatever the store's size. The log grows while it runs.
  *
- * With a checkpoint before every copy, writers kept only 0.57 of their rate. Without one, a copy is up to a quarter longer.
+ * With a checkpoint before every copy, writers kept only 57% of their throughput. Without the
+ * checkpoint, a copy is up to a quarter larger.
  *
  * Format: docs/formats/hot-copy.md. Source: Mohan & Narang, "An Efficient and Flexible Method for
  * Archiving a Data Base" (1993): fuzzy image copies.
@@ -104,17 +108,18 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
     this.#pace = new Pace(clock, options.bytesPerSecond ?? BYTES_PER_SECOND_DEFAULT);
   }
 
-  /** Bytes handed out so far. */
+  /** The number of bytes that the copy has yielded so far. */
   get copiedBytes(): number {
     return this.#copiedBytes;
   }
 
   /**
-   * The copy's bytes, once. Each chunk is valid until the next is asked for. Leave the loop to give
-   * the copy up.
+   * Yields the bytes of the copy, and can be iterated only once. Each chunk is valid until you
+   * request the next. Leave the loop to cancel the copy.
    *
-   * @throws {KvsError} `TXN_POISONED`, `TXN_CLOSED`; `TXN_COPY_OUTDATED` (retryable); `PAGER_CORRUPT_PAGE`: the store itself is
-   *   damaged there; errors of the disk. What was read until then is no copy.
+   * @throws {KvsError} `TXN_POISONED`, `TXN_CLOSED`; `TXN_COPY_OUTDATED` (retryable);
+   *   `PAGER_CORRUPT_PAGE` if the store itself is damaged; disk errors. After an error, the bytes
+   *   read so far are not a valid copy.
    */
   async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void, undefined> {
     assert(!this.#hasBegun, "a copy is read once");
@@ -401,10 +406,10 @@ export class Pace {
 const SYNC_BYTES: number = 64 << 20;
 
 /**
- * Writes a copy into a file, durably; it has its name when it is whole.
+ * Writes a copy to a file, durably. The file gets its name only once it is complete.
  *
- * @returns Its length in bytes.
- * @throws {KvsError} `DISK_EXISTS` if there is one; as the copy; errors of the disk.
+ * @returns The size of the file in bytes.
+ * @throws {KvsError} `DISK_EXISTS` if the file already exists; the errors of the copy; disk errors.
  */
 export async function writeCopy(
   environment: Environment,

@@ -34,13 +34,19 @@ import {
 } from "../store-files.ts";
 import { type TxnErrorCode, txnError } from "../txn-error.ts";
 
-/** What a copy was restored to. */
+/** The result of `restoreCopy`, which describes the copy that was restored. */
 export interface RestoredCopy {
   readonly pages: number;
   readonly logBytes: number;
-  /** When the copy was begun: milliseconds since 1970, by the clock of that machine. */
+  /**
+   * When the copy was started, in milliseconds since 1970, by the clock of the machine that made
+   * it.
+   */
   readonly createdMs: number;
-  /** Whether the store is encrypted: opening it needs the master key of that time. */
+  /**
+   * Whether the store is encrypted. If so, opening it requires the master key that was in use when
+   * the copy was made.
+   */
   readonly isEncrypted: boolean;
 }
 

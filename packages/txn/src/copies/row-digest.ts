@@ -20,7 +20,7 @@ import { type Store } from "../store.ts";
 const RUN_BYTES: number = 256 << 10;
 const FIRST_HASH: Uint8Array = new Uint8Array(32);
 
-/** The place of a row. Rows are ordered by tree, then by key. */
+/** The position of a row in a store. Rows are ordered by tree, then by key. */
 export interface RowPosition {
   readonly tree: number;
   readonly key: Uint8Array;
@@ -28,37 +28,47 @@ export interface RowPosition {
 
 export interface DigestPart {
   readonly last: RowPosition;
-  /** At least 1. */
+  /** The number of rows in this part, at least 1. */
   readonly rowCount: number;
-  /** What was hashed: the keys and values, and 11 bytes or a few more for each row. */
+  /** The number of bytes hashed: the keys and values, plus 11 bytes or slightly more per row. */
   readonly bytes: number;
-  /** SHA-256, chained over the runs. */
+  /** The SHA-256 hash of the part's rows, chained over runs of about 256 KiB. */
   readonly hash: Uint8Array;
 }
 
 export interface RowDigest {
   readonly parts: readonly DigestPart[];
-  /** Whether the rows ended before `partsMax` parts were full. If not, go on after the last part, where there may be no row. */
+  /**
+   * Whether the rows ran out before `partsMax` parts were full. If false, continue after the last
+   * part, although there may be no more rows.
+   */
   readonly isEnd: boolean;
 }
 
 export interface DigestOptions {
   readonly snapshot: Snapshot;
-  /** The digest begins behind this position; `undefined` is before the first row. */
+  /** The digest starts after this position. `undefined` starts at the first row. */
   readonly after: RowPosition | undefined;
-  /** A part ends with the first row by which it has so many bytes. With 0, each row is a part. */
+  /**
+   * The target size of a part: a part ends with the row that brings it to this many bytes. With 0,
+   * each row is its own part.
+   */
   readonly partBytes: number;
   readonly partsMax: number;
-  /** Is told the bytes since its last call, after at most 512 rows or about 1 MiB. It may wait, or throw to cancel. */
+  /**
+   * Called after at most 512 rows or about 1 MiB, with the number of bytes since the last call. It
+   * may return a promise to pause the digest, or throw to cancel it.
+   */
   readonly pause: (bytes: number) => Promise<void> | undefined;
 }
 
 /**
  * Internal to KVS.
- * Hashes the rows behind a position, in parts. It holds one batch of a scan and one run in memory, and yields to the turn's
- * budget. As with every scan, its pages pass through the tenth of the cache that is for pages on trial.
+ * Hashes the rows after a position, in parts. It keeps only one scan batch and one run of rows in
+ * memory, and yields to the event loop when the `TurnBudget` is used up. Like every scan, it reads
+ * pages through the probationary tenth of the cache.
  *
- * @throws {KvsError} as `Store.scan`; what `pause` throws.
+ * @throws {KvsError} The errors of `Store.scan`, and whatever `pause` throws.
  */
 export async function digestRows(
   environment: Environment,

@@ -32,7 +32,9 @@ import { ByteReader, ByteWriter, crc32, decodeUtf8, encodeUtf8 } from "@kvs/code
 import { NONCE_BYTES, TAG_BYTES, type WrappedKey, assert, isKvsError } from "@kvs/env";
 import { txnError } from "../txn-error.ts";
 
-/** Which part of a store may still need a key. */
+/**
+ * The state of a data key, which tells what may still be encrypted with it. See `KeyInfo.state`.
+ */
 export type KeyState = "current" | "retired" | "rewritten" | "destroyed";
 
 /** A data key as the ring stores it. */

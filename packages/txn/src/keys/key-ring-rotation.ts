@@ -44,14 +44,17 @@ interface Rewritten {
   readonly isDamaged: boolean;
 }
 
-/** What a rotation did. */
+/** The result of a key rotation. */
 export interface RotatedKeys {
-  /** The key that seals from now on. */
+  /** The id of the key that encrypts new writes. */
   readonly keyId: number;
   readonly rewrittenPages: number;
-  /** Keys that nothing needs any more; the ring has forgotten them. */
+  /** The ids of the keys that were no longer needed, and were removed from the key ring. */
   readonly destroyed: readonly number[];
-  /** Keys that something may still need: pages that cannot be read, or a copy under way. */
+  /**
+   * The ids of the old keys that were kept, because an unreadable page or a copy in progress may
+   * still need them.
+   */
   readonly kept: readonly number[];
 }
 

@@ -40,17 +40,21 @@ import { txnError } from "../txn-error.ts";
 const LIVE_KEYS_MAX = 64;
 const NOTHING = new Uint8Array(0);
 
-/** What is known of a data key: nothing that helps to open anything. */
+/** Metadata about a data key. It contains no key material. */
 export interface KeyInfo {
   readonly id: number;
   /**
-   * `current`: seals what is written. `retired`: pages may still be sealed with it. `rewritten`: only
-   * old log may be. `destroyed`: nothing is, and the ring does not hold it any more.
+   * The state of the key.
+   *
+   * - `current`: encrypts new writes.
+   * - `retired`: some pages may still be encrypted with it.
+   * - `rewritten`: only old log records may still be encrypted with it.
+   * - `destroyed`: nothing is encrypted with it, and the key ring no longer holds it.
    */
   readonly state: KeyState;
-  /** Milliseconds since 1970. */
+  /** When the key was created, in milliseconds since 1970. */
   readonly createdMs: number;
-  /** The master key that it is wrapped with; "" if it was destroyed. */
+  /** The name of the master key that wraps this key, or "" if this key was destroyed. */
   readonly masterKeyName: string;
 }
 
@@ -63,13 +67,13 @@ export interface KeyRingOptions {
 
 /**
  * Internal to KVS.
- * The data keys of one store, and the file that keeps them, wrapped.
+ * Manages a store's data keys, and the file that holds them in wrapped form.
  *
- * 1. A key seals nothing before the ring that holds it is durable.
- * 2. A change of the ring replaces the whole file, so that a crash leaves the old ring or the new.
- * 3. Data keys are random bytes that leave this object only wrapped.
+ * 1. A key is not used for encryption until the ring that contains it is durable.
+ * 2. Every change replaces the whole file, so a crash leaves either the old ring or the new one.
+ * 3. Data keys are random bytes, and never leave this object unwrapped.
  *
- * Format: docs/formats/key-ring.md. Why it is built so: docs/decisions/0015-encryption.md.
+ * Format: docs/formats/key-ring.md. Rationale: docs/decisions/0015-encryption.md.
  */
 export class KeyRing implements DataKeys {
   readonly #environment: Environment;
@@ -89,9 +93,9 @@ export class KeyRing implements DataKeys {
   }
 
   /**
-   * Makes a ring with one fresh key, durably, in place of whatever ring is there.
+   * Durably creates a key ring with one new key, replacing any existing ring.
    *
-   * @throws {KvsError} `KEY_UNAVAILABLE`; errors of the disk.
+   * @throws {KvsError} `KEY_UNAVAILABLE`; disk errors.
    */
   static async create(environment: Environment, options: KeyRingOptions): Promise<KeyRing> {
     const ring = new KeyRing(environment, options);
@@ -100,11 +104,11 @@ export class KeyRing implements DataKeys {
   }
 
   /**
-   * Opens the ring of a store.
+   * Opens a store's key ring. A failed call changes nothing.
    *
-   * @returns `undefined` if it has none.
+   * @returns `undefined` if the store has no key ring.
    * @throws {KvsError} `TXN_DAMAGED_KEYS`, `TXN_UNKNOWN_VERSION`; `KEY_UNKNOWN_MASTER`,
-   *   `KEY_REFUSED`, `KEY_UNAVAILABLE` of the provider; errors of the disk. Nothing was changed.
+   *   `KEY_REFUSED` or `KEY_UNAVAILABLE` from the provider; disk errors.
    */
   static async open(
     environment: Environment,
@@ -130,33 +134,32 @@ export class KeyRing implements DataKeys {
     return this.#ciphers.get(keyId);
   }
 
-  /** Every key, oldest first. */
+  /** Returns the metadata of every key, oldest first. */
   keys(): readonly KeyInfo[] {
     return this.#content.entries.map(toInfo);
   }
 
-  /** The keys in this state. */
+  /** Returns the ids of the keys that are in this state. */
   idsIn(state: KeyState): readonly number[] {
     return this.#content.entries.filter((entry) => entry.state === state).map(({ id }) => id);
   }
 
-  /** Whether no page that is plain belongs to the store: one that turns up is forged. */
+  /** Whether every page of the store is encrypted. If so, an unencrypted page must be a forgery. */
   get isAllSealed(): boolean {
     return this.#content.isAllSealed;
   }
 
-  /** The file's bytes, for a copy of the store. */
+  /** Returns the contents of the key ring file, to include in a copy of the store. */
   encode(): Uint8Array {
     return this.#encode(this.#content);
   }
 
   /**
-   * Adds a fresh key and makes it the current one: durable first, in use then. Those before it are
-   * retired.
+   * Adds a new key, and makes it the current key once it is durable. The earlier keys are retired.
+   * If the call fails, the current key does not change.
    *
-   * @returns Its number.
-   * @throws {KvsError} `KEY_UNAVAILABLE`, `TXN_TOO_MANY_KEYS`; errors of the disk: the current key
-   *   stays.
+   * @returns The id of the new key.
+   * @throws {KvsError} `KEY_UNAVAILABLE`, `TXN_TOO_MANY_KEYS`; disk errors.
    */
   addKey(): Promise<number> {
     return this.#changes.run(async () => {
@@ -182,8 +185,8 @@ export class KeyRing implements DataKeys {
   }
 
   /**
-   * Notes, durably, that every page in use is sealed, and none with these keys any more: only log
-   * may be.
+   * Durably records that every page in use is encrypted, and that no page uses these keys any more.
+   * Only log records may still need them.
    */
   markRewritten(ids: readonly number[]): Promise<void> {
     return this.#changes.run(() => {
@@ -195,7 +198,8 @@ export class KeyRing implements DataKeys {
   }
 
   /**
-   * Destroys keys: the ring forgets them, durably. What was sealed with them can never be read again.
+   * Durably removes these keys from the ring. Data that was encrypted with them can never be read
+   * again.
    */
   async destroy(ids: readonly number[]): Promise<void> {
     assert(!ids.includes(this.#currentId), "the current key is in use");
@@ -209,10 +213,10 @@ export class KeyRing implements DataKeys {
   }
 
   /**
-   * Wraps every key anew, under the provider's newest master key. The data stay as they are.
+   * Wraps every key again with the provider's newest master key. The data is not re-encrypted.
    *
-   * @returns How many keys were wrapped.
-   * @throws {KvsError} of the provider or the disk: the ring is the old one or the new one.
+   * @returns The number of keys that were wrapped.
+   * @throws {KvsError} Provider or disk errors, which leave either the old ring or the new one.
    */
   rewrap(): Promise<number> {
     return this.#changes.run(async () => {
@@ -296,11 +300,11 @@ export function keyRingPath(directory: string): string {
 }
 
 /**
- * Lists the keys of a store, without any master key.
+ * Lists the metadata of a store's keys. It needs no master key.
  *
- * @param directory The store's; it may be open.
- * @returns `undefined` if it has no ring: nothing of it is sealed.
- * @throws {KvsError} `TXN_DAMAGED_KEYS`, `TXN_UNKNOWN_VERSION`; errors of the disk.
+ * @param directory The store's directory. The store may be open.
+ * @returns `undefined` if the store has no key ring, which means that it is not encrypted.
+ * @throws {KvsError} `TXN_DAMAGED_KEYS`, `TXN_UNKNOWN_VERSION`; disk errors.
  */
 export async function listKeys(
   environment: Environment,
@@ -313,11 +317,11 @@ export async function listKeys(
 
 /**
  * Internal to KVS.
- * The data keys of a store, for whoever reads its files without opening it.
+ * Returns a store's data keys, for tools that read its files without opening the store.
  *
- * @param directory The store's.
- * @returns `undefined` if it is plain.
- * @throws {KvsError} as `KeyRing.open`, and of reading the page file's header.
+ * @param directory The store's directory.
+ * @returns `undefined` if the store is not encrypted.
+ * @throws {KvsError} The errors of `KeyRing.open`, and errors from reading the page file's header.
  */
 export async function dataKeysOf(
   environment: Environment,

@@ -13,17 +13,17 @@ import {
 import { type Forest } from "../forest.ts";
 
 /**
- * What is wrong with a store.
+ * A problem that `Store.check` found. Its `type` is one of:
  *
- * - A fault of a tree, as `checkTree` of `@kvs/btree` names it.
+ * - A fault in a tree, as named by `checkTree` of `@kvs/btree`.
  * - `shared`: a page belongs to two trees or values.
- * - `leaked`: a page is marked as used, and nothing owns it.
- * - `unmarked`: a page is owned, and marked as free: it may be overwritten.
+ * - `leaked`: a page is marked as used, but nothing owns it.
+ * - `unmarked`: a page is in use but marked as free, so it may be overwritten.
  * - `unreadable`: a bitmap page cannot be read.
  */
 export interface StoreFinding {
   readonly type: string;
-  /** The tree's name, or "" for what belongs to none. */
+  /** The name of the affected tree, or "" if the problem is not in a tree. */
   readonly tree: string;
   readonly page: number;
   readonly message: string;

@@ -53,14 +53,14 @@ export interface CompactorDependencies {
   readonly horizon: () => Timestamp;
 }
 
-/** What a compaction did. */
+/** The result of `Store.compact`. */
 export interface CompactionReport {
-  /** Pages in use before and after. */
+  /** The number of pages in use before the compaction. */
   readonly pagesBefore: number;
   readonly pagesAfter: number;
-  /** Pages moved towards the file's start. */
+  /** The number of pages that were moved towards the start of the file. */
   readonly pagesMoved: number;
-  /** Bytes by which the page file is shorter. */
+  /** The number of bytes by which the page file shrank. */
   readonly bytesReturned: number;
 }
 

@@ -42,11 +42,14 @@ export interface HistoryLimitDependencies {
   readonly isInherited: boolean;
 }
 
-/** What history took at the last count, and what it may take. */
+/** The size of the history when it was last measured, and its limit. */
 export interface HistorySize {
-  /** `undefined` before the first count. */
+  /** The size of the history in bytes, or `undefined` before the first measurement. */
   readonly bytes?: number | undefined;
-  /** `undefined` if there is no limit, or while that of the disk is not known yet. */
+  /**
+   * The size limit in bytes. `undefined` if there is no limit, or if the limit depends on the free
+   * disk space and is not known yet.
+   */
   readonly maxBytes?: number | undefined;
 }
 

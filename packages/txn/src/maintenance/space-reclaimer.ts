@@ -23,7 +23,10 @@ import { type Vacuum } from "./vacuum.ts";
 import { type MutationGuard } from "../commit/mutation-guard.ts";
 import { type Timestamp } from "../timestamp.ts";
 
-/** Internal to KVS. The pause between two looks. */
+/**
+ * Internal to KVS.
+ * The interval between checks for reclaimable space, in milliseconds.
+ */
 export const RECLAIM_LOOK_MS = 2000;
 /** A full vacuum visits at most so many pages for each delete that `Vacuum` has forgotten, */
 const PAGES_PER_DELETE = 64;
@@ -174,12 +177,12 @@ export class SpaceReclaimer {
   }
 }
 
-/** A log, as one look finds it. */
+/** The size and position of a log at one check for reclaimable space. */
 export interface LogUse {
   readonly endLsn: number;
-  /** The length of its files. */
+  /** The total size of the log's files, in bytes. */
   readonly fileBytes: number;
-  /** Bytes of the store's pages that are in use. */
+  /** The total size of the store's pages that are in use, in bytes. */
   readonly dataBytes: number;
 }
 
@@ -188,7 +191,10 @@ export function isLogTooLong(fileBytes: number, dataBytes: number): boolean {
   return fileBytes > Math.max(LOG_BYTES_MIN, Math.min(dataBytes * LOG_SHARE, LOG_BYTES_MAX));
 }
 
-/** Internal to KVS. Decides when a log has been quiet for long enough, and is long enough, to be shortened. */
+/**
+ * Internal to KVS.
+ * Decides when to shrink a log: it must be large enough, and must have been idle for long enough.
+ */
 export class IdleLog {
   readonly #delay: ShrinkDelay;
   #endLsn = 0;
@@ -200,7 +206,7 @@ export class IdleLog {
     this.#delay = new ShrinkDelay(clock);
   }
 
-  /** Call it once for each look. */
+  /** Returns whether the log should be shrunk now. Call it once per periodic check. */
   isDue({ endLsn, fileBytes, dataBytes }: LogUse): boolean {
     const isQuiet = endLsn - this.#endLsn < Math.max(QUIET_BYTES, fileBytes / QUIET_LOOKS);
     this.#endLsn = endLsn;

@@ -48,7 +48,10 @@ const KIND_NAMES = [
   "BATCH",
 ];
 
-/** Internal to KVS. What a kind of record is called, for people who look into a log. */
+/**
+ * Internal to KVS.
+ * Returns the name of a log record kind, for tools that display a log.
+ */
 export function recordKindName(kind: number): string {
   return KIND_NAMES[kind - RECORD_MINI] ?? `unknown kind ${kind}`;
 }

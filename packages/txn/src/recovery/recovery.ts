@@ -184,13 +184,13 @@ function payloadOf({ bytes, from, to }: RecordSpan): Uint8Array {
 }
 
 /**
- * How far recovery is, for people who wait.
+ * The progress of crash recovery. What the byte counts measure depends on the phase:
  *
- * - `analysis`: log read so far.
- * - `redo`: log whose changes the pages have.
- * - `undo`: log of the batches that are taken back.
+ * - `analysis`: log that has been read.
+ * - `redo`: log whose changes have been applied to the pages.
+ * - `undo`: log of the batches that are being rolled back.
  *
- * The checkpoint that ends recovery is made while the store is in use already.
+ * The final checkpoint of recovery is taken after the store is already in use.
  */
 export interface RecoveryProgress {
   readonly phase: "analysis" | "redo" | "undo";
@@ -198,21 +198,27 @@ export interface RecoveryProgress {
   readonly totalBytes: number;
 }
 
-/** What a recovery did. */
+/** The result of a crash recovery. */
 export interface RecoveryReport {
-  /** Whether the store had been closed, so that there was nothing to do. */
+  /** Whether the store had been closed cleanly, so that there was nothing to recover. */
   readonly wasClean: boolean;
-  /** Records and bytes of log that were read. */
+  /** The number of log records that were read. */
   readonly records: number;
   readonly bytes: number;
-  /** Changes that pages lacked, and changes that they had. */
+  /**
+   * The number of logged changes that were missing from their pages, and were applied again.
+   * `opsSkipped` counts those that the pages already had.
+   */
   readonly opsRedone: number;
   readonly opsSkipped: number;
-  /** Pages brought up to date; more than once if the log was long. */
+  /**
+   * The number of pages that were brought up to date. If the log was long, a page may be counted
+   * more than once.
+   */
   readonly pages: number;
-  /** Batches that had not been decided, and were taken back. */
+  /** The number of uncommitted batches that were rolled back. */
   readonly undoneBatches: number;
-  /** The newest batch that readers see. */
+  /** The timestamp of the newest batch that readers see after the recovery. */
   readonly publishedTimestamp: number;
   readonly durationMs: number;
 }

@@ -9,19 +9,23 @@ import type { Proposal, ProposedRows } from "./proposed-rows.ts";
 import { LOCK_TIMEOUT_MS_DEFAULT } from "./transaction-options.ts";
 import type { QueuePosition, RankedWrite, WriteOrder } from "./write-order.ts";
 
-/** A write from its call on, where something has to be found out before its keys are known. */
+/**
+ * Tracks a write from the moment it is called, for writes that must look something up before their
+ * keys are known.
+ */
 export interface WriteCall {
-  /** See `InFlightWrites.begin`. */
+  /** Whether the write is counted as in flight: the result of `InFlightWrites.begin`. */
   readonly isCounted: boolean;
-  /** Its queue position; `undefined` if it is in no order with others. */
+  /** The write's position in the queue, or `undefined` if it is not ordered with other writes. */
   readonly place: QueuePosition | undefined;
-  /** The lock keys of all its keys: see `Transactions.withLockKeys`. */
+  /** The precomputed lock keys of all the write's keys. See `Transactions.withLockKeys`. */
   readonly nameSet?: ReadonlySet<string>;
 }
 
 /**
  * Internal to KVS.
- * The call of a write that no caller asked for, or that a caller's write needs. Other writes do not queue behind it.
+ * The `WriteCall` for an internal write: one that no caller requested, or one that a caller's write
+ * depends on. Other writes do not queue behind it.
  */
 export const UNORDERED: WriteCall = { isCounted: false, place: undefined };
 
@@ -274,16 +278,16 @@ function once(callSite: (() => CallSite) | undefined): () => CallSite {
   return () => (found ??= { site: callSite?.() }).site;
 }
 
-/** Counts calls that have begun and not ended, so that their end can be awaited. */
+/** Counts the write calls in progress, so that you can wait for them to finish. */
 export class InFlightWrites {
   /** None are counted once somebody waits: later ones must not keep them waiting. */
   #count = 0;
   #idle: { readonly promise: Promise<void>; readonly resolve: () => void } | undefined;
 
   /**
-   * Notes a call, before its first wait.
+   * Registers a call. Do this before the call's first `await`.
    *
-   * @returns What `end` takes when it has ended, however it did.
+   * @returns The value to pass to `end` when the call finishes, whether it succeeds or fails.
    */
   begin(): boolean {
     if (this.#idle !== undefined) return false;
@@ -295,7 +299,7 @@ export class InFlightWrites {
     if (isCounted && --this.#count === 0) this.#idle?.resolve();
   }
 
-  /** Waits for the calls that have begun before. */
+  /** Waits until the calls that have already begun are finished. */
   idle(): Promise<void> {
     if (this.#idle === undefined) {
       this.#idle = Promise.withResolvers<void>();

@@ -57,8 +57,8 @@ export class DirectWrites {
   /**
    * Commits a batch.
    *
-   * @param batch Has passed `checkBatch`, and must stay unchanged until the promise settles.
-   * @throws {KvsError} as `Transactions.write`; `TXN_OVERLOADED` (retryable).
+   * @param batch Must have passed `checkBatch`, and must stay unchanged until the promise settles.
+   * @throws {KvsError} The errors of `Transactions.write`; `TXN_OVERLOADED` (retryable).
    */
   batch(batch: Uint8Array): Promise<Timestamp> {
     if (this.#loading === undefined) return this.#commit(batch);
@@ -74,9 +74,10 @@ export class DirectWrites {
   }
 
   /**
-   * Runs the load of a tree while nobody else can lock a key of that tree.
+   * Runs a bulk load of a tree, and prevents others from locking keys of that tree meanwhile.
    *
-   * @throws {KvsError} `TXN_LOCK_TIMEOUT` (retryable) if a transaction keeps such a lock; what `load` throws.
+   * @throws {KvsError} `TXN_LOCK_TIMEOUT` (retryable) if a transaction does not release its lock on
+   *   such a key; whatever `load` throws.
    */
   load(tree: number, load: () => Promise<LoadResult>): Promise<LoadResult> {
     const start = (): Promise<LoadResult> => this.#loadLocked(tree, load);
@@ -90,7 +91,10 @@ export class DirectWrites {
     return loaded;
   }
 
-  /** Waits until the writes that were called before are in the store's log, or have failed. `undefined` if they are. */
+  /**
+   * Waits until all earlier writes have reached the store's log or have failed. Returns `undefined`
+   * if there is nothing to wait for.
+   */
   idle(): Promise<unknown> | undefined {
     return this.#waiting.size === 0 ? undefined : Promise.all(this.#waiting);
   }

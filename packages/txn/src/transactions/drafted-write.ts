@@ -37,13 +37,18 @@ export interface DraftedWriteDependencies {
   readonly context: TransactionContext;
   /** Begins a pessimistic transaction at the level `snapshot`. */
   readonly begin: () => Transaction;
-  /** Waits until no write is in doubt, or says why that fails. Such a write holds no lock, and outdates every draft. */
+  /**
+   * Waits until no write has an unknown outcome, and rejects if that cannot be resolved. Such a
+   * write holds no lock, but invalidates every draft.
+   */
   readonly settleDoubts: () => Promise<unknown>;
 }
 
 /**
  * Internal to KVS.
- * Give `evaluate`, or the result of `asFallbackOf`, to `Transactions.write`. Call `end` however that write ends.
+ * An autocommit write whose mutations are computed by running a function in a draft transaction.
+ * Pass `evaluate`, or the result of `asFallbackOf`, to `Transactions.write`. Call `end` afterwards,
+ * whether the write succeeds or fails.
  */
 export class DraftedWrite {
   readonly #deps: DraftedWriteDependencies;
@@ -53,7 +58,12 @@ export class DraftedWrite {
   /** Returns the memory for the copies that a commit makes of long writes. */
   #giveMemory: (() => void) | undefined;
 
-  /** @param body Writes only the main tree, and locks each key that its result depends on. It may be called more than once. */
+  /**
+   * Creates a write that is evaluated by running `body` in a draft transaction.
+   *
+   * @param body Must write only the main tree, and lock each key that its result depends on. It may
+   *   be called more than once.
+   */
   constructor(deps: DraftedWriteDependencies, body: (draft: Transaction) => Promise<void>) {
     this.#deps = deps;
     this.#body = body;
@@ -76,7 +86,10 @@ export class DraftedWrite {
     }
   };
 
-  /** Evaluates the write by `plain`, and by drafts once that has thrown an error which passes the test. */
+  /**
+   * Returns an evaluator that uses `plain`, and switches to drafts once `plain` throws an error for
+   * which `needsDraft` returns true.
+   */
   asFallbackOf(plain: Evaluator, needsDraft: (error: unknown) => boolean): Evaluator {
     let hasFailed = false;
     const tried = async <T>(step: () => Soon<T>): Promise<T | undefined> => {

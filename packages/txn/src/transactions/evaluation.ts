@@ -4,7 +4,7 @@ import type { Commit } from "../commit/commit-log.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { lockKeyOf } from "./lock-key.ts";
 
-/** A key of a tree. */
+/** A key, together with the tree that it belongs to. */
 export interface TreeKey {
   readonly tree?: number;
   readonly key: Uint8Array;
@@ -19,9 +19,12 @@ export type Evaluation = readonly Mutation[] | DependentWrite | DerivedWrite;
 export interface DependentWrite {
   readonly catalog: CatalogDependency;
   readonly mutations: readonly Mutation[];
-  /** Not allowed in `UNORDERED` writes. */
+  /**
+   * Additional writes whose keys are known only after evaluation. Not allowed in `UNORDERED`
+   * writes.
+   */
   readonly secondary?: SecondaryWrites | undefined;
-  /** The steps that the change log records. Default: `mutations`. */
+  /** Returns the individual writes for the change log to record. Default: `mutations`. */
   readonly history?: Commit["history"];
 }
 
@@ -30,7 +33,7 @@ export interface DependentWrite {
  * clears `isCurrent` before proposing the change, so each batch either precedes the change or is refused.
  */
 export interface CatalogDependency {
-  /** In the main tree. */
+  /** The row's key in the main tree. */
   readonly key: Uint8Array;
   /** The version of the row; 0 if it is absent. */
   readonly version: Timestamp;
@@ -51,11 +54,14 @@ export function outdatedCatalog(
 
 /** Writes whose keys are known only after evaluation, such as the entries of indexes. */
 export interface SecondaryWrites {
-  /** In the main tree, unless there is `treeOf`. */
+  /** The keys to lock and write. They are in the main tree, unless `treeOf` is given. */
   readonly keys: readonly Uint8Array[];
-  /** The tree of one of the arrays in `keys`. */
+  /** Returns the tree of a key. The argument is one of the arrays in `keys`. */
   readonly treeOf?: (key: Uint8Array) => number | undefined;
-  /** Called when the keys are locked: reads them if it needs to, and returns their mutations. */
+  /**
+   * Returns the mutations for `keys`, and may read those keys first. It is called once they are
+   * locked.
+   */
   mutations(holder?: LockHolder): readonly Mutation[] | Promise<readonly Mutation[]>;
 }
 
@@ -65,7 +71,7 @@ export function secondaryLockKey(secondary: SecondaryWrites, key: Uint8Array): s
 
 /** The autocommit write that holds the locks. */
 export interface LockHolder {
-  /** Waits until the writes are published from which it has taken over a lock. */
+  /** Waits until the earlier writes from which this write took over a lock are published. */
   untilFollowed(): Promise<void>;
 }
 
@@ -76,7 +82,11 @@ export interface DerivedWrite {
   readonly further?: SecondaryWrites | undefined;
 }
 
-/** Internal to KVS. What an evaluation has returned, with a `DerivedWrite` turned into a `DependentWrite`. */
+/**
+ * Internal to KVS.
+ * Returns the result of an evaluation, converting a deprecated `DerivedWrite` to a
+ * `DependentWrite`.
+ */
 export function evaluationResult(evaluated: Evaluation): readonly Mutation[] | DependentWrite {
   if (!("basis" in evaluated)) return evaluated;
   return { catalog: evaluated.basis, mutations: evaluated.mutations, secondary: evaluated.further };

@@ -50,31 +50,42 @@ const STEPS_MAX = 500_000;
 /** Steps in the turn that proposes a commit. They are for the batches of the few moments since `testInTurns` ended. */
 const STEPS_AT_ONCE_MAX = 128;
 
-/** Tells which writes of a row matter to a read. Its functions keep no reference to the bytes. */
+/**
+ * Decides which writes of a row conflict with a read. Its functions must not keep references to the
+ * bytes that they receive.
+ */
 export interface RowTest {
-  /** About the memory that it keeps. */
+  /** The approximate memory that this test retains, in bytes. */
   readonly sizeBytes: number;
-  /** Gives the same answer at every call, and true if it cannot tell. */
+  /**
+   * Returns whether a row matches. It must be deterministic, and must return true if it cannot
+   * tell.
+   */
   matches(key: Uint8Array, value: Uint8Array): boolean;
   /**
-   * Present if the read uses only a part of a row, which includes all that `matches` looks at. Tells whether two values of one
-   * row differ in that part, and gives true if it cannot tell.
+   * Returns whether two values of a row differ in the part that the read uses, or true if it cannot
+   * tell. Present only if the read uses just a part of the row. That part must include everything
+   * that `matches` examines.
    */
   readonly differs?: ((before: Uint8Array, after: Uint8Array) => boolean) | undefined;
 }
 
-/** The condition by which a query chooses among the rows of a range of the main tree. */
+/** The filter with which a query selects rows from a range of the main tree. */
 export interface RowFilter extends RowTest {
-  /** All rows that may match. */
+  /** The key range that contains every row that may match. */
   readonly range: KeyInterval;
   /**
-   * Present if each write that matters adds a row to the range, which says what the write did. Only the rows that are new
-   * since the snapshot are then tested. This gives the value of one that is gone again; `undefined` counts as matching.
+   * Returns the value of a row that was added since the snapshot and then deleted. `undefined`
+   * counts as a match. Present only if every relevant write adds a row to the range that describes
+   * the write. In that case, only the rows added since the snapshot are tested.
    */
   readonly deletedValue?: (key: Uint8Array) => Uint8Array | undefined;
 }
 
-/** Reads the main tree as `Transaction.read`, `scanBatches` and `readFirst` do, and notes nothing. Close it. */
+/**
+ * Reads the main tree like `Transaction.read`, `scanBatches` and `readFirst`, but does not add to
+ * the transaction's read set. Close it when you are done.
+ */
 export interface PredicateReader {
   read(key: Uint8Array): Found | Promise<Found>;
   scan(range: ScanRange): AsyncGenerator<EntryBatch, void, undefined>;
@@ -82,17 +93,24 @@ export interface PredicateReader {
   close(): void;
 }
 
-/** One query of a transaction. Its caller only hands it back to the transaction, with each read of that query. */
+/**
+ * Tracks the reads of one query in a transaction. The caller treats it as an opaque handle, and
+ * passes it to the transaction with each read of that query.
+ */
 export class FilteredRead {
   filter: RowFilter;
   readonly range: LockKeyRange;
   readonly reads: ReadSet;
   /**
-   * Whether rule 1 has been found to hold. It stays true when the transaction moves to a newer snapshot, because `reads`
-   * then lacks rows that the query would read at that snapshot.
+   * Whether something in `reads` is known to have been written since the snapshot. It stays true
+   * when the transaction moves to a newer snapshot, because `reads` then lacks rows that the query
+   * would read at that snapshot.
    */
   isOutdated = false;
-  /** The batches up to this `WindowEntry.sequence` have changed no row that matches. */
+  /**
+   * The `WindowEntry.sequence` up to which batches have been tested, and have changed no matching
+   * row.
+   */
   testedSequence = 0;
 
   constructor(filter: RowFilter, quota: ReadQuota) {

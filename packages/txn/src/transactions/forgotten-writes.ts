@@ -4,14 +4,16 @@ import { type LockKeyRange, isInRange, prefixOfLockKey, spaceOfLockKey } from ".
 /** Groups that are remembered. Each range that a commit has read is compared with all of them. */
 const GROUPS_MAX = 4096;
 
-/** What a store knows about its keys from their *space*, the number in their first four bytes. */
+/** Describes a store's keys by their *space*, which is the number in a key's first four bytes. */
 export interface KeySpaces {
-  /** The database that the keys belong to, if that is known. */
+  /** Returns the database that owns the keys of this space, if it is known. */
   ownerOf(space: number): string | undefined;
   /**
-   * How many first bytes make up the *group* of a key, which no two databases should share. The answer for a space never changes.
+   * Returns the length of the prefix that identifies a key's *group* in this space. No two
+   * databases should share a group. The result for a space must never change.
    *
-   * @returns `undefined` if no transaction reads these keys, and each is written only with another key that has a group.
+   * @returns `undefined` if no transaction reads these keys, and they are only ever written
+   *   together with a key that has a group.
    */
   groupBytesOf(space: number): number | undefined;
 }

@@ -1,7 +1,7 @@
 import { KvsError, type MemoryBudget } from "@kvs/env";
 
 /**
- * Codes of locks.
+ * The error codes of lock waits.
  *
  * - `TXN_DEADLOCK` (retryable): this transaction was the youngest in a deadlock, and was rolled back; retry it.
  * - `TXN_LOCK_TIMEOUT` (retryable): another transaction held the lock for too long; retry this one.
@@ -9,12 +9,15 @@ import { KvsError, type MemoryBudget } from "@kvs/env";
  */
 export type LockErrorCode = "TXN_DEADLOCK" | "TXN_LOCK_TIMEOUT" | "TXN_TOO_MANY_WAITS";
 
-/** One step of a circle: who waits for which key, and for whom. */
+/**
+ * One edge of a deadlock cycle: a transaction, the key that it waits for, and the transaction that
+ * blocks it.
+ */
 export interface DeadlockStep {
   readonly transaction: string;
   readonly key: string;
   readonly waitsFor: string;
-  /** Where in the user's code it asked for the key, if that is known. */
+  /** The location in the user's code where the transaction requested the key, if it is known. */
   readonly site: string | undefined;
 }
 

@@ -83,7 +83,7 @@ export interface LockKeySet {
 /** The lock keys of the rows that one batch writes. */
 export interface WrittenKeys {
   readonly lockKeys: readonly string[];
-  /** The same keys, if they are more than `SEPARATE_LOCKS_MAX`. */
+  /** The same lock keys as a set, if there are more than `SEPARATE_LOCKS_MAX` of them. */
   readonly lockKeySet: LockKeySet | undefined;
 }
 
@@ -106,7 +106,10 @@ export const SEPARATE_LOCKS_MAX = 4096;
 /** Keys that are dealt with between two looks at the clock. */
 export const SLICE_KEYS = 1024;
 
-/** Lock keys [from, to): `to` is `undefined` if all keys of the tree from there on are in it. */
+/**
+ * The range [from, to) of lock keys in a tree. If `to` is `undefined`, the range extends to the end
+ * of the tree.
+ */
 export interface LockKeyRange {
   readonly tree: number;
   readonly from: string;

@@ -2,25 +2,31 @@ import type { CancelSignal, KvsError, Span } from "@kvs/env";
 
 /** The request for which a write or a transaction takes its locks. */
 export interface Requester {
-  /** Once it is set, the waits for locks fail with its reason, which is a `KvsError` with the outcome `none`. */
+  /**
+   * Cancels the request. Once it fires, lock waits fail with its reason, which is a `KvsError` with
+   * the outcome `none`.
+   */
   readonly kill?: CancelSignal | undefined;
-  /** Absent unless the request is traced. */
+  /** The request's tracing span. Absent unless the request is traced. */
   readonly span?: Span | undefined;
-  /** Names the tenant or account whose share of the waits for locks the request uses. */
+  /** Names the tenant or account whose quota of lock waits this request counts against. */
   readonly memoryQuota?: { readonly shareOwner?: string | undefined } | undefined;
-  /** Whether the request goes on with other keys if this write changes nothing. */
+  /** Whether the request will try other keys if this write changes nothing. */
   readonly triesOtherKeys?: boolean;
 }
 
-/** A wait for a lock, as an operator sees it. */
+/** Describes a wait for a lock, for monitoring and administration. */
 export interface LockWait {
   readonly waiter: LockParty;
   readonly holder: LockParty;
-  /** When it began, on the monotonic clock. */
+  /** When the wait began, in milliseconds on the monotonic clock. */
   readonly sinceMs: number;
-  /** The key as people call it. */
+  /** Returns a human-readable description of the key. */
   describeKey(): string;
-  /** Fails the wait as its timeout would, with this error. It does nothing once the wait is over. */
+  /**
+   * Fails the wait with this error, in the same way as a timeout. It does nothing if the wait is
+   * already over.
+   */
   end(error: KvsError): void;
 }
 
@@ -28,9 +34,12 @@ export interface LockParty {
   /** The id of a transaction, or a name for an autocommit write. */
   readonly id: string;
   readonly requester?: Requester | undefined;
-  /** The span of the request that it works for now, if that is traced. */
+  /** The span of the request that this party is currently serving, if that request is traced. */
   readonly span?: Span | undefined;
 }
 
-/** A place in the user's code, or a function that finds it out if a message needs it. */
+/**
+ * A location in the user's code, or a function that computes the location when an error message
+ * needs it.
+ */
 export type CallSite = string | undefined | (() => string | undefined);

@@ -8,7 +8,7 @@ import { type Footprint } from "./read-set.ts";
 export const GLOBAL_ID_BYTES_MAX = 200;
 
 /**
- * A prepared transaction, or what became of it, as a row of a system tree:
+ * A prepared transaction or its outcome, stored as a row of a system tree:
  *
  *   key   = global id (UTF-8)
  *   value = 1 preparedAtMs (u64) coordinatorBytes (varint) coordinator reads batch    prepared
@@ -19,7 +19,7 @@ export const GLOBAL_ID_BYTES_MAX = 200;
  *           count (varint) { tree (varint) fromBytes (varint) from
  *                            0 | 1 toBytes (varint) to } of ranges; 0: to the end of the tree
  *
- * The version of a row that says "committed" is that of what was written with it.
+ * A "committed" row has the same version as the transaction's writes.
  *
  * Format: docs/formats/prepared.md.
  */
@@ -27,11 +27,17 @@ export type PreparedRow =
   | {
       readonly state: "prepared";
       readonly preparedAtMs: number;
-      /** Who decides, for people and for those who ask. */
+      /**
+       * The name of the coordinator that decides the outcome, for operators and for callers that
+       * need to ask it.
+       */
       readonly coordinator: string;
-      /** What it depends on: nobody writes that before the decision. */
+      /**
+       * The keys and ranges that the transaction depends on. Nobody can write them until it is
+       * decided.
+       */
       readonly reads: Footprint;
-      /** What is to be written, encoded. */
+      /** The transaction's writes, as an encoded batch. */
       readonly batch: Uint8Array;
     }
   | { readonly state: "committed" }
@@ -60,7 +66,12 @@ export function encodePreparedRow(row: PreparedRow): Uint8Array {
   return writer.toBytes();
 }
 
-/** Internal to KVS. @throws {KvsError} `TXN_DAMAGED_PREPARED`. */
+/**
+ * Internal to KVS.
+ * Decodes the stored row of a prepared transaction.
+ *
+ * @throws {KvsError} `TXN_DAMAGED_PREPARED`.
+ */
 export function decodePreparedRow(bytes: Uint8Array): PreparedRow {
   const reader = new ByteReader(bytes);
   try {

@@ -29,7 +29,7 @@ export interface InDoubt {
   readonly globalId: string;
   readonly coordinator: string;
   readonly preparedAtMs: number;
-  /** How many keys it keeps locked. */
+  /** The number of keys that the transaction keeps locked. */
   readonly keyCount: number;
 }
 
@@ -38,11 +38,14 @@ export interface PreparedTransactionsDependencies {
   readonly clock: Clock;
   readonly locks: LockTable;
   readonly window: ConflictWindow;
-  /** The system tree that holds them. */
+  /** The system tree that stores the prepared transactions. */
   readonly tree: number;
-  /** Prepared transactions at most. */
+  /** The maximum number of prepared transactions. */
   readonly countMax: number | undefined;
-  /** The memory of the writes of open transactions, where it is counted. */
+  /**
+   * The memory budget for the writes of open transactions, or `undefined` if that memory is not
+   * tracked.
+   */
   readonly writeMemory: MemoryBudget | undefined;
   readonly nextAge: () => number;
   readonly pipeline: CommitPipeline;
@@ -77,18 +80,20 @@ interface Held extends Pinned {
 }
 
 /**
- * Transactions that are prepared: all that could make them fail is behind them, their writes are
- * durable, their keys locked, and somebody else decides. They survive a restart.
+ * Manages the prepared transactions of two-phase commit. A prepared transaction has passed every
+ * check that could make it fail. Its writes are durable, its keys stay locked, and a coordinator
+ * decides its outcome. It survives a restart.
  *
- * 1. Until it is decided nobody else writes its keys, and no serializable transaction commits that read
- *    them as they were. Nor does anybody write what it has read, if it is serializable, or locked: what it
- *    was told still holds when it is committed.
- * 2. A decision is durable when its call answers, and repeating it answers the same. The other decision
- *    is then refused.
- * 3. An id that was rolled back, even before anything was prepared under it, cannot be prepared while
- *    that is remembered: for a week at least.
- * 4. Whether the transaction of an id took effect that nobody knows is never guessed.
- * 5. It counts in its owner's shares until it is decided: in that of the places here, and in that of the memory of writes.
+ * 1. Until it is decided, nobody else can write its keys, and no serializable transaction that read
+ *    their old values can commit. Nor can anybody write the keys that it has locked or, if it is
+ *    serializable, read. Those reads are therefore still valid when it commits.
+ * 2. A decision is durable when its call resolves. Repeating the decision gives the same result,
+ *    and the opposite decision is refused.
+ * 3. An id that was rolled back, even before it was prepared, cannot be prepared while the rollback
+ *    is remembered, which is for at least a week.
+ * 4. The outcome of an unknown id is never guessed.
+ * 5. Until it is decided, a transaction counts against its owner's quotas of prepared transactions
+ *    and of write memory.
  *
  * Source: Gray & Reuter, "Transaction Processing" (1993), §7.5, presumed abort.
  */
@@ -109,7 +114,10 @@ export class PreparedTransactions {
     this.#places = new MemoryBudget(deps.countMax ?? PREPARED_MAX);
   }
 
-  /** Takes up what was prepared before a restart, with its locks. Call it before anything else. */
+  /**
+   * Restores the transactions that were prepared before a restart, with their locks. Call it before
+   * any other method.
+   */
   async load(): Promise<void> {
     const { source, tree } = this.#deps;
     // A store that is only read refuses every write, which must not first wait for a decision that cannot come.
@@ -128,12 +136,14 @@ export class PreparedTransactions {
     }
   }
 
-  /** How many wait for a decision. */
+  /** The number of prepared transactions that are waiting for a decision. */
   get count(): number {
     return this.#held.size;
   }
 
-  /** Milliseconds since the oldest of them was prepared; 0 if there is none. */
+  /**
+   * The milliseconds since the oldest undecided transaction was prepared, or 0 if there is none.
+   */
   get oldestMs(): number {
     const nowMs = this.#deps.clock.wallMs();
     let oldestMs = 0;
@@ -143,7 +153,10 @@ export class PreparedTransactions {
     return oldestMs;
   }
 
-  /** A lock key of the range that one of them has read or locked, if there is any. */
+  /**
+   * Returns a lock key in the range that a prepared transaction has read or locked, if there is
+   * one.
+   */
   readIn(range: LockKeyRange): string | undefined {
     const preparing = [...this.#preparing].flatMap(({ pinned }) => pinned ?? []);
     for (const { row } of [...this.#held.values(), ...preparing]) {
@@ -156,7 +169,7 @@ export class PreparedTransactions {
     return undefined;
   }
 
-  /** Those that wait for a decision, the oldest first. */
+  /** Returns the prepared transactions that are waiting for a decision, oldest first. */
   inDoubt(): InDoubt[] {
     const inOrder = [...this.#held].toSorted(([, a], [, b]) => a.preparedAt - b.preparedAt);
     return inOrder.map(([globalId, { row, keys }]) => ({
@@ -168,12 +181,12 @@ export class PreparedTransactions {
   }
 
   /**
-   * Prepares a transaction under an id that its coordinator chose. It ends here; what is prepared
-   * waits for `commit` or `rollback`.
+   * Prepares a transaction under an id that its coordinator chose. This ends the `Transaction`
+   * object, and the prepared transaction then waits for `commit` or `rollback`.
    *
-   * @throws {KvsError} `TXN_PREPARED_EXISTS`, `TXN_TOO_MANY_PREPARED`: it is still open. `TXN_CONFLICT`,
-   *   `TXN_DEADLOCK`, `TXN_LOCK_TIMEOUT`, `TXN_VALUE_TOO_LARGE`: it is rolled back. Errors of the commit log: if the outcome is
-   *   unknown, ask for the id after the store is open again.
+   * @throws {KvsError} `TXN_PREPARED_EXISTS` and `TXN_TOO_MANY_PREPARED` leave the transaction
+   *   open. `TXN_CONFLICT`, `TXN_DEADLOCK`, `TXN_LOCK_TIMEOUT` and `TXN_VALUE_TOO_LARGE` roll it
+   *   back. After a commit log error with an unknown outcome, reopen the store and look up the id.
    */
   prepare(transaction: Transaction, globalId: string, coordinator: string): Promise<void> {
     return this.#turns.run(globalId, async () => {
@@ -231,12 +244,12 @@ export class PreparedTransactions {
   }
 
   /**
-   * Makes what was prepared take effect.
+   * Commits a prepared transaction.
    *
-   * @param check Gets the coordinator if the transaction waits for its decision, and may refuse by throwing. It runs after a
-   *   `prepare` of the id that is under way.
-   * @throws {KvsError} `TXN_UNKNOWN_PREPARED`, `TXN_PREPARED_DECIDED` (it was rolled back); errors of
-   *   the commit log: it is still prepared, or nobody can tell.
+   * @param check Called with the coordinator's name if the transaction is still undecided, and may
+   *   throw to refuse the commit. It runs after any `prepare` of this id that is in progress.
+   * @throws {KvsError} `TXN_UNKNOWN_PREPARED`; `TXN_PREPARED_DECIDED` if it was rolled back; commit
+   *   log errors, after which the transaction is still prepared or its outcome is unknown.
    */
   async commit(globalId: string, check?: (coordinator: string) => void): Promise<PreparedOutcome> {
     const outcome = await this.#turns.run(globalId, () => this.#commit(globalId, check));
@@ -259,11 +272,12 @@ export class PreparedTransactions {
   }
 
   /**
-   * Takes back what was prepared. Of an id of which nothing is known, makes sure that nothing is prepared
-   * under it from now on, and says that nothing more is known: it may have been committed long ago.
+   * Rolls back a prepared transaction. If the id is unknown, the call prevents it from being
+   * prepared later, and returns the outcome "barred". Such a transaction may have been committed
+   * long ago.
    *
-   * @param check As that of `commit`.
-   * @throws {KvsError} `TXN_PREPARED_DECIDED` (it was committed); as `commit`.
+   * @param check The same as in `commit`.
+   * @throws {KvsError} `TXN_PREPARED_DECIDED` if it was committed; the errors of `commit`.
    */
   async rollback(
     globalId: string,
@@ -297,7 +311,11 @@ export class PreparedTransactions {
     return { outcome: state };
   }
 
-  /** @throws {KvsError} `TXN_UNKNOWN_PREPARED` unless it is prepared, or was decided. */
+  /**
+   * Checks that a transaction with this id is prepared or was decided.
+   *
+   * @throws {KvsError} `TXN_UNKNOWN_PREPARED` otherwise.
+   */
   async requireKnown(globalId: string): Promise<void> {
     if (this.#held.has(globalId)) return;
     const found = await this.#memory.find(globalId);
@@ -305,9 +323,9 @@ export class PreparedTransactions {
   }
 
   /**
-   * Forgets what became of an id, once nobody will ask again.
+   * Discards the recorded outcome of an id. Call it once nobody will ask for that outcome again.
    *
-   * @throws {KvsError} `TXN_PREPARED_EXISTS` if it is not decided.
+   * @throws {KvsError} `TXN_PREPARED_EXISTS` if the transaction is still undecided.
    */
   forget(globalId: string): Promise<void> {
     return this.#forget(globalId);
@@ -431,7 +449,7 @@ export interface PreparedEntry {
   readonly version: Timestamp;
 }
 
-/** What became of a decision. */
+/** The result of committing or rolling back a prepared transaction. */
 export type PreparedOutcome =
   | { readonly outcome: "committed"; readonly version: Timestamp }
   | { readonly outcome: "rolled-back" }

@@ -16,14 +16,15 @@ export interface OpenRange extends LockKeyRange {
   readonly bounds?: LockKeyRange;
 }
 
-/** Counts the keys and ranges of several sets that share one limit. */
+/** Counts the keys and ranges of several read sets that share one limit. */
 export interface ReadQuota {
   used: number;
 }
 
 /**
- * What a transaction has read, and so what must not have changed when it commits: keys and ranges,
- * whether anything was found there or not. It may come to hold more than was read, never less.
+ * The keys and ranges that a transaction has read, including those where it found nothing. They
+ * must be unchanged when the transaction commits. The set may grow to cover more than was read, but
+ * never covers less.
  */
 export class ReadSet {
   readonly #pointsMax: number;
@@ -48,20 +49,23 @@ export class ReadSet {
     if (this.#quota !== undefined) this.#keepWithin(this.#quota);
   }
 
-  /** Adds what another set has read so far. */
+  /** Adds everything that another read set contains so far. */
   addAll(other: ReadSet): void {
     const { points, ranges } = other.footprint(Infinity);
     for (const lockKey of points) this.addPoint(lockKey);
     for (const range of ranges) this.closeRange(this.openRange({ ...range }));
   }
 
-  /** Begins a range: move its ends before what lies between them is told to anybody. */
+  /**
+   * Adds a range that can still grow. Extend its bounds before you return the rows that they cover
+   * to a caller.
+   */
   openRange(range: OpenRange): OpenRange {
     (this.#open ??= new Set()).add(range);
     return range;
   }
 
-  /** The range grows no more. */
+  /** Marks a range from `openRange` as final, so that it no longer grows. */
   closeRange(range: OpenRange): void {
     if (this.#open?.delete(range) !== true) return;
     this.#ranges.push(range);
@@ -73,10 +77,11 @@ export class ReadSet {
   }
 
   /**
-   * A key that was written after the timestamp and belongs to what was read, if there is one.
+   * Returns a key in this read set that was written after the timestamp, if there is one.
    *
-   * @param countsUnread Whether the rest of each open scan counts as read. A scan goes on at the snapshot at which it
-   *   began, so the transaction may move to a newer snapshot only if that rest is the same in both.
+   * @param countsUnread Whether the unread rest of each open scan counts as read. A scan keeps the
+   *   snapshot at which it began, so the transaction may move to a newer snapshot only if that rest
+   *   is the same in both.
    */
   firstChange(
     window: ConflictWindow,
@@ -91,7 +96,10 @@ export class ReadSet {
     return changeIn(this.#ranges, window, timestamp) ?? changeIn(open, window, timestamp);
   }
 
-  /** All that was read, in points and ranges; in few ranges, if the keys would take more than this. */
+  /**
+   * Returns everything that was read, as keys and ranges. If the keys would take more than
+   * `bytesMax`, it returns a few wider ranges instead.
+   */
   footprint(bytesMax: number): Footprint {
     const ranges = [...this.#ranges, ...(this.#open ?? [])].map(({ tree, from, to }) => ({
       tree,
@@ -106,7 +114,10 @@ export class ReadSet {
     return { points: [], ranges: spansOf([...ranges, ...points]) };
   }
 
-  /** The keys and ranges that are known to have been read. */
+  /**
+   * Returns only the keys and ranges that were certainly read. Ranges are left out once they have
+   * been widened.
+   */
   exactFootprint(): Footprint {
     return this.#isWidened ? { points: [...this.#points], ranges: [] } : this.footprint(Infinity);
   }

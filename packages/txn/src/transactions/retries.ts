@@ -35,13 +35,13 @@ const REMEMBERED_MS = 5000;
 /** Failed attempts that are remembered, and their keys and ranges, together: some 10 MB. */
 const REMEMBERED_SIZE_MAX = 100_000;
 
-/** What the attempts of one transaction have met so far. */
+/** The state that a transaction carries from one attempt to the next. */
 export interface Attempts {
   readonly age: number;
   readonly conflictCount: number;
-  /** The longest of the attempts that had no reservation. */
+  /** The duration of the longest attempt that had no reservation, in milliseconds. */
   readonly durationMs: number;
-  /** What the next attempt reserves. */
+  /** The keys and ranges that the next attempt reserves. */
   readonly contended: Footprint;
 }
 

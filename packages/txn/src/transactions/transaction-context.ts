@@ -14,57 +14,70 @@ import type { ReadSet } from "./read-set.ts";
 import type { Transaction } from "./transaction.ts";
 import type { WriteMemory, WriteSet } from "./write-set.ts";
 
-/** What a transaction needs of those that begin it. */
+/** The services and limits that a transaction gets from its transaction manager. */
 export interface TransactionContext {
   readonly source: TransactionSource;
   readonly window: ConflictWindow;
   readonly hotKeys: HotKeys;
   readonly turns: TurnBudget;
   readonly pipeline: CommitPipeline;
-  /** See `LockTable`. */
+  /** Returns whether others are waiting for this owner's locks. See `LockTable`. */
   isAwaited(owner: LockOwner): boolean;
-  /** Makes copies of what callers may change. */
+  /** The allocator for copies of keys and values, which callers may modify after a call. */
   readonly copies: ByteSlabs;
-  /** Memory that the writes of one transaction may take. */
+  /** The maximum memory for the writes of one transaction, in bytes. */
   readonly writeBytesMax: number;
-  /** Memory that the writes of all may take; `undefined`: what they need. */
+  /** The memory budget that the writes of all transactions share, or `undefined` for no limit. */
   readonly writeMemory: WriteMemory | undefined;
   nextAge(): number;
   nameOf(number: number): string;
   nowMs(): number;
   publishedTs(): Timestamp;
-  /** Whether something is applied of which its writer was told that nobody knows whether it is durable. */
+  /**
+   * Returns whether an applied batch may not be durable, and its writer was told that the outcome
+   * is unknown.
+   */
   isInDoubt(): boolean;
-  /** @param error Makes what its waits are told, if it has any. */
+  /**
+   * Releases all of an owner's locks.
+   *
+   * @param error Creates the error with which the owner's pending lock waits fail, if it has any.
+   */
   releaseLocks(owner: LockOwner, error: () => KvsError): void;
-  /** Counts a conflict. @returns What to throw. */
+  /** Counts a conflict, and returns the error to throw. */
   conflict(transaction: Transaction, found: FoundConflict): KvsError;
   ended(owner: LockOwner, isCommitted: boolean): void;
 }
 
-/** What the commit pipeline needs of a transaction whose commit has begun. None of it changes any more. */
+/**
+ * The state that the commit pipeline needs from a transaction whose commit has begun. This state no
+ * longer changes.
+ */
 export interface CommittingTransaction {
   readonly owner: Transaction;
   readonly writes: WriteSet;
-  /** Its writes without those that cannot conflict. */
+  /** The transaction's writes, except those that cannot conflict. */
   readonly checkedWrites: Pick<WriteSet, "lockKeys">;
   /** The lock keys of `Transaction.claim` and `Transaction.ensure`, which are not validated. */
   readonly unchecked: ReadonlySet<string> | undefined;
-  /** `undefined` unless it is serializable. */
+  /** The transaction's read set. `undefined` unless the transaction is serializable. */
   readonly reads: ReadSet | undefined;
   readonly queries: FilteredReads | undefined;
   readonly catalogs: ReadonlySet<CatalogDependency> | undefined;
-  /** Whether some of the keys that it writes may not be locked yet. */
+  /** Whether some of the written keys may not be locked yet. */
   readonly locksAtCommit: boolean;
-  /** Whether it takes several turns of the event loop to encode. */
+  /** Whether the writes are so large that encoding them takes several turns of the event loop. */
   readonly isLong: boolean;
-  /** Whether it goes before the writes that were called earlier: see `Transaction.claim`. */
+  /** Whether the commit may overtake writes that were called earlier. See `Transaction.claim`. */
   readonly isUnordered: boolean;
-  /** Whether its writes are so long that they count against `WriteMemory`. */
+  /** Whether the writes are large enough to count against `WriteMemory`. */
   readonly holdsMemory: boolean;
 }
 
-/** Of the deprecated `Transaction.prepareWith`: gets the lock keys of the writes, what encodes them, and what was read. */
+/**
+ * The callback of the deprecated `Transaction.prepareWith`. It receives the lock keys of the
+ * writes, a function that encodes the writes, and the read set.
+ */
 export type PrepareWrites = (
   lockKeys: readonly string[],
   encode: (writer: ByteWriter) => void,
@@ -73,7 +86,9 @@ export type PrepareWrites = (
   long?: { readonly batch: Uint8Array; readonly nameSet: LockKeySet | undefined },
 ) => Promise<unknown>;
 
-/** What transactions read: a store, or something that reads like one. */
+/**
+ * The data source that transactions read from: a store, or an object with the same read methods.
+ */
 export type TransactionSource = Pick<Store, "read" | "scanBatches" | "publishedTs"> & {
   readonly isReadOnly?: boolean;
   readonly readFirst?: Store["readFirst"];

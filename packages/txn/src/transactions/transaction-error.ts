@@ -3,7 +3,7 @@ import { txnError } from "../txn-error.ts";
 import { keyOfLockKey, treeOfLockKey } from "./lock-key.ts";
 
 /**
- * Codes of transactions.
+ * The error codes of transactions.
  *
  * - `TXN_CONFLICT` (retryable): another transaction changed data that this one read or wrote. This transaction had no
  *   effect, so retry it.

@@ -1,16 +1,21 @@
 import { requireOneOf } from "@kvs/env/internal";
 
 /**
- * What a transaction sees of others.
+ * The isolation level of a transaction.
  *
- * - `read-committed`: each statement sees what was committed before it. Writes wait for each other.
- * - `snapshot`: all of it sees one moment; a key that another wrote since cannot be written.
- * - `serializable`: as if the transactions had run one after the other, in an order that agrees with
- *   real time.
+ * - `read-committed`: each statement sees the data that was committed before it. Writes of the same
+ *   key wait for each other.
+ * - `snapshot`: the whole transaction reads one snapshot, and cannot write a key that another
+ *   transaction has written since.
+ * - `serializable`: transactions behave as if they had run one at a time, in an order that is
+ *   consistent with real time.
  */
 export type Isolation = "read-committed" | "snapshot" | "serializable";
 
-/** When writes are locked: as they are made, or at commit. */
+/**
+ * When a transaction locks the keys that it writes: at each write (`pessimistic`), or at the commit
+ * (`optimistic`).
+ */
 export type TransactionMode = "pessimistic" | "optimistic";
 
 export interface TransactionOptions {
@@ -25,22 +30,38 @@ export interface TransactionOptions {
   readonly readOnly?: boolean;
   /** Rolls the transaction back after this many milliseconds without a call. Default: 60,000. */
   readonly timeoutMs?: number;
-  /** How long a write waits for a lock. Default: 5000, which is less than a client's timeout. */
+  /**
+   * How many milliseconds a write waits for a lock. Default: 5000, which is less than a client's
+   * timeout.
+   */
   readonly lockTimeoutMs?: number;
   /**
-   * For those who evaluate its writes, at `snapshot`: once it has read, a write that changes nothing takes no lock, and so
-   * meets no conflict. Default: false.
+   * Tells the query layer not to lock a row for a write that changes nothing, so that such a write
+   * cannot conflict. It is meant for `snapshot` isolation, and applies after the transaction's
+   * first read. Default: false.
    */
   readonly locksOnlyChanges?: boolean;
-  /** The id of the failed attempt that it repeats, whose priority it inherits. An unknown id is ignored. */
+  /**
+   * The id of the failed transaction that this one retries, and whose priority it inherits. An
+   * unknown id is ignored.
+   */
   readonly retryOf?: string | undefined;
-  /** An id that no other transaction has, in place of one of the store's own. Such a transaction cannot be joined. */
+  /**
+   * A unique id to use instead of one that the store generates. A transaction with such an id
+   * cannot be joined.
+   */
   readonly id?: string | undefined;
-  /** Who may repeat it: a retry with the same name here. Without one, no retry inherits from it. */
+  /**
+   * The name of the transaction's database. A retry inherits this transaction's priority only if it
+   * gives the same name. Without a name, no retry inherits it.
+   */
   readonly database?: string | undefined;
-  /** The owner, as `MemoryBudget` takes it, whose shares of the open transactions and of their memory it uses. */
+  /**
+   * The owner whose quotas of open transactions and of write memory this transaction counts
+   * against. See `MemoryBudget`.
+   */
   readonly shareOwner?: string | undefined;
-  /** Lowers the limit on the bytes of its writes. */
+  /** Lowers the limit on the total size of this transaction's writes, in bytes. */
   readonly writeBytesMax?: number | undefined;
 }
 

@@ -9,14 +9,20 @@ import { type LockKeyRange, lockKeyOf, keyOfLockKey } from "./lock-key.ts";
 import { type OpenRange, type ReadSet } from "./read-set.ts";
 import { type WriteSet } from "./write-set.ts";
 
-/** A scan of a transaction. */
+/** The range and options of a scan in a transaction. */
 export interface TransactionScan extends ScanRange {
   readonly tree?: number;
-  /** For `read-committed`: the moment of a statement that reads several times. The other levels have their own. */
+  /**
+   * The snapshot to read at `read-committed`, so that several reads of one statement see the same
+   * data. The other isolation levels use the transaction's own snapshot.
+   */
   readonly snapshot?: Snapshot;
-  /** That of a savepoint: the scan does not see what the transaction wrote since. */
+  /**
+   * The `mark` of a savepoint. The scan does not see what the transaction wrote after that
+   * savepoint.
+   */
   readonly mark?: number;
-  /** The query for which it reads: see `Transaction.noteFilter`. */
+  /** The query that this scan belongs to. See `Transaction.noteFilter`. */
   readonly query?: FilteredRead | undefined;
 }
 

@@ -62,14 +62,17 @@ const LONG_WRITES_BYTES: number = 1 << 20;
  * copied.
  */
 export class Transaction extends ManyFields implements LockOwner, AsyncDisposable {
-  /** Unique in its store, and part of its id. */
+  /** The transaction's number, which is unique in its store and is part of its id. */
   readonly number: number;
-  /** Its number, or that of the first attempt if it is a retry. */
+  /**
+   * The transaction's `number` or, for a retry, the number of the first attempt. A deadlock rolls
+   * back the youngest transaction.
+   */
   readonly age: number;
   readonly options: ResolvedTransactionOptions;
-  /** When it began, on the monotonic clock. */
+  /** When the transaction began, in milliseconds on the monotonic clock. */
   readonly beganMs: number;
-  /** When its latest wait for a lock ended, or else when it began. */
+  /** When the transaction's latest lock wait ended, or when it began if it has never waited. */
   runningSinceMs: number;
   readonly #context: TransactionContext;
   readonly #writes: WriteSet;
@@ -89,29 +92,50 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** Whether anybody was told anything as of the snapshot. */
   #hasRead = false;
   #state: "open" | "committing" | "ended" = "open";
-  /** See `LockOwner`. */
+  /** The lock keys that the transaction holds. See `LockOwner`. */
   heldKeys: string[] | undefined = undefined;
   waitsForTurn = false;
   canBeFollowed = false;
   endsByItself = false;
   decided: Promise<Timestamp> | undefined = undefined;
-  /** Set by a caller that has queued its commit behind other calls: `Transactions.close` then leaves it open. */
+  /**
+   * Whether a caller has queued this transaction's commit behind other calls. If so,
+   * `Transactions.close` leaves the transaction open.
+   */
   isCommitDue = false;
-  /** Set by a database that begins it for one request. Such a transaction waits, and is waited for, as an autocommit write. */
+  /**
+   * Whether a database began this transaction for a single request. Lock waits treat such a
+   * transaction like an autocommit write.
+   */
   isAutocommit = false;
-  /** That request. */
+  /** The request for which the transaction was begun, if `isAutocommit` is set. */
   requester: Requester | undefined = undefined;
-  /** Set if it is the draft of a `DraftedWrite`. It then adds keys here instead of locking them. */
+  /**
+   * Collects the keys that the transaction would otherwise lock. Set only if the transaction is the
+   * draft of a `DraftedWrite`.
+   */
   draftedKeys: Set<string> | undefined = undefined;
-  /** See `LockParty`. The database sets it for each request. */
+  /**
+   * The tracing span of the current request, which the database sets for each request. See
+   * `LockParty`.
+   */
   span: Span | undefined = undefined;
-  /** What it and the attempts before it have met. Only `Retries` changes it. */
+  /**
+   * The state carried over from this attempt and earlier ones, such as their conflicts. Only
+   * `Retries` changes it.
+   */
   attempts: Attempts | undefined;
-  /** Whether its caller has rolled it back. */
+  /** Whether the caller has rolled the transaction back. */
   isAbandoned = false;
-  /** Set by a caller that makes some writes only when it is asked to commit. */
+  /**
+   * Whether the caller has deferred some writes until it is asked to commit. The caller sets this
+   * flag.
+   */
   hasWritesDue = false;
-  /** The calls of `rollbackTo`. Between two of them, equal marks of savepoints stand for the same writes. */
+  /**
+   * The number of calls of `rollbackTo`. While it is unchanged, savepoints with equal marks stand
+   * for the same writes.
+   */
   rollbackCount = 0;
   /** Why it was ended by somebody else. */
   #endedBy: KvsError | undefined;
@@ -160,7 +184,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     return this.#state === "committing";
   }
 
-  /** Internal to KVS. The size of its writes, as `writeBytesMax` counts it. */
+  /**
+   * Internal to KVS.
+   * The size of the transaction's writes, as counted against `writeBytesMax`.
+   */
   get writtenBytes(): number {
     return this.#writes.sizeBytes;
   }
@@ -169,22 +196,25 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     return this.#writes.size > 0;
   }
 
-  /** Whether others wait for its locks: it must not wait for what they may have, such as memory. */
+  /**
+   * Whether others are waiting for this transaction's locks. If so, it must not wait for a resource
+   * that they may hold, such as memory.
+   */
   get isAwaited(): boolean {
     return this.#context.isAwaited(this);
   }
 
-  /** Why somebody else has ended it, if that happened. */
+  /** The error with which the transaction was ended from outside, if it was. */
   get abortReason(): KvsError | undefined {
     return this.#endedBy;
   }
 
-  /** When it was called last, on the monotonic clock. */
+  /** When the transaction was last used, in milliseconds on the monotonic clock. */
   get lastUseMs(): number {
     return this.#lastUseMs;
   }
 
-  /** What it reads at; `undefined` before its first read. */
+  /** The timestamp of the transaction's snapshot, or `undefined` before its first read. */
   get readTimestamp(): Timestamp | undefined {
     return this.#snapshot?.timestamp;
   }
@@ -208,11 +238,12 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
-   * As `getEntry`, at once if no page has to be loaded.
+   * Reads a key like `getEntry`, but returns the result without a promise if its pages are cached.
    *
-   * @param snapshot As `TransactionScan.snapshot`.
-   * @param mark As `TransactionScan.mark`.
-   * @param query As `TransactionScan.query`; or, in the main tree, the test for the writes of this row that are conflicts.
+   * @param snapshot See `TransactionScan.snapshot`.
+   * @param mark See `TransactionScan.mark`.
+   * @param query See `TransactionScan.query`. In the main tree, it may instead be a test that
+   *   decides which writes of this row are conflicts.
    */
   // oxlint-disable-next-line eslint/max-params -- an object of options would be made for each row that is read
   read(
@@ -239,10 +270,11 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /**
    * Internal to KVS.
-   * Notes a query whose answer depends only on the rows that a filter matches. What is read for that query conflicts only
-   * with writes of rows that match, before or after the write.
+   * Registers a query whose result depends only on the rows that match a filter. The query's reads
+   * then conflict only with writes of rows that match, before or after the write.
    *
-   * @returns What to give to each read of the query; `undefined` if its reads count as all others do.
+   * @returns The handle to pass to each read of the query, or `undefined` if those reads are
+   *   tracked like any others.
    */
   noteFilter(filter: RowFilter): FilteredRead | undefined {
     return this.#reads && this.#filteredReads().add(filter);
@@ -254,12 +286,14 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /**
    * Internal to KVS.
-   * As `noteFilter`, for a query that reads derived rows which others rewrite without changing their meaning, such as the
-   * segments of a search index. Only a write of a row that matches is a conflict, whatever the query reads.
+   * Registers a query like `noteFilter`, and returns a reader for it. Use it for derived rows that
+   * others rewrite without changing their meaning, such as the segments of a search index. Only a
+   * write of a matching row is a conflict, whatever the query reads.
    *
-   * The reader keeps its snapshot when the transaction moves to a newer one, where these rows may have another shape.
+   * The reader keeps its snapshot when the transaction moves to a newer one, in which these rows
+   * may be organized differently.
    *
-   * @param mark As `TransactionScan.mark`.
+   * @param mark See `TransactionScan.mark`.
    */
   readByPredicate(predicate: RowFilter, mark?: number): PredicateReader {
     this.#use();
@@ -331,18 +365,20 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
-   * As `scan`, up to 512 entries at once, none of them an object: for a caller that wants most of a range, or knows
-   * its `limit`. All entries of a batch count as read.
+   * Iterates over a range like `scan`, but in batches of up to 512 entries, with no object per
+   * entry. Every entry of a batch counts as read, so use it when you need most of a range, or know
+   * your `limit`.
    */
   scanBatches(range: TransactionScan = {}): AsyncGenerator<EntryBatch, void, undefined> {
     return scanTransactionBatches(this.#toScan(range.query), range);
   }
 
   /**
-   * As `Store.readFirst`, in the main tree. The range counts as read up to the last entry, or whole if they are fewer.
+   * Reads the first entries of a range in the main tree, like `Store.readFirst`. The range counts
+   * as read up to the last entry, or entirely if it has fewer than `limit` entries.
    *
-   * @param snapshot As `TransactionScan.snapshot`.
-   * @param query As `TransactionScan.query`.
+   * @param snapshot See `TransactionScan.snapshot`.
+   * @param query See `TransactionScan.query`.
    */
   readFirst(
     range: KeyInterval,
@@ -380,7 +416,11 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     if (waiting !== undefined) await waiting;
   }
 
-  /** As `put`, or as `delete` where there is no value. @returns `undefined` if it is done now. */
+  /**
+   * Stores a value like `put`, or removes the key like `delete` if `value` is `undefined`.
+   *
+   * @returns `undefined` if the write completed without waiting.
+   */
   write(
     key: Uint8Array,
     value: Uint8Array | undefined,
@@ -400,11 +440,12 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /**
    * Internal to KVS.
-   * Locks a row of the main tree that the caller checks by its newest value, not as of the snapshot, and will change. The row
-   * ceases to be a catalog dependency of this transaction. Others may wait for the change in their queue positions, so the
-   * commit takes no position behind them.
+   * Locks a row of the main tree that the caller will change, after checking the row's newest value
+   * instead of its value in the snapshot. The row is no longer a catalog dependency of this
+   * transaction. Queued writes may be waiting for the change, so the commit does not queue behind
+   * them.
    *
-   * @throws {KvsError} as `put`.
+   * @throws {KvsError} The errors of `put`.
    */
   async claim(key: Uint8Array): Promise<void> {
     const lockKey = lockKeyOf(MAIN_TREE, key);
@@ -418,10 +459,11 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
-   * Writes a row of the main tree unless it is there, for a row that all its writers give the same value. Two of them do not
-   * conflict, and the row is locked only at the commit.
+   * Writes a row of the main tree unless it already exists. Use it only for a row to which every
+   * writer gives the same value. Two such writers do not conflict, and the row is locked only at
+   * the commit.
    *
-   * @throws {KvsError} as `put`.
+   * @throws {KvsError} The errors of `put`.
    */
   async ensure(key: Uint8Array, value: Uint8Array): Promise<void> {
     requireBytes("value", value);
@@ -436,10 +478,11 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /**
    * Internal to KVS.
-   * Notes a catalog that its writes depend on. At every isolation level, it commits only while that catalog is current.
+   * Records that the transaction's writes depend on a catalog. At every isolation level, the
+   * transaction can commit only while that catalog is current.
    *
-   * @throws {KvsError} `TXN_CONFLICT` (retryable) if it is not, or is newer than what the transaction reads: it is
-   *   rolled back.
+   * @throws {KvsError} `TXN_CONFLICT` (retryable) if the catalog is outdated, or is newer than the
+   *   transaction's snapshot. The transaction is then rolled back.
    */
   dependOn(catalog: CatalogDependency): void {
     (this.#catalogs ??= new Set()).add(catalog);
@@ -448,20 +491,30 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /**
    * Internal to KVS.
-   * Attaches a text to its latest write of a key of the main tree. The change log finds it in `Commit.history`.
+   * Attaches a note to the transaction's latest write of a key in the main tree. The change log
+   * receives the note in `Commit.history`.
    */
   annotate(key: Uint8Array, note: string): void {
     this.#writes.annotate(lockKeyOf(MAIN_TREE, key), note);
   }
 
-  /** Internal to KVS. @throws {KvsError} as `dependOn`, for all that it was given. */
+  /**
+   * Internal to KVS.
+   * Checks every catalog that was passed to `dependOn` again.
+   *
+   * @throws {KvsError} The errors of `dependOn`.
+   */
   checkCatalog(): void {
     const lockKey = outdatedCatalog(this.#catalogs, this.readTimestamp);
     if (lockKey !== undefined) this.abort(this.#context.conflict(this, { lockKey }));
     this.#use();
   }
 
-  /** Internal to KVS. What it has read and written. Of its queries, only those that are in conflict count. */
+  /**
+   * Internal to KVS.
+   * Returns the keys and ranges that the transaction has read or written. The reads of a filtered
+   * query are included only if that query has a conflict.
+   */
   dependencies(): Footprint {
     const queries = this.#queries?.conflicting() ?? [];
     const all = this.#reads === undefined ? [] : [...queries, this.#reads.exactFootprint()];
@@ -504,7 +557,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     return this.#joint === undefined ? this.#commitNow(via) : this.#commitJointly(via);
   }
 
-  /** Gives it one more holder. It stays open until each of them has called `commit`. */
+  /**
+   * Adds another caller to the transaction, which then stays open until every caller has called
+   * `commit`.
+   */
   join(): void {
     this.#use();
     this.#joint ??= { ...Promise.withResolvers(), missing: 1 };
@@ -525,7 +581,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /**
    * Internal to KVS.
-   * For the commit pipeline. From now on the transaction refuses calls, and waits for `endCommit` or `handOver`.
+   * Starts the commit, and returns the state that the commit pipeline needs. From now on, the
+   * transaction refuses calls, and waits for `endCommit` or `handOver`.
    */
   beginCommit(): CommittingTransaction {
     this.#use();
@@ -547,7 +604,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     };
   }
 
-  /** Internal to KVS. For the commit pipeline: ends the transaction, and releases its locks. */
+  /**
+   * Internal to KVS.
+   * Ends the transaction, and releases its locks. The commit pipeline calls this.
+   */
   endCommit(isCommitted: boolean): void {
     this.#end(undefined, isCommitted);
   }
@@ -563,19 +623,26 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     await this.rollback();
   }
 
-  /** Internal to KVS. It is the youngest of a deadlock. */
+  /**
+   * Internal to KVS.
+   * Aborts the transaction because it is the youngest in a deadlock.
+   */
   onVictim(error: KvsError): void {
     this.abort(error);
   }
 
-  /** Ends it for a reason that every later call is told. */
+  /** Ends the transaction with an error, which every later call then throws. */
   abort(error: KvsError): void {
     if (this.#state === "ended") return;
     this.#endedBy = error;
     this.#end(error);
   }
 
-  /** Internal to KVS. The transaction lives on under this id, with its locks: here it has ended. */
+  /**
+   * Internal to KVS.
+   * Ends this object once the transaction is prepared. The prepared transaction keeps the locks,
+   * under `globalId`.
+   */
   handOver(globalId: string): void {
     this.#endedBy = preparedError(this.id, globalId);
     this.#state = "ended";
@@ -823,7 +890,7 @@ function without(writes: WriteSet, unchecked: ReadonlySet<string>): Pick<WriteSe
   };
 }
 
-/** A moment of a transaction to go back to. */
+/** A point in a transaction to which `rollbackTo` can return. */
 export interface Savepoint {
   readonly transaction: string;
   readonly mark: number;

@@ -73,7 +73,7 @@ const ENDS_PER_TRIM = 32;
 /** How long a transaction with priority waits for the holders of locks: they may be waiting for it. */
 const PRIORITY_WAIT_MS = 200;
 
-/** Keys of the main tree. */
+/** The keys of the main tree from `gte`, inclusive, to `lt`, exclusive. */
 interface KeyRange {
   readonly gte: Uint8Array;
   readonly lt: Uint8Array;
@@ -81,40 +81,53 @@ interface KeyRange {
 
 export interface TransactionsConfig {
   readonly source: TransactionSource;
-  /** Of an embedded store, its `commitLog`. */
+  /** The log to which commits are appended. For an embedded store, pass its `commitLog`. */
   readonly log: CommitLog;
   /** Adds the rows of a change log to each commit. */
   readonly changes?: ChangeStage;
-  /** Where in the user's code a call was made, for messages; called only when it has to wait. */
+  /**
+   * Returns the location of the current call in the user's code, for error messages. It is called
+   * only when that call has to wait.
+   */
   readonly callSite?: () => CallSite;
-  /** What a key is to people, for messages; `undefined`: as text or bytes. */
+  /**
+   * Returns a human-readable description of a key, for error messages. If it returns `undefined`,
+   * the key is shown as text or bytes.
+   */
   readonly describeKey?: (key: Uint8Array, tree: number) => string | undefined;
-  /** The tree for prepared transactions; without it there are none. */
+  /** The tree that stores prepared transactions. Without it, transactions cannot be prepared. */
   readonly preparedTree?: number;
   /**
-   * Whether all that is given to `write` reads its keys with `readNewest`. Then writes of one key do not wait for the
-   * disk in between. Default: false; it would miss what is not durable yet.
+   * Whether every evaluator passed to `write` reads its keys with `readNewest`. If so, a write does
+   * not wait for the previous write of the same key to reach the disk. Default: false, because any
+   * other read would miss writes that are not durable yet.
    */
   readonly readsNewest?: boolean;
   readonly openMax?: number;
-  /** Prepared transactions that wait for a decision at most. */
+  /** The maximum number of prepared transactions that may be waiting for a decision. */
   readonly preparedMax?: number;
   readonly writeBytesMax?: number;
   readonly snapshotAgeMsMax?: number;
-  /** Keys of the conflict window; beyond it, old transactions conflict with all writes in the spaces that they use. */
+  /**
+   * The maximum number of keys in the conflict window, which tracks recent writes. Beyond this
+   * limit, old transactions conflict with every write in the key spaces that they use.
+   */
   readonly windowKeysMax?: number;
-  /** Keeps a full conflict window from failing the transactions of other databases. */
+  /**
+   * Tells which database a key belongs to, so that one database that fills the conflict window does
+   * not fail the transactions of others.
+   */
   readonly keySpaces?: KeySpaces;
-  /** Waits for locks at the same time. */
+  /** The maximum number of concurrent lock waits. */
   readonly lockWaitsMax?: number;
 }
 
 /**
- * Begins transactions, and keeps them and all autocommit writes out of each other's way. Every write to
- * the store goes through it.
+ * A store's transaction manager. It begins transactions, and isolates them from each other and from
+ * autocommit writes. Every write to the store goes through it.
  *
- * It owns the locks, the conflict window and the list of open transactions. The path of a write through them is in
- * [commit-pipeline.ts](../commit/commit-pipeline.ts).
+ * It owns the locks, the conflict window and the list of open transactions.
+ * [commit-pipeline.ts](../commit/commit-pipeline.ts) describes the path of a write.
  */
 export class Transactions extends ManyFields {
   /** Internal to KVS: `openStore` sends the batches and loads of its store through this. */
@@ -210,12 +223,19 @@ export class Transactions extends ManyFields {
     return transactions;
   }
 
-  /** Autocommit writes, and what their callers do before and after them. */
+  /**
+   * Tracks the autocommit writes in progress, including the work that their callers do before and
+   * after them.
+   */
   get inFlight(): InFlightWrites {
     return this.#pipeline.inFlight;
   }
 
-  /** Prepared transactions. @throws {KvsError} `TXN_PREPARE_UNSUPPORTED`. */
+  /**
+   * The manager of the store's prepared transactions.
+   *
+   * @throws {KvsError} `TXN_PREPARE_UNSUPPORTED`.
+   */
   get prepared(): PreparedTransactions {
     if (this.#prepared !== undefined) return this.#prepared;
     const message = "this store does not support prepared transactions; commit directly instead";
@@ -264,8 +284,8 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Has a retry that has just begun reserve what its earlier attempts conflicted on: see retries.ts. Make no call of the
-   * transaction meanwhile.
+   * Reserves the keys and ranges on which earlier attempts conflicted, for a retry that has just
+   * begun. Do not use the transaction until the call has finished. See retries.ts.
    *
    * @returns `undefined` if there is nothing to reserve.
    */
@@ -305,7 +325,9 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Makes an evaluation for `write` that runs `body` in a transaction. @param shareOwner As in `TransactionOptions`.
+   * Creates a `DraftedWrite`, which evaluates a `write` by running `body` in a transaction.
+   *
+   * @param shareOwner See `TransactionOptions.shareOwner`.
    */
   draft(body: (draft: Transaction) => Promise<void>, shareOwner?: string): DraftedWrite {
     const deps = {
@@ -318,7 +340,8 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * A row of the main tree as the write before has left it, durable or not: for a write that holds its lock.
+   * Reads a row of the main tree as the previous write left it, even if that write is not durable
+   * yet. The caller must be a write that holds the row's lock.
    */
   readNewest(key: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined> {
     const { source } = this.#options;
@@ -335,9 +358,11 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * As `readNewest`, the first row of a range: a list of one, or none. It tells a write which of its locked keys are absent.
+   * Reads the first row of a range, in the same way as `readNewest`, and returns an array of at
+   * most one entry. A write uses it to learn which of its locked keys are absent.
    *
-   * @returns `undefined` if that is not known at once. Read the keys one by one then.
+   * @returns `undefined` if the result is not immediately available. Read the keys one by one in
+   *   that case.
    */
   firstNewest(range: KeyRange): Entry[] | undefined {
     if (!this.#proposed.isEmpty) return undefined;
@@ -355,13 +380,15 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Commits a put that has read nothing on the fast path, if it can: see blind-writes.ts. Others see no difference to `write`.
+   * Tries to commit a put that has read nothing on the fast path of blind-writes.ts. To other
+   * callers, the effect is the same as that of `write`.
    *
-   * @param key In the main tree; must stay unchanged until the promise settles.
-   * @param batch Writes that key alone.
+   * @param key A key in the main tree. It must stay unchanged until the promise settles.
+   * @param batch Must write only that key.
    * @param via The number of the write.
-   * @returns The commit timestamp, perhaps as early as `CommitListener.onCommitted`. `undefined`: nothing happened, call `write`.
-   * @throws {KvsError} errors of the commit log, through the promise.
+   * @returns The commit timestamp, possibly as early as `CommitListener.onCommitted`. `undefined`
+   *   means that nothing was done, so call `write` instead.
+   * @throws {KvsError} Commit log errors, which reject the promise.
    */
   writeBlind(
     key: Uint8Array,
@@ -374,10 +401,12 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Notes that a caller's write begins, before its first wait: it keeps its queue position, and whoever closes
-   * the store waits for it. Give it to `write`, and to `endCall` however it ends.
+   * Registers the start of a caller's write, before its first `await`. The write then keeps its
+   * queue position, and closing the store waits for it. Pass the result to `write`, and then to
+   * `endCall`, whether the write succeeds or fails.
    *
-   * @param isOrdered Whether it gets a position: not if it only belongs to a transaction.
+   * @param isOrdered Whether the write gets a queue position. Pass false if it is only a part of a
+   *   transaction.
    */
   beginCall(isOrdered = true): WriteCall {
     const place = isOrdered ? this.#order?.come() : undefined;
@@ -386,9 +415,10 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Computes the lock keys of very many keys of the main tree over several turns, which `write` would do in one. Nothing is locked yet.
+   * Computes the lock keys for a very large number of keys in the main tree, over several turns of
+   * the event loop. `write` would otherwise compute them in a single turn. Nothing is locked yet.
    *
-   * @returns The call to give to `write`, with the same keys.
+   * @returns The call to pass to `write`, together with the same keys.
    */
   async withLockKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall> {
     const turns = TurnBudget.of(this.#environment.clock);
@@ -403,10 +433,10 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Gives a transaction priority by range locks: others cannot lock keys of the ranges until it ends. The call waits a
-   * short while for those who hold such keys.
-   * It is for a transaction that would otherwise conflict again and again; what it reads is validated as always. Call
-   * it before the transaction's first read, and for one transaction of a range at a time.
+   * Gives a transaction priority by locking ranges: others cannot lock keys in them until the
+   * transaction ends. The call waits briefly for the current holders of such keys. Use it for a
+   * transaction that would otherwise conflict repeatedly. Its reads are still validated as usual.
+   * Call it before the transaction's first read, and for only one transaction per range at a time.
    */
   prioritize(transaction: Transaction, ...ranges: readonly KeyRange[]): Promise<void> {
     const all = ranges.map((range) => lockKeyRangeOf(range));
@@ -430,12 +460,14 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Runs work that reads without locks, and writes only if what it has read is unchanged. A transaction would do the
-   * same, but locks and notes each key that it writes.
+   * Runs work that reads without locks, and writes only if what it has read is unchanged. Unlike a
+   * transaction, it does not lock and record each key that it writes.
    *
-   * @param body Gets a test of whether a range is certainly as it was at this call: no key of it was written since, is
-   *   being written, or is in a prepared transaction. The answer holds for the turn. Work that can do without
-   *   some of the keys asks the `WriteWatch` instead. The test then leaves out what the watch has told.
+   * @param body Receives `isUnwritten`, which tests whether a range is certainly unchanged since
+   *   this call: none of its keys has been written, is being written, or is in a prepared
+   *   transaction. The result is valid for the current turn of the event loop. Work that can skip
+   *   changed keys gets them from the `WriteWatch` instead. `isUnwritten` then ignores the writes
+   *   that the watch has reported.
    */
   async watching<T>(
     body: (isUnwritten: (range: KeyRange) => boolean, watch: WriteWatch) => Promise<T>,
@@ -459,10 +491,10 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Encodes and proposes a batch within this call, for work that is `watching`. Its keys are neither locked nor noted in
-   * the conflict window, so no transaction may read them.
+   * Synchronously encodes and proposes a batch, for work that runs inside `watching`. The keys are
+   * neither locked nor recorded in the conflict window, so no transaction may read them.
    *
-   * @throws {KvsError} errors of the commit log.
+   * @throws {KvsError} Commit log errors.
    */
   writeUnlocked(encode: (writer: ByteWriter) => void): Promise<Timestamp> {
     return this.#pipeline.commitBatch(encode);
@@ -470,10 +502,11 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Tells a listener of the locked keys that commits have written, or may have written, until the returned function is
-   * called. The listener must not use the store.
+   * Calls `listener` with each locked key that a commit has written, or may have written, until the
+   * returned function is called. The listener must not use the store.
    *
-   * @param keyBytes Only keys of the main tree with this length are told, so that all others cost next to nothing.
+   * @param keyBytes Only keys of this length in the main tree are reported, so that other keys cost
+   *   almost nothing.
    */
   observeWrites(keyBytes: number, listener: (key: Uint8Array) => void): () => void {
     const { length } = lockKeyOf(MAIN_TREE, new Uint8Array(keyBytes));
@@ -487,7 +520,8 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * As `observeWrites`, for keys of any length. The listener gets the first four bytes of each as a big-endian number.
+   * Observes writes like `observeWrites`, but for keys of any length. The listener receives each
+   * key's space: its first four bytes, as a big-endian number.
    */
   observeSpaces(listener: (space: number) => void): () => void {
     return this.#observe((lockKeys) => {
@@ -496,7 +530,10 @@ export class Transactions extends ManyFields {
     });
   }
 
-  /** Whether a commit that observers were told of may yet become visible. */
+  /**
+   * Whether a commit that was reported to observers has an unknown outcome, and may still become
+   * visible.
+   */
   get isInDoubt(): boolean {
     return this.#pipeline.isInDoubt;
   }
@@ -507,14 +544,15 @@ export class Transactions extends ManyFields {
     return () => void (pipeline.observers = pipeline.observers.filter((each) => each !== observer));
   }
 
-  /** Whether a write of this key of the main tree would have to wait now. */
+  /** Returns whether a write of this key in the main tree would have to wait for a lock now. */
   isLocked(key: Uint8Array): boolean {
     return !this.#locks.isFree(lockKeyOf(MAIN_TREE, key));
   }
 
   /**
    * Internal to KVS.
-   * A key of the range that a prepared transaction has read or may write at any time, as people call it; else `undefined`.
+   * Returns a human-readable description of a key in the range that a prepared transaction has read
+   * or may still write. Returns `undefined` if there is no such key.
    */
   preparedIn(range: KeyRange): string | undefined {
     const lockKeys = lockKeyRangeOf(range);
@@ -525,8 +563,9 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Fails the requests outside of callers' transactions that wait for a key of a space, as `observeSpaces` numbers it. A
-   * transaction that was begun for such a request gets a conflict instead of `error`, so that it is repeated as a whole.
+   * Fails the autocommit requests that are waiting for a key in this space (see `observeSpaces`).
+   * If a transaction was begun for such a request, it gets a conflict instead of `error`, so that
+   * it is retried as a whole.
    */
   failWaitsIn(space: number, error: KvsError): void {
     this.#locks.failWaits((owner, lockKey) => {
@@ -537,7 +576,7 @@ export class Transactions extends ManyFields {
     });
   }
 
-  /** Who waits for which lock now, and who holds it. */
+  /** Returns the current lock waits, each with its waiter and the lock's holder. */
   lockWaits(): LockWait[] {
     return [...this.#locks.waits()];
   }
@@ -564,7 +603,8 @@ export class Transactions extends ManyFields {
   /**
    * Rolls back every open transaction.
    *
-   * @param reason What their callers are told. Default: `TXN_ENDED`, the store is closed.
+   * @param reason The error that their callers receive. Default: `TXN_ENDED`, with a message that
+   *   the store is closed.
    */
   close(reason?: KvsError): void {
     this.#isClosed = true;
@@ -752,22 +792,26 @@ function* lockKeysIn(keys: readonly Uint8Array[]): Iterable<string> {
   for (const key of keys) yield lockKeyOf(MAIN_TREE, key);
 }
 
-/** What transactions are doing. Counters begin when they are opened. */
+/**
+ * Statistics about a store's transactions. The counters start at 0 when `Transactions` is opened.
+ */
 export interface TransactionStats {
   readonly open: number;
-  /** Milliseconds since the oldest open one began. */
+  /** The milliseconds since the oldest open transaction began. */
   readonly oldestMs: number;
   readonly locks: number;
   readonly waits: number;
   readonly deadlocks: number;
   readonly conflicts: number;
-  /** Transactions that were committed, and those that ended otherwise. */
+  /**
+   * The number of committed transactions. `rolledBack` counts those that ended in any other way.
+   */
   readonly committed: number;
   readonly rolledBack: number;
-  /** Prepared transactions that wait for a decision. */
+  /** The number of prepared transactions that are waiting for a decision. */
   readonly inDoubt: number;
-  /** Milliseconds since the oldest of them was prepared. */
+  /** The milliseconds since the oldest undecided transaction was prepared. */
   readonly inDoubtOldestMs: number;
-  /** Memory that the writes of open ones take, where it is counted. */
+  /** The memory used by the writes of open transactions, in bytes, if that memory is tracked. */
   readonly writeBytes: number;
 }

@@ -18,16 +18,25 @@ import { type TransactionSource } from "./transaction-context.ts";
 const RETRY_MS_FIRST = 20;
 const RETRY_MS_MAX = 2000;
 
-/** One that takes part in a transaction with others: a store, or a session with one. */
+/** A participant in a two-phase commit: a store, or a session with a store. */
 export interface Participant {
-  /** By which it is found again after a restart of the coordinator. */
+  /** The name by which the coordinator finds this participant again after a restart. */
   readonly name: string;
-  /** Makes its part ready to be committed, for certain and durably. */
+  /**
+   * Durably prepares this participant's part of the transaction, so that it is certain to be able
+   * to commit.
+   */
   prepare(globalId: string, coordinator: string): Promise<void>;
-  /** Both are repeated until they answer; repeating changes nothing. */
+  /**
+   * Commits the prepared transaction. The coordinator retries `commit` and `rollback` until it gets
+   * a response, so both must be idempotent.
+   */
   commit(globalId: string): Promise<unknown>;
   rollback(globalId: string): Promise<unknown>;
-  /** Nobody will ask about this id again. */
+  /**
+   * Tells the participant that it may discard the outcome of this id, because nobody will ask for
+   * it again.
+   */
   forget(globalId: string): Promise<void>;
 }
 
@@ -43,19 +52,19 @@ const aParticipant = objectWith({
 export interface TwoPhaseCommitDependencies {
   readonly clock: Clock;
   readonly random: Random;
-  /** @deprecated Nothing asks them any more. */
+  /** @deprecated The hooks are no longer called. */
   readonly hooks?: TestHooks;
-  /** Its name, for people who find something in doubt. */
+  /** The coordinator's name, which tells an operator who decides an in-doubt transaction. */
   readonly name: string;
-  /** Where its decisions are kept, and in which tree. */
+  /** The store from which the coordinator reads its decisions. They are kept in `tree`. */
   readonly source: TransactionSource;
   readonly log: CommitLog;
   readonly tree: number;
-  /** Finds participants again after a restart. */
+  /** Returns the participant with this name, to resume a commit after a restart. */
   readonly participant: (name: string) => Participant;
 }
 
-/** What the coordinator says of an id. */
+/** The coordinator's decision for a transaction id. */
 export type Decision = "committed" | "rolled-back" | "undecided";
 
 /**

@@ -63,9 +63,12 @@ class Queue {
 
 /** The position of one write in the queue of all writes. */
 export interface QueuePosition {
-  /** Until it has asked for its locks. */
+  /** The write's turn to request its locks. It is held until the write has requested them. */
   locking: Turn | undefined;
-  /** Until it is proposed, or ends without that. Not while it waits for a transaction. */
+  /**
+   * The write's turn to be proposed. It is held until the write is proposed or ends, but not while
+   * the write waits for a transaction.
+   */
   proposing: Turn | undefined;
 }
 

@@ -11,12 +11,18 @@ export interface WriteWatchDependencies {
 
 /**
  * Internal to KVS.
- * Tells work that has read without locks which keys others have written since: see `Transactions.watching`. It reads the
- * conflict window, which has each batch from its proposal on. So a batch that is proposed in the turn in which `next` has
- * returned `undefined` follows only writes that were told, or that were published before the watch began.
+ * Reports the keys that others have written since the watch began, for work that reads without
+ * locks. See `Transactions.watching`.
+ *
+ * It reads the conflict window, which contains each batch from the moment it is proposed. Suppose
+ * that you propose a batch in the same turn of the event loop in which `next` returned `undefined`.
+ * Then every earlier write was either reported, or published before the watch began.
  */
 export class WriteWatch {
-  /** The batches up to this timestamp are of no more interest, and the window may forget them. */
+  /**
+   * The timestamp up to which the watch no longer needs batches, so that the conflict window may
+   * drop them.
+   */
   timestamp: Timestamp;
   readonly #deps: WriteWatchDependencies;
   /** The latest batch that was looked at, and how many of its keys. */
@@ -28,17 +34,20 @@ export class WriteWatch {
     this.timestamp = deps.source.publishedTs;
   }
 
-  /** Whether there may be writes that `next` cannot tell: too many, or one whose outcome is unknown. */
+  /**
+   * Whether `next` may miss some writes, because there were too many, or because one has an unknown
+   * outcome.
+   */
   get isLost(): boolean {
     const { floor, forgotten } = this.#deps.window;
     return this.timestamp < Math.max(floor, forgotten.latestTs) || this.#deps.isInDoubt();
   }
 
   /**
-   * Looks at the next few keys that were written or are being written. Each is looked at once, so give the same range
-   * each time. Ask `isLost` before each call.
+   * Examines the next few keys that have been written or are being written. Each key is examined
+   * only once, so pass the same range every time. Check `isLost` before each call.
    *
-   * @returns Those of them that lie in the range; `undefined` if all have been looked at.
+   * @returns The examined keys that are in the range, or `undefined` if no keys are left.
    */
   next(range: KeyInterval): Uint8Array[] | undefined {
     const { window, source } = this.#deps;
