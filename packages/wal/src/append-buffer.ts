@@ -487,20 +487,23 @@ function newBlocks(options: AppendBufferOptions): BlockSealer | undefined {
 }
 
 /**
- * Several records in one buffer, for `Wal.appendBatch`. All arrays may be longer than `count` and be
- * used again for the next batch.
+ * Several records in one buffer, for `Wal.appendBatch`. The arrays may be longer than `count`, and
+ * may be reused for the next batch.
  */
 export interface RecordBatch {
   readonly count: number;
-  /** The payloads, one behind the other. Copied. */
+  /** The concatenated payloads, which are copied during the call. */
   readonly bytes: Uint8Array;
-  /** Where in `bytes` each payload ends; the first begins at 0, the others where the one before ends. */
+  /**
+   * The end offset of each payload in `bytes`. The first payload begins at 0, and each later one
+   * begins where the previous one ends.
+   */
   readonly ends: Uint32Array;
-  /** The kind of each, 1 to 255. */
+  /** The kind of each record, from 1 to 255. */
   readonly kinds: Uint8Array;
-  /** If given, filled with the position at which each begins, as `lastStart` tells it. */
+  /** If given, receives the start position of each record, as `lastStart` would report it. */
   readonly starts?: Float64Array;
-  /** If given, filled with the LSN of each. */
+  /** If given, receives the LSN (end position) of each record. */
   readonly lsns?: Float64Array;
 }
 

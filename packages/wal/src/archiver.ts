@@ -2,32 +2,40 @@ import { type Environment, assert, yieldTurn } from "@kvs/env";
 
 import type { SegmentSet } from "./segment-set.ts";
 
-/** A segment that is full: its bytes change no more, unless the log is cut before its end. */
+/**
+ * A full segment of the log. Its contents no longer change, unless `truncateAfter` cuts the log
+ * before the segment's end.
+ */
 export interface FullSegment {
-  /** Position of its first byte. */
+  /** The log position of the segment's first byte. */
   readonly base: number;
-  /** Position behind its last byte: where the next segment begins. */
+  /** The log position just past the segment's last byte, where the next segment begins. */
   readonly end: number;
-  /** Its file. Copy it, or link it: it stays until the promise settles. */
+  /**
+   * The path of the segment's file, for you to copy or link. The file is kept until the promise
+   * from `WalArchive.seal` settles.
+   */
   readonly path: string;
-  /** End of its last whole or partial fragment. */
+  /** The position where the segment's last record, or fragment of a record, ends. */
   readonly lastLsn: number;
 }
 
-/** Takes full segments into safe keeping before they may go. */
+/** An archive that stores each full segment before the log may remove it. */
 export interface WalArchive {
   /**
-   * Takes one segment. They come in order of their bases, one at a time. A segment may come more than
-   * once: after a restart all that are still there come again (see `from`), and one that was cut by
-   * `truncateAfter` and filled anew comes again; the later copy replaces the earlier.
+   * Archives one segment. Segments arrive one at a time, in log order. A segment may arrive more
+   * than once, and the later copy replaces the earlier one. This happens after a restart, for all
+   * segments that are still in the log (see `from`), and when a segment was cut by `truncateAfter`
+   * and has filled up again.
    *
-   * What it throws is told by `stats().archiveError`; the segment is offered again when the next one
-   * is full, or with the next `truncateBefore` or `archiveFull`. It stays in the log until it is taken.
+   * If this call throws, `stats().archiveError` reports the error, and the segment stays in the log
+   * until it is archived. The call is retried when the next segment is full, or on the next
+   * `truncateBefore` or `archiveFull`.
    */
   seal(segment: FullSegment): Promise<void>;
   /**
-   * Segments that end at or before this position are known to be in the archive: they are not handed
-   * out again. Default: none are.
+   * The position up to which the log is already archived. Segments that end at or before it are not
+   * passed to `seal` again. Default: no segment is archived yet.
    */
   readonly from?: number;
 }

@@ -14,48 +14,63 @@ import { damagedAt, findTail } from "./tail-repair.ts";
 import { anEnvironment, dataKeys } from "./wal-arguments.ts";
 import { RECORD_BYTES_MAX } from "./wal-options.ts";
 
-/** What the records of one segment are. */
+/** Statistics about the records in one segment. */
 export interface SegmentCheck {
   readonly path: string;
   readonly base: number;
-  /** Records that begin here. */
+  /** The number of records that begin in this segment. */
   readonly recordCount: number;
-  /** Bytes of all payloads as they are stored: compressed, without their seals. */
+  /**
+   * The total size of the payloads as stored: after compression, and without encryption overhead.
+   */
   readonly payloadBytes: number;
-  /** Of the first and the last fragment; 0 if there is none. */
+  /**
+   * The epoch of the segment's first record fragment, or 0 if there is none. `lastEpoch` is that of
+   * its last fragment.
+   */
   readonly firstEpoch: number;
   readonly lastEpoch: number;
-  /** Numbers of the keys that fragments are sealed with, ascending. */
+  /** The ids of the keys that encrypt the segment's records, in ascending order. */
   readonly keyIds: readonly number[];
   readonly compressedCount: number;
 }
 
 /** What `checkWal` found. */
 export interface WalCheck {
-  /** Files, spare ones included; 0 if there is no log. */
+  /** The number of segment files, including spare ones, or 0 if there is no log. */
   readonly segmentCount: number;
   readonly headPosition: number;
-  /** End of the last whole record that was read. */
+  /** The position where the last complete record that was read ends. */
   readonly endLsn: number;
-  /** Records that end, that is: whole ones, and one that began before the head. */
+  /**
+   * The number of records that end in the log. This includes a record whose start was truncated.
+   */
   readonly recordCount: number;
-  /** Bytes of all payloads as they are stored: compressed, without their seals. */
+  /**
+   * The total size of the payloads as stored: after compression, and without encryption overhead.
+   */
   readonly payloadBytes: number;
-  /** Epoch of the last record. */
+  /** The epoch of the last record. */
   readonly epoch: number;
-  /** Those that hold records, in order. */
+  /** The segments that hold records, in log order. */
   readonly segments: readonly SegmentCheck[];
   /**
-   * - `clean`: nothing lies behind the end. `torn`: the next open will cut something off there.
-   * - `repair`: a crash interrupted a repair; the next open finishes it.
-   * - `damaged`: see `damage`.
+   * The state of the log.
+   *
+   * - `clean`: there is no data after the last record.
+   * - `torn`: the log ends with an incomplete write, which the next open will cut off.
+   * - `repair`: a crash interrupted a repair, which the next open will finish.
+   * - `damaged`: the log is damaged; see `damage`.
    */
   readonly state: "clean" | "torn" | "repair" | "damaged";
   readonly damage: KvsError | undefined;
 }
 
 export interface CheckOptions {
-  /** Opens sealed records, too: one that cannot be opened is damage. Default: only checksums. */
+  /**
+   * The keys to decrypt encrypted records. A record that cannot be decrypted counts as damage.
+   * Default: only checksums are verified.
+   */
   readonly keys?: DataKeys;
 }
 
@@ -72,12 +87,10 @@ const NOTHING: WalCheck = {
 };
 
 /**
- * Reads every record of the log in `path` and checks all that can be checked. Changes nothing; the
- * log must not be open for writing.
+ * Reads and verifies every record of the log in `path`, in one pass. It changes nothing. The log
+ * must not be open for writing.
  *
- * @throws {KvsError} errors of the disk. Damage is no error here, but what was asked for.
- *
- * Cost: reads the log once.
+ * @throws {KvsError} Disk errors. Damage is reported in the result, and is not thrown.
  */
 export async function checkWal(
   environment: Environment,

@@ -143,11 +143,12 @@ export class Geometry {
 declare const lsnBrand: unique symbol;
 
 /**
- * A position in the endless log: the count of bytes before it, segment headers included. The LSN
- * *of a record* is the position just past its last byte, so that "durable up to this LSN" says that
- * the record is durable.
+ * A position in the log: the number of bytes before it since the log began, including segment
+ * headers. The LSN *of a record* is the position just past its last byte, so a record is durable
+ * once the log is durable up to its LSN.
  *
- * A safe integer: at 1 GB a second a log reaches 2^53 after a hundred days of nothing but writing.
+ * An LSN is a safe integer. A log that is written continuously at 1 GB per second reaches 2^53
+ * after about a hundred days.
  */
 export type Lsn = number & { readonly [lsnBrand]: true };
 

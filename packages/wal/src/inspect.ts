@@ -30,34 +30,40 @@ import { RECORD_BYTES_MAX } from "./wal-options.ts";
 const PAYLOAD_BYTES_SHOWN = 64;
 
 export interface DumpOptions {
-  /** The start or the end of a record; default: the log's head. */
+  /**
+   * The position to start at, which must be the start or the end of a record. Default: the
+   * beginning of the log.
+   */
   readonly from?: number;
   /** Stop at the first record that begins here or later. Default: the log's end. */
   readonly to?: number;
-  /** Bytes of each payload to show. Default: 64. */
+  /** The number of bytes to show from each payload. Default: 64. */
   readonly payloadBytes?: number;
-  /** A name for a kind, instead of its number. */
+  /** Returns the name to show for a record's kind, instead of its number. */
   readonly kindName?: (kind: number) => string;
-  /** Opens sealed records, to show what is in them. */
+  /** The keys to decrypt encrypted records, so that their contents can be shown. */
   readonly keys?: DataKeys;
-  /** What a record's payload means, instead of its bytes. Gets whole records only. */
+  /**
+   * Returns a description of a payload, to show instead of its bytes. Called only for whole
+   * records.
+   */
   readonly describe?: (kind: number, payload: Uint8Array) => string;
 }
 
 /**
- * Prints a log for people, record by record, as text lines. Changes nothing; the log must not be
- * open for writing.
+ * Yields a human-readable dump of a log, line by line. It changes nothing. The log must not be open
+ * for writing.
  *
  *     log/00000000000000000000.wal  base 0  67108864 bytes
  *     64  kind 1  whole  epoch 2  5 bytes  → 101  durable before: 64
  *       00000000  68 65 6c 6c 6f                                   |hello|
  *     101  end of the log (zeros)
  *
- * The records of a sealed block are shown when the last of them was read. A dump that begins inside a
- * block shows that block's records without their contents.
+ * The records of an encrypted block are shown once the whole block has been read. A dump that
+ * begins inside a block shows that block's records without their contents.
  *
- * The last line tells where reading ended and why: `zeros` is a clean end; `WAL_DAMAGED` or a torn
- * tail can be told apart by `checkWal`.
+ * The last line says where reading ended and why. `zeros` means a clean end. Otherwise, use
+ * `checkWal` to distinguish damage (`WAL_DAMAGED`) from a torn tail.
  */
 export async function* dumpWal(
   environment: Environment,

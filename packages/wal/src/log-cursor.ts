@@ -56,7 +56,7 @@ export interface SegmentSource {
   read(base: number, target: Uint8Array, offset: number): Promise<number>;
 }
 
-/** A payload that lies at [from, to) of other bytes. */
+/** A payload that occupies the range [from, to) of a larger buffer. */
 export interface PayloadRange {
   readonly bytes: Uint8Array;
   readonly from: number;

@@ -4,11 +4,11 @@ import { type GroupCommit } from "./group-commit.ts";
 import { type SegmentSet } from "./segment-set.ts";
 import { diskFull, isNoSpace } from "./wal-error.ts";
 
-/** For whom space is asked. */
+/** The options of `Wal.ensureSpace` and `Wal.missingBytes`. */
 export interface SpaceRequest {
   /**
-   * Whether the records may use the reserve (`WalOptions.reserveBytes`): those that must be written
-   * for space to come back, such as undo, checkpoints and deletes. Default: false.
+   * Whether the records may use the reserve (`WalOptions.reserveBytes`). Set it for records that
+   * are needed to free space, such as undo records, checkpoints and deletes. Default: false.
    */
   readonly urgent?: boolean;
 }

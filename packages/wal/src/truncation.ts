@@ -84,7 +84,7 @@ export class HeadTruncation {
   }
 }
 
-/** Internal. The limit on the claims of one log, which is enough for one for each Raft group. */
+/** Internal. The maximum number of `retain` claims on one log, which allows one per Raft group. */
 export const RETENTIONS_MAX = 65_536;
 
 /** One reader's claim on a shared log, which protects records from `truncateBefore`. */

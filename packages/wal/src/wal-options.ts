@@ -16,32 +16,54 @@ import {
 import type { WalArchive } from "./archiver.ts";
 import { dataKeys } from "./wal-arguments.ts";
 
-/** Length of a segment unless told: long enough that changing segments costs nothing. */
+/**
+ * The default segment size, 64 MiB. It is large enough that switching segments has negligible cost.
+ */
 export const SEGMENT_BYTES_DEFAULT: number = 64 << 20;
-/** Two headers and some payload; small ones are for tests. */
+/**
+ * The minimum segment size, which fits two headers and some payload. Small segments are for tests.
+ */
 export const SEGMENT_BYTES_MIN = 512;
-/** Zero-filling one must stay a matter of seconds, and an offset must fit 32 bits. */
+/**
+ * The maximum segment size, 1 GiB. Filling a segment with zeros must take only seconds, and an
+ * offset must fit in 32 bits.
+ */
 export const SEGMENT_BYTES_MAX: number = 1 << 30;
-/** The longest record unless told: a batch of 64 MiB and its envelope. */
+/** The default for `maxRecordBytes`, 65 MiB. It fits a batch of 64 MiB and its envelope. */
 export const RECORD_BYTES_DEFAULT: number = (64 << 20) + (1 << 20);
-/** Readers assemble a record in memory: none is longer than this, whatever a length field says. */
+/**
+ * The upper limit for `maxRecordBytes`, 256 MiB. Readers assemble each record in memory, and never
+ * accept a longer one, whatever its length field says.
+ */
 export const RECORD_BYTES_MAX: number = 256 << 20;
-/** Segments kept for reuse by `truncateBefore`: half a minute of writing, at 64 MiB each. */
+/**
+ * The default number of segments that `truncateBefore` keeps for reuse. At 64 MiB each, they hold
+ * about half a minute of writes.
+ */
 export const SPARE_SEGMENTS_DEFAULT = 2;
-/** More spare segments would only fill the disk, and be searched at every open. */
+/**
+ * The upper limit for `spareSegments`. More would only fill the disk, and be searched on every
+ * open.
+ */
 export const SPARE_SEGMENTS_MAX = 64;
-/** Internal. Beyond this many bytes that are not durable, `room` asks writers to wait: a few groups. */
+/**
+ * Internal. The number of buffered bytes, not yet durable, at which `room` makes writers wait. It
+ * is enough for a few group commits.
+ */
 export const BUFFERED_BYTES_MAX: number = 16 << 20;
 
-/** Blocks of sealed records are at least this long, if there are any: two records fit in. */
+/** The minimum for a nonzero `sealBlockBytes`. A block of this size fits two records. */
 export const SEAL_BLOCK_BYTES_MIN = 256;
-/** A reader holds a block as a whole. */
+/** The maximum for `sealBlockBytes`, 64 KiB. A reader must hold a whole block in memory. */
 export const SEAL_BLOCK_BYTES_MAX: number = 64 << 10;
 
-/** Shorter payloads are not compressed unless told: it would cost more time than it saves bytes. */
+/**
+ * The default for `WalCompression.fromBytes`. Compressing shorter payloads saves too little space
+ * to be worth the time.
+ */
 export const COMPRESS_FROM_BYTES_DEFAULT = 512;
 
-/** Names of compressors, as in `Environment.compressors`. */
+/** The name of a compressor in `Environment.compressors`. */
 export type CompressionMethod = "zstd" | "fast";
 
 /** The option `compression` of a log. */
@@ -52,7 +74,7 @@ export interface WalCompression {
   readonly fromBytes?: number;
 }
 
-/** Room kept for urgent records, at most. */
+/** The maximum for `reserveBytes`, the space reserved for urgent records: 1 GiB. */
 export const RESERVE_BYTES_MAX: number = 1 << 30;
 
 /** The options of `Wal.open`. Most logs need none but `path`. */
@@ -103,7 +125,7 @@ export interface WalOptions {
    * became durable together always end at the end of a block.
    */
   readonly sealBlockBytes?: number;
-  /** @deprecated It is `sealBlockBytes` now. */
+  /** @deprecated Use `sealBlockBytes`. */
   readonly sealRunBytes?: number;
   /**
    * Requires every record from this position on to be encrypted. Reading an unencrypted one throws

@@ -40,7 +40,10 @@ export interface WalRecord {
   readonly payload: Uint8Array;
 }
 
-/** Internal to KVS. A record whose payload has no view of its own. */
+/**
+ * Internal to KVS. A record whose payload is given as a range of a shared buffer, instead of as a
+ * separate view.
+ */
 export interface RecordSpan extends PayloadRange {
   readonly kind: number;
   readonly start: number;
@@ -49,23 +52,30 @@ export interface RecordSpan extends PayloadRange {
 
 export interface ReaderOptions extends CursorOptions {
   readonly opener: RecordOpener;
-  /** Where the durable log ends now: there the reader ends, and goes on when it has moved. */
+  /**
+   * Returns the current end of the durable log. The reader stops there, and can continue once the
+   * end has advanced.
+   */
   readonly limit: () => number;
-  /** Gets all records of each block that was opened. */
+  /** Called with all records of each block that the reader decrypts. */
   readonly onBlock?: (records: readonly WalRecord[]) => void;
-  /** Called before the first record is reported as damaged. Throws if `from` is wrong instead. */
+  /**
+   * Called before the first record is reported as damaged. It should throw if the real cause is an
+   * invalid `from`.
+   */
   readonly checkFrom?: (() => Promise<void>) | undefined;
 }
 
 /**
  * The low-level reader that `Wal.scan` returns; its constructor is internal. Prefer `Wal.records`, whose payloads stay valid.
  *
- * Reads records in order, in large chunks. Memory: one chunk of 1 MiB, or the largest record; and as much
- * again for sealed blocks.
+ * It reads records in order, in large chunks. It holds one chunk of 1 MiB or the largest record in
+ * memory, and the same amount again for encrypted blocks.
  *
- * Begun inside a block, it reads from the block's first fragment on: a block can only be opened whole.
+ * If it starts inside an encrypted block, it reads from the block's first fragment, because a block
+ * can only be decrypted whole.
  *
- * One call at a time.
+ * Calls on one reader must not overlap.
  */
 export class WalReader extends ManyFields implements AsyncIterable<readonly WalRecord[]> {
   readonly #source: SegmentSource;
@@ -99,24 +109,29 @@ export class WalReader extends ManyFields implements AsyncIterable<readonly WalR
     this.#position = this.#cursor.recordLsn;
   }
 
-  /** Where the next record begins, or will begin: the end of the last one read. */
+  /**
+   * The end of the last record that was read, which is where the next record begins or will begin.
+   */
   get position(): Lsn {
     return this.#position;
   }
 
   /**
-   * The next records: at least one, as many as one read of the disk brought.
+   * Returns the next records: as many as one disk read provides, and at least one. The payloads are
+   * views that are valid only until the next call.
    *
-   * @returns `undefined` at the end of the durable log; later calls find what was added.
-   *   The payloads are views that live until the next call.
-   * @throws {KvsError} `WAL_DAMAGED`, `WAL_KEY_UNKNOWN`, `WAL_NOT_AUTHENTIC`; `WAL_TRUNCATED` if `truncateBefore` passed this reader;
-   *   errors of the disk.
+   * @returns `undefined` at the end of the durable log. Later calls return records added since.
+   * @throws {KvsError} `WAL_DAMAGED`, `WAL_KEY_UNKNOWN`, `WAL_NOT_AUTHENTIC`; `WAL_TRUNCATED` if
+   *   `truncateBefore` has removed the next record; disk errors.
    */
   async nextBatch(): Promise<readonly WalRecord[] | undefined> {
     return (await this.nextSpans())?.map(toRecord);
   }
 
-  /** Internal to KVS. As `nextBatch`, but makes no view of each payload. */
+  /**
+   * Internal to KVS. Reads the next records like `nextBatch`, without creating a view for each
+   * payload.
+   */
   async nextSpans(): Promise<readonly RecordSpan[] | undefined> {
     if (this.#isReading) throw busy("this reader");
     this.#isReading = true;
@@ -127,7 +142,10 @@ export class WalReader extends ManyFields implements AsyncIterable<readonly WalR
     }
   }
 
-  /** The next record, or `undefined` at the end. As {@link WalReader.nextBatch}, one at a time. */
+  /**
+   * Returns the next record, or `undefined` at the end of the durable log. It reads through
+   * {@link WalReader.nextBatch}, so the same errors and payload lifetime apply.
+   */
   async next(): Promise<WalRecord | undefined> {
     if (this.#next >= this.#batch.length) {
       this.#batch = (await this.nextBatch()) ?? [];
@@ -136,7 +154,7 @@ export class WalReader extends ManyFields implements AsyncIterable<readonly WalR
     return this.#batch[this.#next++];
   }
 
-  /** Batches up to the end of the durable log. */
+  /** Iterates over batches of records, up to the end of the durable log. */
   async *[Symbol.asyncIterator](): AsyncIterator<readonly WalRecord[]> {
     for (;;) {
       const batch = await this.nextBatch();

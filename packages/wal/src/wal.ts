@@ -159,7 +159,7 @@ export class Wal implements AsyncDisposable {
   /**
    * Returns the oldest record, or `undefined` if the log has no durable record.
    *
-   * @throws {KvsError} as `read`.
+   * @throws {KvsError} The errors of `read`.
    */
   async first(): Promise<DurableRecord | undefined> {
     this.#assertOpen();
@@ -169,7 +169,7 @@ export class Wal implements AsyncDisposable {
   /**
    * Returns the newest durable record, or `undefined` if there is none. It does not scan the log.
    *
-   * @throws {KvsError} as `read`.
+   * @throws {KvsError} The errors of `read`.
    */
   async last(): Promise<DurableRecord | undefined> {
     this.#assertOpen();
@@ -243,12 +243,13 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Internal. As `append` of `head` and `body` as one payload, for long records. One of more than 4 MiB gets its LSN at once,
-   * and is copied over several turns of the event loop before it is written, unless the log compresses.
+   * Internal. Appends `head` and `body` as one payload, like `append`, and is meant for long
+   * records. A record of more than 4 MiB gets its LSN at once, but is copied over several turns of
+   * the event loop before it is written, unless the log uses compression.
    *
-   * @param head Copied before this returns.
-   * @param body Must stay unchanged until the record is durable or cut off.
-   * @throws {KvsError} as `append`.
+   * @param head Copied during the call.
+   * @param body Must stay unchanged until the record is durable or truncated.
+   * @throws {KvsError} The errors of `append`.
    */
   appendLent(kind: number, head: Uint8Array, body: Uint8Array): Lsn {
     requireInteger("kind", kind, 1, 255);
@@ -262,13 +263,14 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Appends several records that were encoded into one buffer: all of them, or none. As with single
-   * ones, a crash may leave any number of them, from the first on.
+   * Appends several records from one buffer: either all of them, or none. As with separate appends,
+   * a crash may preserve only the first few.
    *
-   * @returns The LSN of the last one; `endLsn` if there is none.
-   * @throws {KvsError} as `append`: nothing was appended.
+   * Each record costs the same as with `append`. A record of up to 48 bytes allocates nothing, and
+   * a longer one allocates a view.
    *
-   * Cost: as `append` for each; no object is made for records of up to 48 bytes, a view for others.
+   * @returns The LSN of the last record, or `endLsn` if the batch is empty.
+   * @throws {KvsError} The errors of `append`, in which case nothing is appended.
    */
   appendBatch(batch: RecordBatch): Lsn {
     const total = checkBatch(batch, this.#maxRecordBytes);
@@ -303,18 +305,22 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Internal. Says, after each record, that `sync` will be called at the end of this turn. If computing a turn's
-   * records takes longer than the disk does, what is buffered is written as soon as it is half of a
-   * turn's. Call `turnOver` at the end. Cost: two comparisons mostly.
+   * Internal. Announces that `sync` will be called at the end of this turn of the event loop. Call
+   * it after each record, and call `turnOver` at the end of the turn. If producing a turn's records
+   * takes longer than writing them, the write starts as soon as half of them are buffered. The call
+   * usually costs two comparisons.
    *
-   * @param mayBlock As for `File.writeDurableAt`.
+   * @param mayBlock Whether the write may block the event loop; see `File.writeDurableAt`.
    */
   willSync(mayBlock: boolean = false): void {
     aBoolean("mayBlock", mayBlock);
     this.#commit.willSync(mayBlock);
   }
 
-  /** Internal. Says that the turn is over: what somebody waits for is written now, not when others had their turn. */
+  /**
+   * Internal. Announces the end of the caller's turn. Records that a caller is waiting for are
+   * written now, instead of after other pending callbacks have run.
+   */
   turnOver(mayBlock: boolean = false): void {
     aBoolean("mayBlock", mayBlock);
     this.#commit.turnOver(mayBlock);
@@ -328,8 +334,8 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Calls `listener` once for each group that became durable, with the new `durableLsn`, before the
-   * promises of `sync` resolve. It must not throw.
+   * Registers a listener that receives the new `durableLsn` after each group commit, before the
+   * promises from `sync` resolve. The listener must not throw.
    */
   onDurable(listener: (lsn: Lsn) => void): void {
     requireFunction("listener", listener);
@@ -368,20 +374,27 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Internal. What `ensureSpace` would have to ask the file system for: bytes of new segments, 0 if all are there. This lets a
-   * caller check that records will fit before it commits to writing them. Cost: a few comparisons.
+   * Internal. Returns how many bytes of new segments `ensureSpace` would have to allocate, or 0 if
+   * it needs none. This lets a caller check that records will fit before it commits to writing
+   * them. The call costs a few comparisons.
    */
   missingBytes(bytes: number, request: SpaceRequest = {}): number {
     requireSpaceRequest(bytes, request);
     return this.#deps.space.missing(bytes, request);
   }
 
-  /** Bytes that a record takes besides its payload, where it is in one piece. */
+  /**
+   * The number of bytes that a record needs in addition to its payload, if it is not split into
+   * fragments.
+   */
   get recordOverheadBytes(): number {
     return FRAGMENT_HEADER_BYTES + this.#deps.space.sealBytes;
   }
 
-  /** Internal. Where a record of `length` bytes behind `lsn` ends, uncompressed: to scan on behind damage. */
+  /**
+   * Internal. Returns where an uncompressed record of `length` bytes that follows `lsn` would end.
+   * Used to resume a scan after a damaged record.
+   */
   endOfNext(lsn: number, length: number): Lsn {
     requireInteger("lsn", lsn, 0);
     requireInteger("length", length, 0, RECORD_BYTES_MAX);
@@ -433,9 +446,10 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Reads several records: those that stand close together cost few reads of the disk, not one each.
-   * @param starts As for `read`; best in ascending order.
-   * @throws {KvsError} as `read`.
+   * Reads the records at several positions. Records that are close together share disk reads.
+   *
+   * @param starts Positions that `read` accepts, ideally in ascending order.
+   * @throws {KvsError} The errors of `read`.
    */
   async readAll(starts: readonly number[]): Promise<WalRecord[]> {
     this.#assertOpen();
@@ -466,8 +480,11 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Internal. Gives spare segments back, but for the reserve and room for `keptBytes`. What `ensureSpace` granted counts no more: call
-   * it while nobody is about to append. @throws {KvsError} as `truncateBefore`.
+   * Internal. Removes spare segments, except those needed for the reserve and for `keptBytes` more.
+   * This revokes the space that `ensureSpace` has granted, so call it only while no caller is about
+   * to append.
+   *
+   * @throws {KvsError} The errors of `truncateBefore`.
    */
   dropSpares(keptBytes: number = 0): Promise<void> {
     this.#assertOpen();
@@ -476,26 +493,31 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Internal. Says which length of segments suits the owner's data: the longest that is at most `bytes`. The log grows to it at its
-   * next truncation, and `shortenSegments` returns to it. Has an effect only with `WalOptions.smallestSegmentBytes`.
+   * Internal. Sets the preferred segment size to the largest available size that is at most
+   * `bytes`. The log grows to that size at its next truncation, and `shortenSegments` shrinks it
+   * back to that size. It has no effect without `WalOptions.smallestSegmentBytes`.
    */
   preferSegments(bytes: number): void {
     numberFrom(0)("bytes", bytes);
     this.#deps.growth.prefer(bytes);
   }
 
-  /** Internal. Whether the log is written to a longer segment than is preferred, and nobody holds that length. */
+  /**
+   * Internal. Whether the current segment is larger than the preferred size, and no
+   * `holdSegmentLength` is in effect.
+   */
   get canShortenSegments(): boolean {
     return this.#deps.growth.canShorten;
   }
 
   /**
-   * Internal. Goes on in segments of the preferred length, so that a truncation can drop the long ones. Others may append meanwhile.
+   * Internal. Switches to segments of the preferred size, so that a truncation can remove the
+   * larger ones. It does so by padding the rest of the current segment. Other callers may append
+   * meanwhile.
    *
-   * @param pad Appends a record of about so many bytes that means nothing, and returns true; or gives up.
-   * @throws {KvsError} as `sync` and `truncateBefore`.
-   *
-   * Cost: writes the rest of the current segment.
+   * @param pad Appends a filler record of about `bytes` bytes and returns true, or returns false to
+   *   give up.
+   * @throws {KvsError} The errors of `sync` and `truncateBefore`.
    */
   async shortenSegments(pad: (bytes: number) => boolean): Promise<void> {
     this.#assertOpen();
@@ -529,7 +551,7 @@ export class Wal implements AsyncDisposable {
     return this.#deps.growth.hold().catch(this.#rethrow);
   }
 
-  /** Internal. From this position to the end of the log, all segments have one length. At least `headPosition`. */
+  /** Internal. The position from which all segments have the same size. At least `headPosition`. */
   get sameLengthFrom(): number {
     return Math.max(this.headPosition, this.#segments.geometry.stepBefore(this.endLsn - 1));
   }
@@ -540,7 +562,10 @@ export class Wal implements AsyncDisposable {
     return this.#segments.geometry.endOf(position);
   }
 
-  /** Internal. The file of the segment that begins at `base`: it can be copied while it is claimed. */
+  /**
+   * Internal. Returns the path of the segment that begins at `base`. The file can be copied while a
+   * `retain` claim protects it.
+   */
   pathOf(base: number): string {
     requireInteger("base", base, 0);
     if (this.#segments.has(base) && !this.#segments.geometry.isBase(base)) {
@@ -564,25 +589,25 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Segments before this position have been archived; `headPosition` if there is no archive. A
-   * segment is never dropped before.
+   * The position before which all segments have been archived, or `headPosition` if the log has no
+   * archive. No segment is removed until it is archived.
    */
   get archivedTo(): number {
     return this.#deps.archiver?.archivedTo ?? this.headPosition;
   }
 
   /**
-   * `truncateBefore` drops nothing from here on, whatever it is told: somebody retains it, or the archive
-   * has not taken it. `Infinity` if nothing is held.
+   * The position from which `truncateBefore` removes nothing, because the records are claimed with
+   * `retain` or not yet archived. `Infinity` if there are no such records.
    */
   get heldFrom(): number {
     return this.#deps.truncation.limit;
   }
 
   /**
-   * Hands every full segment to the archive and waits until it has taken them.
+   * Passes every full segment to the archive, and waits until all are archived.
    *
-   * @throws What the archive threw last.
+   * @throws The archive's most recent error.
    */
   async archiveFull(): Promise<void> {
     this.#assertOpen();
@@ -811,23 +836,29 @@ export interface WalStats {
   readonly segmentBytes: number;
   /** The length of all segment files together. */
   readonly fileBytes: number;
-  /** Segment files, spare ones included. */
+  /** The number of segment files, including spare ones. */
   readonly segmentCount: number;
-  /** Position of the oldest segment's first byte. */
+  /** The position of the oldest segment's first byte. */
   readonly headPosition: number;
   readonly endLsn: Lsn;
   readonly durableLsn: Lsn;
   readonly epoch: number;
   readonly bufferedBytes: number;
-  /** Bytes that can be appended before another segment is needed, reserve included. */
+  /**
+   * The number of bytes that can be appended before another segment is needed, including the
+   * reserve.
+   */
   readonly preparedBytes: number;
   readonly recordCount: number;
-  /** Groups written: durable writes, but for groups that span segments. */
+  /** The number of group commits. Each is one durable write, unless it spans segments. */
   readonly groupCount: number;
-  /** The time that the disk took for those groups. */
+  /** The total time that the disk took for the group commits, in milliseconds. */
   readonly writingMs: number;
   readonly writtenBytes: number;
-  /** Segments before this position have been handed to the archive; the head where there is none. */
+  /**
+   * The position before which all segments have been archived, or `headPosition` if the log has no
+   * archive.
+   */
   readonly archivedTo: number;
   /** The error from the last attempt to archive a segment, or `undefined` if it succeeded. */
   readonly archiveError: unknown;
