@@ -4,17 +4,19 @@ import { type PageId } from "./page-id.ts";
 import { type PageView } from "./page-view.ts";
 
 /**
- * Which pages are in use: one bit a page, 1 if in use. Bitmap page k has id
- * `FIRST_BITMAP_PAGE + k * BITMAP_BITS` and covers the pages from `k * BITMAP_BITS` on, itself
- * included. Bit i of a page is bit `i % 8` of its body's byte `i / 8`.
+ * The id of the first bitmap page. Bitmap pages have one bit per page, which is 1 if the page is in
+ * use. Bitmap page k has the id `FIRST_BITMAP_PAGE + k * BITMAP_BITS`, and covers the pages from
+ * `k * BITMAP_BITS` on, including itself. Its bit i is bit `i % 8` of byte `i / 8` of its body.
  *
  * Format: docs/formats/page.md.
  */
 export const FIRST_BITMAP_PAGE = 2;
-/** Pages that one bitmap page covers: 126 MiB of them. */
+/** The number of pages that one bitmap page covers, which amount to 126 MiB. */
 export const BITMAP_BITS: number = (PAGE_BYTES - PAGE_HEADER_BYTES) * 8;
 
-/** `count` pages from `first` on; or that many bits of one bitmap page. */
+/**
+ * A range of `count` consecutive pages starting at `first`, or a range of bits in one bitmap page.
+ */
 export interface Extent<First extends number = number> {
   readonly first: First;
   readonly count: number;
@@ -25,7 +27,7 @@ export function bitmapPageOf(id: PageId): PageId {
   return (FIRST_BITMAP_PAGE + Math.floor(id / BITMAP_BITS) * BITMAP_BITS) as PageId;
 }
 
-/** The bit of `id` in its bitmap page. */
+/** Returns the index of the bit for page `id` within its bitmap page. */
 export function bitOf(id: PageId): number {
   return id % BITMAP_BITS;
 }
@@ -47,7 +49,10 @@ export function setBits(bitmap: PageView, extent: Extent, isUsed: boolean): void
   }
 }
 
-/** The bits of a bitmap page that are set from the start: its own, and those of the file's headers. */
+/**
+ * Returns the bits that are always set in a bitmap page: its own bit and, in the first bitmap page,
+ * those of the file's headers.
+ */
 export function reservedBits(bitmap: PageId): Extent {
   return bitmap === FIRST_BITMAP_PAGE ? { first: 0, count: 3 } : { first: bitOf(bitmap), count: 1 };
 }

@@ -15,14 +15,18 @@ const READ_PAGES = 64;
 /** Problems listed one by one; the rest is counted. */
 const PROBLEMS_MAX = 1000;
 
-/** One thing that is wrong with a page file. */
+/** A problem found in a page file. */
 export interface PageProblem {
   readonly page: number;
   /** Where the page begins in the file. */
   readonly offset: number;
   /**
-   * `unreadable`: the disk says so. `unmarked`: in use by its place, but free in its bitmap.
-   * `not-authentic`, `key-unknown`: under the keys given, `found` is the key's number.
+   * The kind of problem. In addition to each `CorruptionReason`, it can be:
+   *
+   * - `unreadable`: the disk reported a read error.
+   * - `unmarked`: a header or bitmap page is marked as free in its bitmap.
+   * - `not-authentic`, `key-unknown`: the page fails authentication, or its key is not among the
+   *   given keys. `found` is the key's id.
    */
   readonly reason: CorruptionReason | "unreadable" | "unmarked" | "not-authentic" | "key-unknown";
   readonly expected: number;
@@ -30,45 +34,49 @@ export interface PageProblem {
 }
 
 export interface VerifyOptions {
-  /** With them sealed pages are opened; without them their checksums have to do. */
+  /**
+   * The keys to decrypt and authenticate encrypted pages. Without them, only checksums are
+   * verified.
+   */
   readonly keys?: DataKeys;
 }
 
 /** What `verifyPages` found. */
 export interface PageFileReport {
-  /** The header, if one copy of it is intact. */
+  /** The file's header, read from an intact copy. */
   readonly header: PageFileHeader;
   readonly pageCount: number;
-  /** Bytes behind the last whole page, as a crash while the file grows may leave. */
+  /** The number of bytes after the last whole page. A crash while the file grows can leave some. */
   readonly trailingBytes: number;
-  /** Pages that the bitmaps call used, headers and bitmaps included. */
+  /** The number of pages that the bitmaps mark as used, including headers and bitmap pages. */
   readonly usedPages: number;
-  /** Pages of the file that they call free. */
+  /** The number of pages that the bitmaps mark as free. */
   readonly freePages: number;
-  /** Pages of regions whose bitmap cannot be read: nobody knows which are in use. */
+  /** The number of pages whose bitmap page cannot be read, so that their use is unknown. */
   readonly unknownPages: number;
-  /** By key, the pages in use that are under it; 0 stands for plain pages. */
+  /** The number of used pages for each encryption key id. Id 0 counts unencrypted pages. */
   readonly usedByKey: ReadonlyMap<number, number>;
-  /** By key, the free pages that hold an intact page of old; those that hold none are not counted. */
+  /** The number of free pages that still hold intact old contents, for each encryption key id. */
   readonly freeByKey: ReadonlyMap<number, number>;
-  /** The first 1,000, by page. */
+  /** The first 1,000 problems, in page order. */
   readonly problems: readonly PageProblem[];
   readonly problemCount: number;
 }
 
 /**
- * Reads the whole file, and verifies of every page that the bitmaps call used its checksum, its number
- * and its file and, with keys, that it is what was sealed. Free pages hold anything, also damaged
- * pages: of them it only tells the keys. What pages mean is not looked at.
+ * Reads a whole page file, and verifies the checksum, page id and file id of every page that the
+ * bitmaps mark as used. With keys, it also authenticates those pages. It does not interpret their
+ * contents. Free pages may hold anything, even damaged data, so it only reports their keys.
  *
- * The file must not be open for writing. If it was not closed in good order (`header.isClean`), it
- * is only whole together with its log: pages that the log holds may be missing here.
+ * The file must not be open for writing. If it was not closed cleanly (`header.isClean`), it is
+ * complete only together with its log, and may lack pages that the log holds.
  *
- * Without keys the bitmaps of a sealed file cannot be read, and its pages are `unknownPages`.
+ * Without keys, the bitmaps of an encrypted file cannot be read, and its pages count as
+ * `unknownPages`.
  *
  * @returns `undefined` if there is no such file.
- * @throws {KvsError} `PAGER_NO_HEADER`, `PAGER_UNKNOWN_VERSION`; of the disk, but not `DISK_IO` of a
- *   page, which is a problem of that page.
+ * @throws {KvsError} `PAGER_NO_HEADER`, `PAGER_UNKNOWN_VERSION`; disk errors, except that `DISK_IO`
+ *   on a page is reported as a problem of that page.
  */
 export async function verifyPages(
   environment: Environment,

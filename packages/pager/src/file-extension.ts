@@ -25,24 +25,26 @@ export interface FileExtensionDependencies {
   readonly writeBack: WriteBack;
   readonly written: WrittenLsns;
   readonly frameCount: number;
-  /** Forgets a page, resident, on its way, or in quarantine. */
+  /** Discards a page, whether it is cached, being read or quarantined. */
   drop(id: PageId): void;
 }
 
 /**
- * Makes the file longer by new pages in place of zeros. They pass neither cache nor log, so each is written once.
+ * Extends the file directly with new pages instead of zeros. The pages bypass the cache and the
+ * log, so each is written only once.
  *
  *   room, add, rewrite … ──▶ sync ──▶ admit each extent, and log its bits ──▶ close
  *
- * Why they need no image in the log:
+ * The pages need no images in the log, for these reasons:
  *
- * 1. Until they are admitted they lie behind `pageCount`, where nobody looks. A crash leaves a file that is longer
- *    than its pages in use, as one during any growth does.
- * 2. They are durable before they are admitted, so before any record says that they are in use.
- * 3. Redo lays nothing old over them. Once a checkpoint of this life is in force, no record behind its BEGIN names a
- *    page behind `pageCount`: see `TailTrimmer`. That is not so of free pages within the file.
- * 4. They carry the LSN of that checkpoint, so the first change of each is logged as an image, which mends a write
- *    that is torn later.
+ * 1. Until they are admitted, they lie beyond `pageCount`, where nothing reads them. A crash leaves
+ *    a file that is longer than its used pages, like a crash during any other growth.
+ * 2. They are durable before they are admitted, and so before any record marks them as used.
+ * 3. Redo never overwrites them with old data. Once a checkpoint of the current epoch is in effect,
+ *    no record after its BEGIN refers to a page beyond `pageCount`; see `TailTrimmer`. This does
+ *    not hold for free pages within the file.
+ * 4. They carry the LSN of that checkpoint, so the first change to each is logged as a full image,
+ *    which repairs a later torn write.
  *
  * The first pages of each region, up to its bitmap page, are left as zeros.
  *
@@ -51,7 +53,7 @@ export interface FileExtensionDependencies {
  * archive, which must hold the store's whole history.
  */
 export class FileExtension {
-  /** The first page behind the file as it was. */
+  /** The id of the first page after the file's original end. */
   readonly first: PageId;
   readonly #deps: FileExtensionDependencies;
   readonly #lsn: PageLsn;
@@ -84,7 +86,8 @@ export class FileExtension {
   /**
    * Waits until a page can be added.
    *
-   * @throws {KvsError} Of an earlier write: `DISK_FULL`, `PAGER_WRITE_FAILED`. `PAGER_FILE_FULL`.
+   * @throws {KvsError} `DISK_FULL` or `PAGER_WRITE_FAILED` from an earlier write;
+   *   `PAGER_FILE_FULL`.
    */
   async room(): Promise<void> {
     const { file } = this.#deps.file;
@@ -93,7 +96,7 @@ export class FileExtension {
     while (bitOf(this.#end as PageId) <= FIRST_BITMAP_PAGE) await this.#addZeros();
   }
 
-  /** The 1 to `countMax` pages that can be added now. Call `room` before. */
+  /** Returns the extent of 1 to `countMax` pages that can be added now. Call `room` first. */
   nextExtent(countMax: number): Extent<PageId> {
     const first = this.#end as PageId;
     const inBuffer = this.#bufferFirst + this.#bufferPages - first;
@@ -102,7 +105,10 @@ export class FileExtension {
     return { first, count };
   }
 
-  /** As `Pager.create`, for the next page: make it a page in the same turn. */
+  /**
+   * Adds the next page and points `view` at it, like `Pager.create`. Format the page in the same
+   * turn of the event loop.
+   */
   add(id: PageId, view: PageView, bodyBytes: number = 0): void {
     assert(id === this.#end && this.#durableEnd === undefined, "pages are added in their order");
     this.#end++;
@@ -112,7 +118,7 @@ export class FileExtension {
     u8.fill(0, base + PAGE_HEADER_BYTES + bodyBytes, base + PAGE_BYTES);
   }
 
-  /** Replaces a page that was added by a copy of this one, which has its id. */
+  /** Replaces a previously added page with a copy of `page`, which must have the same id. */
   rewrite(page: PageView): void {
     const id = pageIdOf(page);
     const isAdded = id >= this.first && id < this.#end;
@@ -128,10 +134,10 @@ export class FileExtension {
   }
 
   /**
-   * Makes all pages durable; none is added afterwards.
+   * Makes all added pages durable. No page may be added afterwards.
    *
-   * @returns Them, in an extent for each region.
-   * @throws {KvsError} As `room`.
+   * @returns The added pages, as one extent per region.
+   * @throws {KvsError} The errors of `room`.
    */
   async sync(): Promise<Extent<PageId>[]> {
     const end = this.#end;
@@ -147,8 +153,9 @@ export class FileExtension {
   }
 
   /**
-   * Makes an extent that `sync` returned a part of the file, after those before it. Take it from the free space in the
-   * same turn: a copy of the store passes over free pages. A second call changes nothing.
+   * Makes an extent from `sync` part of the file. Admit the extents in order, and take each from
+   * the free space in the same turn of the event loop, because a copy of the store skips free
+   * pages. Admitting an extent again has no effect.
    */
   admit({ first, count }: Extent<PageId>): void {
     const { file, written } = this.#deps;
@@ -163,8 +170,8 @@ export class FileExtension {
   }
 
   /**
-   * Waits for the calls under way, and cuts off what was not admitted. A failure to do so poisons the pager, and is not
-   * thrown.
+   * Waits for pending writes and syncs, and truncates the pages that were not admitted. If that
+   * fails, the pager stops all writes, but this call does not throw.
    */
   async close(): Promise<void> {
     await Promise.all(this.#writes);

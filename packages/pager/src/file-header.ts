@@ -8,8 +8,8 @@ import { findPageFault, sealPage } from "./page-seal.ts";
 import { unknownVersion } from "./pager-error.ts";
 
 /**
- * The header of a page file: the body of pages 0 and 1, two copies of which the one with the higher
- * sequence number holds.
+ * The header of a page file. Pages 0 and 1 each hold a copy, and the copy with the higher sequence
+ * number is current.
  *
  *   offset  size  field           integers are little-endian
  *       64     8  magic           "KVSPAGES"
@@ -30,34 +30,43 @@ import { unknownVersion } from "./pager-error.ts";
  *      156     8  swept
  *      164     -  reserved        zero
  *
- * File id and epoch are in the page's own header, whose pageLsn is `checkpointLsn`.
+ * The file id and the epoch are in the page's own header, whose pageLsn is `checkpointLsn`.
  *
  * Format: docs/formats/page.md.
  */
 export interface PageFileHeader {
-  /** A program that does not know this format does not open the file. Absent where one is made: the first. */
+  /**
+   * The file's data format. A version of KVS that does not know this format refuses to open the
+   * file. Default when writing a header: the first format.
+   */
   readonly format?: number;
-  /** Two random u32. */
+  /** The id of the store that the file belongs to: two random unsigned 32-bit integers. */
   readonly storeId: readonly [high: number, low: number];
   readonly fileId: number;
-  /** Chosen by the pager on every write. */
+  /** The header's sequence number, which the pager increments on every write. */
   readonly sequence: number;
   readonly checkpointLsn: PageLsn;
   readonly redoLsn: PageLsn;
   readonly catalogRoot: PageId;
   readonly regionCount: number;
-  /** The life of the store that wrote this. */
+  /** The store's epoch at the time when this header was written. */
   readonly epoch: number;
   readonly publishedTimestamp: number;
   readonly nextTreeId: number;
   readonly isClean: boolean;
-  /** Programs that do not know it leave it out of the headers that they write. */
+  /**
+   * Describes the old versions that the trees hold. Versions of KVS that do not know this field
+   * omit it from the headers that they write.
+   */
   readonly history?: HeaderHistory | undefined;
 }
 
-/** Internal to KVS. Which old versions the trees have. history.ts of `@kvs/txn` explains the fields. */
+/**
+ * Internal to KVS. Describes the old row versions that the trees hold. The fields are explained in
+ * history.ts of `@kvs/txn`.
+ */
 export interface HeaderHistory {
-  /** At least 1. */
+  /** The log epoch of the process that wrote these fields. At least 1. */
   readonly logEpoch: number;
   readonly base: number;
   readonly windowMs: number;
@@ -140,13 +149,13 @@ export function encodeFileHeader(header: PageFileHeader): Uint8Array {
 
 /**
  * Internal to KVS.
- * Reads one copy.
+ * Decodes one copy of the file header.
  *
- * @param page Its bytes, perhaps fewer than a page.
- * @param path For the error's text.
- * @param newest The newest format that this program knows.
- * @returns `undefined` if the copy is damaged, or says what cannot be.
- * @throws {KvsError} `PAGER_UNKNOWN_VERSION` if it is intact, and of another format.
+ * @param page The copy's bytes, which may be shorter than a page.
+ * @param path The file's path, for error messages.
+ * @param newest The newest format that this program supports.
+ * @returns `undefined` if the copy is damaged or holds impossible values.
+ * @throws {KvsError} `PAGER_UNKNOWN_VERSION` if the copy is intact but its format is unsupported.
  */
 export function decodeFileHeader(
   page: Uint8Array,

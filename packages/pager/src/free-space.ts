@@ -15,27 +15,29 @@ const SEARCH_REGIONS_MAX = 64;
 const FREE_SHARE_MAX = 0.25;
 
 export interface FreeSpaceDependencies {
-  /** Length of the file now. */
+  /** Returns the file's current length in pages. */
   pageCount(): number;
-  /** Throws the miss that makes the file longer by this many pages, or says that it cannot be. */
+  /**
+   * Throws a `PageMiss` that grows the file by `pages` pages, or an error if the file cannot grow.
+   */
   needPages(pages: number): never;
-  /** Loads a bitmap page and shows it to `look`, in one turn. */
+  /** Loads a bitmap page, and passes it to `look`. The view is valid only during that call. */
   lookAt(id: PageId, look: (view: PageView) => void): Promise<void>;
   corrupt(id: PageId, fault: PageFault): Error;
-  /** Told, when all bitmap pages were read, that no page from `end` on is in use. */
+  /** Called after all bitmap pages have been read. No page from `end` on is in use. */
   onLoaded?(end: number): void;
 }
 
 /**
- * Which pages are free, in memory: what the bitmap pages say, plus what is taken or released ahead
- * of them. The bits on the pages are changed by the caller's logged operations; nothing here
- * touches the disk, but `load`.
+ * The in-memory map of free pages. It reflects the bitmap pages, and also pages that were taken or
+ * released but whose bits have not changed yet. The caller changes those bits through logged
+ * operations. Only `load` accesses the disk.
  *
- * A *region* is what one bitmap page covers. It begins when that page comes into being, and one
- * region at a time is being begun: the one behind the last.
+ * A *region* is the range of pages that one bitmap page covers. It begins when that bitmap page is
+ * created. Regions begin one at a time, in order.
  *
- * 1. A page is given out once until it is released.
- * 2. Pages 0 and 1 and every bitmap page are never given out.
+ * 1. A page is not allocated again until it has been released.
+ * 2. Pages 0 and 1 and the bitmap pages are never allocated.
  */
 export class FreeSpace {
   readonly #deps: FreeSpaceDependencies;
@@ -55,22 +57,22 @@ export class FreeSpace {
     this.#addRegion();
   }
 
-  /** Bitmap pages that exist. */
+  /** The number of regions, each of which has one bitmap page. */
   get regionCount(): number {
     return this.#regionCount;
   }
 
-  /** Pages of the file that nobody uses. */
+  /** The number of unused pages in the file. */
   get freePages(): number {
     return Math.max(0, this.#deps.pageCount() - this.#used);
   }
 
   /**
-   * Reads the bitmap pages, through the cache. Call it once, after redo, before anything is taken.
-   * What the file has behind the last page in use is allocated anew before it is used: the process before
-   * may have died while the file grew.
+   * Reads the bitmap pages through the cache. Call it once, after redo and before taking any page.
+   * Disk space after the last used page is allocated again before use, because the previous process
+   * may have crashed while the file was growing.
    *
-   * @throws {KvsError} `PAGER_CORRUPT_PAGE` if one is damaged, or no bitmap page.
+   * @throws {KvsError} `PAGER_CORRUPT_PAGE` if a bitmap page is damaged or has the wrong type.
    */
   async load(regionCount: number): Promise<void> {
     assert(this.#regionCount <= regionCount, "free space is loaded once, before it is used");
@@ -86,10 +88,10 @@ export class FreeSpace {
   }
 
   /**
-   * Takes 1 to `countMax` free pages in a row: as many as asked for if there is such an extent, low
-   * page numbers first. They are taken until `release`, whatever becomes of the attempt.
+   * Allocates 1 to `countMax` consecutive free pages. It prefers an extent of the full length, and
+   * low page ids. The pages stay allocated until `release`, even if the attempt fails.
    *
-   * @throws {PageMiss} if the file has to grow first. {KvsError} `PAGER_FILE_FULL`.
+   * @throws {PageMiss} If the file has to grow first. {KvsError} `PAGER_FILE_FULL`.
    */
   take(countMax: number): Extent<PageId> {
     assert(Number.isInteger(countMax) && countMax >= 1, "an extent has a page at least");
@@ -102,19 +104,25 @@ export class FreeSpace {
     return this.#give(inside);
   }
 
-  /** The first free extent of `count` pages below page `end`, or else the longest found; it may be empty. */
+  /**
+   * Returns the first free extent of `count` pages below page `end`, or else the longest one found,
+   * which may be empty.
+   */
   findBelow(count: number, end: number): Extent {
     return this.#find(Math.min(count, BITMAP_BITS), Math.min(end, this.#deps.pageCount()));
   }
 
-  /** As `take`, of these pages: they are free, and lie in the file and in one region. */
+  /**
+   * Allocates exactly these pages, like `take`. They must be free, inside the file, and in one
+   * region.
+   */
   takeAt(extent: Extent<PageId>): Extent<PageId> {
     assert(regionOf(extent.first) <= this.#regionCount, "regions begin in their order");
     assert(extent.first + extent.count <= this.#deps.pageCount(), "taken pages lie in the file");
     return this.#give(extent);
   }
 
-  /** Gives pages back that were taken, or that are in use and not needed any more. */
+  /** Frees pages that were allocated with `take`, or that are in use and no longer needed. */
   release(extent: Extent<PageId>): void {
     const region = regionOf(extent.first);
     assert(region <= this.#regionCount, "only pages of a known region are released");
@@ -133,12 +141,15 @@ export class FreeSpace {
     return bits === undefined || isToCome || !bits.isUsed(bitOf(id));
   }
 
-  /** Whether the extent's bitmap page is yet to be created, logged, and told to `beginRegion`. */
+  /**
+   * Returns whether the extent's bitmap page does not exist yet. If so, the caller must create it,
+   * log it, and call `beginRegion`.
+   */
   needsBitmapPage(extent: Extent): boolean {
     return regionOf(extent.first) >= this.#regionCount;
   }
 
-  /** The bitmap page of region k exists now. */
+  /** Records that the bitmap page of `region` has been created. */
   beginRegion(region: number): void {
     assert(region === this.#regionCount, "regions begin in their order");
     this.#regionCount++;
@@ -147,7 +158,7 @@ export class FreeSpace {
     this.#addRegion();
   }
 
-  /** One past the last page in use now, headers and bitmaps included. */
+  /** The id just past the last page that is in use, counting headers and bitmap pages. */
   get usedEnd(): number {
     for (let region = this.#regionCount; region >= 0; region--) {
       // Of the region that is yet to begin, the bitmap page is not there.
@@ -158,14 +169,17 @@ export class FreeSpace {
     return HEADER_COPIES;
   }
 
-  /** One past the last page that was in use at any time since `markTail`; `undefined` before it. */
+  /**
+   * The id just past the last page that has been in use at any time since `markTail`. `undefined`
+   * until `markTail` is called.
+   */
   get tail(): number | undefined {
     return this.#tail;
   }
 
   /**
-   * Begins to watch the end of the file: pages behind {@link tail} were free from now on. Regions at
-   * the end that hold nothing end: `regionCount` says how many are left.
+   * Starts tracking the end of the used pages: all pages from {@link tail} on have been free since
+   * this call. It also drops empty regions at the end of the file, which lowers `regionCount`.
    */
   markTail(): void {
     while (this.#regionCount > 1 && this.#isEmpty(this.#regionCount)) {
@@ -178,7 +192,10 @@ export class FreeSpace {
     this.#tail = this.usedEnd;
   }
 
-  /** Internal to KVS. The file could not grow: take what there is. Or it did. */
+  /**
+   * Internal to KVS. Records whether the file could grow. After a failure, `take` settles for the
+   * free pages that the file already has.
+   */
   noteGrowth(hasGrown: boolean): void {
     this.#isDiskFull = !hasGrown;
   }

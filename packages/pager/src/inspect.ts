@@ -35,9 +35,10 @@ const RESERVED_OFFSET = 6;
 const RESERVED_TAIL_OFFSET = 60;
 
 /**
- * Reads one page of a file, as it is on the disk, and prints it for people.
+ * Reads one page as it is stored on disk, and returns a human-readable description. A damaged page
+ * is described too, and marked as damaged.
  *
- * @throws {KvsError} `DISK_NOT_FOUND`, `DISK_IO`. A damaged page is printed, and said to be damaged.
+ * @throws {KvsError} `DISK_NOT_FOUND`, `DISK_IO`.
  */
 export async function inspectPage(
   environment: Environment,
@@ -55,11 +56,11 @@ export async function inspectPage(
 }
 
 /**
- * Prints a page: what its header says, whether it is intact, which key its body is sealed with, and its
- * bytes as they are: a sealed body stays sealed.
+ * Returns a human-readable description of a page: its header, whether it is intact, its encryption
+ * key's id, and its raw bytes. An encrypted body is not decrypted.
  *
- * @param page A page as it is on the disk; shorter at the end of a file.
- * @param id Where it was found.
+ * @param page The page as it is stored on disk. It may be incomplete at the end of a file.
+ * @param id The id at which the page was read.
  */
 export function printPage(page: Uint8Array, id: PageId): string {
   assert(page.length <= PAGE_BYTES, "a page is no longer than a page");

@@ -16,7 +16,7 @@ export interface LogGate {
   makeDurable(lsn: PageLsn): Promise<void>;
 }
 
-/** For page files without a log: nothing has to be durable before a page. */
+/** A `LogGate` for page files without a log. It never delays a page write. */
 export const noLog: LogGate = {
   durableLsn: Number.MAX_SAFE_INTEGER,
   makeDurable: () => Promise.resolve(),

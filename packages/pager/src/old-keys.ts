@@ -5,15 +5,20 @@ import { findPageFault, sealedKeyOf } from "./page-seal.ts";
 import { type PageSealer } from "./page-sealer.ts";
 import { type PageWalkDependencies, walkPages } from "./page-walk.ts";
 
-/** What a stretch of the file holds that is not under the current key. */
+/** The pages in one range of the file that are not encrypted with the current key. */
 export interface OldKeyPages {
-  /** Pages in use whose only whole state is plain or under another key: touch each one. */
+  /**
+   * The used pages whose only complete copy is unencrypted or encrypted with another key. Rewrite
+   * each of them, as described at `Pager.pagesUnderOldKeys`.
+   */
   readonly pages: readonly PageId[];
-  /** Pages in use that are changed in memory: their next write is under the current key. */
+  /**
+   * The number of used pages that are dirty in memory. Their next write will use the current key.
+   */
   readonly pendingCount: number;
-  /** Pages in use that cannot be read at all: no key helps. */
+  /** The number of used pages that are damaged, and cannot be read with any key. */
   readonly damagedCount: number;
-  /** Where to go on, `undefined` behind the last page. */
+  /** The page at which to continue, or `undefined` at the end of the file. */
   readonly next: PageId | undefined;
 }
 

@@ -2,7 +2,7 @@ import { type PageId, type PageLsn } from "./page-id.ts";
 import { type PageView } from "./page-view.ts";
 
 /**
- * The header at the start of every page.
+ * The size of the header at the start of every page. Its layout is:
  *
  *   offset  size  field       integers are little-endian
  *        0     4  checksum    CRC-32 of bytes [4, PAGE_BYTES)
@@ -18,8 +18,9 @@ import { type PageView } from "./page-view.ts";
  *       44    16  tag         of AES-256-GCM; zero if keyId is
  *       60     4  reserved    zero
  *
- * In a frame, type, pageLsn and pageId are always right, flags, keyId, nonce and tag are zero, and the
- * body is plain; the other fields are filled in when a copy is sealed for the disk.
+ * In a cached page, type, pageLsn and pageId are always valid, while flags, keyId, nonce and tag
+ * are zero, and the body is unencrypted. The other fields are filled in when a copy is prepared for
+ * the disk.
  *
  * Format: docs/formats/page.md. Source: Mohan et al., "ARIES" (1992): the page LSN.
  */
@@ -45,7 +46,7 @@ export const FLAG_SEALED = 1;
 /** The page is plain, and the tag is of all of it: a copy of the file's header. */
 export const FLAG_AUTHENTICATED = 2;
 
-/** What a page holds. Numbers are part of the format. */
+/** The type of a page's contents. The numbers are part of the file format. */
 export type PageType =
   | typeof PAGE_HEADER
   | typeof PAGE_BITMAP

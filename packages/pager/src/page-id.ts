@@ -7,12 +7,14 @@ declare const lsnBrand: unique symbol;
 export type PageId = number & { readonly [pageIdBrand]: true };
 
 /**
- * The position in a log just past the record that changed a page last: an integer in [0, 2^53).
- * The pager only compares LSNs; what they count is the log's business.
+ * The log position just past the record that last changed a page: an integer in [0, 2^53). The
+ * pager only compares LSNs, so the log may choose their unit.
  */
 export type PageLsn = number & { readonly [lsnBrand]: true };
 
-/** No page: pages 0 and 1 are the file's headers, so 0 never names a page of content. */
+/**
+ * The page id that means "no page". Pages 0 and 1 are the file's headers, so no data page has id 0.
+ */
 export const NO_PAGE: PageId = 0 as PageId;
 
 /** Page ids are 32 bits wide. */

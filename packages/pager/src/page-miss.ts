@@ -4,19 +4,19 @@ import { NO_PAGE, type PageId } from "./page-id.ts";
 export type Frame = number;
 
 /**
- * Thrown by synchronous code that needs a page, free frames or a longer file, which are not there. Not an error:
- * whoever runs the attempt provides what is missing and runs it again from its start
- * (`Pager.attempt`). One object per pager, thrown again and again, without a stack: a miss costs
- * little beside the disk read that follows.
+ * Thrown by synchronous code that needs an uncached page, free frames or a longer file. It is not
+ * an error: `Pager.attempt` provides what is missing, and runs the code again from the start. Each
+ * pager reuses one instance, which has no stack trace, so a miss costs little compared with the
+ * disk read that follows.
  */
 export class PageMiss {
   /** The page to load, or `NO_PAGE` if frames or pages are missing. */
   pageId: PageId = NO_PAGE;
-  /** How many consecutive pages from `pageId` on will be wanted, that one included. */
+  /** The number of consecutive pages that will be needed, starting with `pageId`. */
   runPages = 1;
   /**
-   * How many free frames are needed, if `pageId` is `NO_PAGE` and `pages` is 0. None means that
-   * too many frames are dirty.
+   * The number of free frames needed, if `pageId` is `NO_PAGE` and `pages` is 0. A value of 0 then
+   * means that too many frames are dirty.
    */
   frames = 0;
   /** By how many pages the file has to grow, if `pageId` is `NO_PAGE`. */

@@ -58,13 +58,16 @@ export function readPageEpoch(page: Uint8Array): number {
   return readU32(page, PAGE_EPOCH_OFFSET);
 }
 
-/** Internal to KVS. The key that a page on the disk was sealed with, 0 if it is plain. */
+/**
+ * Internal to KVS. Returns the id of the key that encrypts or authenticates a page on disk, or 0 if
+ * there is none.
+ */
 export function sealedKeyOf(page: Uint8Array): number {
   if ((page[PAGE_FLAGS_OFFSET]! & (FLAG_SEALED | FLAG_AUTHENTICATED)) === 0) return 0;
   return readU32(page, PAGE_KEY_ID_OFFSET);
 }
 
-/** What to look for in a page that was read. */
+/** The page id and file id that a page read from disk must have. */
 export interface PageExpectation {
   readonly id: PageId;
   readonly fileId: number;
@@ -72,9 +75,9 @@ export interface PageExpectation {
 
 /**
  * Internal to KVS.
- * Looks at a page as it came from the disk, `page.length` bytes of it.
+ * Validates the length, checksum and header of a page that was read from disk.
  *
- * @returns What is wrong, or `undefined`.
+ * @returns The fault, or `undefined` if the page is valid.
  */
 export function findPageFault(page: Uint8Array, expected: PageExpectation): PageFault | undefined {
   if (page.length < PAGE_BYTES) {

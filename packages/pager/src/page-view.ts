@@ -14,7 +14,7 @@ export class PageView {
   /** Offset of the page in `u8`; a multiple of the page size. */
   base = 0;
 
-  /** Points at a page that lies alone in a buffer of its own; for tests and inspectors. */
+  /** Creates a view of a page that has its own buffer. Intended for tests and inspection tools. */
   static of(bytes: Uint8Array): PageView {
     const view = new PageView();
     view.u8 = new Uint8Array(bytes.buffer);

@@ -25,18 +25,21 @@ const REREADS_MAX = 2;
 /** Damaged pages that a walk names. It counts the others. */
 const NAMED_MAX = 100;
 
-/** What a stretch of the page file holds. */
+/** The result of checking a range of the page file. */
 export interface WalkedPages {
   /** The first 100 damaged pages, in ascending order. */
   readonly damaged: readonly PageId[];
   readonly damagedCount: number;
-  /** Pages in use that were read and judged, the damaged ones included. */
+  /** The number of used pages that were read and checked, including the damaged ones. */
   readonly readCount: number;
-  /** Pages in use that were not judged, because their next write replaces what the disk has. */
+  /**
+   * The number of used pages that were skipped, because their next write will replace the copy on
+   * disk.
+   */
   readonly pendingCount: number;
-  /** Where to go on, `undefined` behind the last page. */
+  /** The page at which to continue, or `undefined` at the end of the file. */
   readonly next: PageId | undefined;
-  /** The pages of the whole file now, free ones included. */
+  /** The current number of pages in the whole file, including free ones. */
   readonly pageCount: number;
 }
 
@@ -47,7 +50,7 @@ export interface PageWalkDependencies {
   readonly space: FreeSpace;
 }
 
-/** What the owner of the pages does for a walk. */
+/** The callbacks through which the pager's owner coordinates a scan of the file with other work. */
 export interface WalkControl {
   /** Runs `body` while no attempt that changes pages is under way. */
   whileUnchanged(body: () => Promise<void>): Promise<void>;

@@ -27,12 +27,17 @@ export type PagerErrorCode =
   | "PAGER_CLOSED";
 
 /**
- * How a page gave itself away.
+ * The reason why a page is considered corrupt.
  *
- * `short`: the file ends before the page does. `checksum`: the bytes changed. The others passed the
- * checksum: `type` or `flags` are none that a page in this place has; `lsn` is none that a log can
- * have; `page-id` or `file-id`: it belongs elsewhere, so a write or a read went astray; `log-end`: the
- * log ends before what the page holds, so the log lost its end.
+ * - `short`: the file ends before the page does.
+ * - `checksum`: the page's bytes do not match its checksum.
+ *
+ * In the remaining cases, the checksum is valid.
+ *
+ * - `type`, `flags`: the field has a value that is invalid for a page at this position.
+ * - `lsn`: the page's LSN is not a valid log position.
+ * - `page-id`, `file-id`: the page belongs elsewhere, so a write or a read was misdirected.
+ * - `log-end`: the page is newer than the end of the log, so the log has lost records.
  */
 export type CorruptionReason =
   | "checksum"
@@ -44,7 +49,7 @@ export type CorruptionReason =
   | "short"
   | "log-end";
 
-/** What is wrong with a page, in numbers. */
+/** The reason why a page is invalid, with the expected value and the value found. */
 export interface PageFault {
   readonly reason: CorruptionReason;
   readonly expected: number;

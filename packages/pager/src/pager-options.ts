@@ -45,13 +45,16 @@ export interface PagerStats {
   readonly hits: number;
   readonly misses: number;
   readonly reads: number;
-  /** Write calls, and the pages in them. */
+  /** The number of write calls. `pagesWritten` counts the pages that they wrote. */
   readonly writes: number;
   readonly pagesWritten: number;
   readonly evictions: number;
   readonly dirtyFrames: number;
   readonly freeFrames: number;
-  /** Times that a page was found damaged, and the pages that are in quarantine now. */
+  /**
+   * The number of times that a page was found damaged. `quarantinedPages` counts the pages that are
+   * currently quarantined.
+   */
   readonly damagedPages: number;
   readonly quarantinedPages: number;
 }

@@ -40,7 +40,7 @@ import { type FlushOptions, type WriteBack } from "./write-back.ts";
  * Written pages are durable only after `datasync`. `close` writes nothing.
  */
 export class Pager {
-  /** All page numbers that are free. */
+  /** The map of the file's free pages, which allocates and releases them. */
   readonly space: FreeSpace;
   readonly #deps: PagerDependencies;
   readonly #path: string;
@@ -151,8 +151,9 @@ export class Pager {
   }
 
   /**
-   * As `fetch`, for a reader that needs one page at a time: a page that the system has in its memory is brought in at
-   * once, while the turn has time left. Other pages may leave the cache for it.
+   * Fetches a page like `fetch`, for a reader that needs only one page at a time. If the page is in
+   * the operating system's cache, and this turn of the event loop has time left, it loads the page
+   * synchronously. This may evict other pages.
    */
   fetchOrLoad(id: PageId, view: PageView, runPages: number = 1): Frame {
     const frame = this.#cache.fetch(id, view);
@@ -165,21 +166,29 @@ export class Pager {
   }
 
   /**
-   * Begins to bring in a page that will be wanted soon, unless it is resident or on its way, or no frame is at hand.
-   * The page is not pinned. Call it outside of attempts: another page may leave its frame.
+   * Starts loading a page that will be needed soon, without pinning it. It starts no read if the
+   * page is cached or already being read, or if no frame is available. Call it outside of attempts,
+   * because it may evict another page.
    *
-   * @returns The end of the read, if one is under way now. It rejects as an attempt on that page would.
+   * @returns A promise for the read, if one is in progress. It rejects with the errors that
+   *   `attempt` would throw for that page.
    */
   preload(id: PageId): Promise<void> | undefined {
     return id < HEADER_COPIES || this.#attempts.isClosed ? undefined : this.#loader.preload(id);
   }
 
-  /** As `fetch`, for a page that the caller can do without: false if it is not resident. It counts no hit. */
+  /**
+   * Points `view` at a page if it is cached, and returns whether it is. Unlike `fetch`, it throws
+   * no `PageMiss` and does not count a cache hit.
+   */
   peek(id: PageId, view: PageView): boolean {
     return this.#cache.fetch(id, view) !== ABSENT;
   }
 
-  /** Internal to KVS. As `peek`, but returns the page's frame; `undefined` if the page is not resident. */
+  /**
+   * Internal to KVS. Works like `peek`, but returns the page's frame, or `undefined` if the page is
+   * not cached.
+   */
   tryFetch(id: PageId, view: PageView): Frame | undefined {
     const frame = this.#cache.fetch(id, view);
     return frame === ABSENT ? undefined : frame;
@@ -196,18 +205,22 @@ export class Pager {
   }
 
   /**
-   * Runs a body that only reads, blocking the process for pages that are not resident.
+   * Runs a read-only function, and blocks the process to load any page that is not cached.
    *
-   * It needs no frame that is busy: if all are, pages pass through one spare frame, one at a time.
-   * So a body must go on from where it was when it is run again, or need one page at once at most.
+   * It never waits for a busy frame. If all frames are busy, pages pass through one spare frame,
+   * one at a time. `body` must therefore resume where it stopped when it is run again, or need only
+   * one page at a time.
    *
-   * @throws What the body throws; {KvsError} `PAGER_CORRUPT_PAGE`, `DISK_IO`, `PAGER_CLOSED`.
+   * @throws Whatever `body` throws; {KvsError} `PAGER_CORRUPT_PAGE`, `DISK_IO`, `PAGER_CLOSED`.
    */
   attemptSync<T>(body: () => T): T {
     return this.#attempts.runSync(body);
   }
 
-  /** As `attempt`, within this turn; throws the `PageMiss` if the disk has to be asked. */
+  /**
+   * Runs `body` like `attempt`, but synchronously. It rethrows the `PageMiss` if it would have to
+   * wait for the disk.
+   */
   attemptNow<T>(body: () => T): T {
     return this.#attempts.runNow(body);
   }
@@ -307,7 +320,7 @@ export class Pager {
     return cache.lentCount;
   }
 
-  /** The LSN of the last change to a page, if it is in memory; else 0. */
+  /** Returns the LSN of the last change to a page, or 0 if the page is not cached. */
   lsnInMemory(id: PageId): number {
     const frame = this.#cache.frameOf(id);
     return frame === ABSENT ? 0 : this.#cache.pageLsnOf(frame);
@@ -318,7 +331,10 @@ export class Pager {
     return this.#cache.pageLsnOf(frame);
   }
 
-  /** Bytes of disk that `grow` takes where there is space: more than it was asked for. */
+  /**
+   * Returns how many bytes `grow(pages)` would add to the file if the disk has space. This may be
+   * more than was requested.
+   */
   growthBytes(pages: number): number {
     return this.#file.growthFor(pages) * PAGE_BYTES;
   }
@@ -342,9 +358,9 @@ export class Pager {
   }
 
   /**
-   * Begins to make the file longer by pages that need no images in the log: see `FileExtension`. Call it only when the
-   * header names a checkpoint that began after `space.load`. Until the extension is closed, nobody may call `grow`, nor
-   * take pages for which the file would have to grow.
+   * Starts extending the file with pages that bypass the log; see `FileExtension`. Call it only
+   * once the header refers to a checkpoint that began after `space.load`. Until the extension is
+   * closed, do not call `grow`, or allocate pages that would need the file to grow.
    */
   async extend(): Promise<FileExtension> {
     assert(!this.#isReadOnly, "a pager that only reads does not grow its file");
@@ -355,20 +371,21 @@ export class Pager {
   }
 
   /**
-   * Begins to watch the file's end for `trimTail`. Call it in the turn in which the BEGIN of a
-   * checkpoint goes to the log, and then ask `space.regionCount` for the header: regions that hold
-   * nothing end here.
+   * Starts tracking the end of the used pages, for `trimTail`. Call it in the same turn of the
+   * event loop in which a checkpoint's BEGIN record is appended to the log. It drops empty regions
+   * at the end of the file, so read `space.regionCount` for the header afterwards.
    */
   markTail(): void {
     this.space.markTail();
   }
 
   /**
-   * Cuts free pages off the file's end, in steps. Call it only when the header of the checkpoint of
-   * the last `markTail` is durable, before the next `markTail`. See `TailTrimmer` for why this is
-   * safe. Others may work on meanwhile. Without a mark it does nothing.
+   * Truncates free pages from the end of the file, in steps, while other work may continue. Call it
+   * only after the header of the last `markTail`'s checkpoint is durable, and before the next
+   * `markTail`. It does nothing if `markTail` has not been called. `TailTrimmer` explains why this
+   * is safe.
    *
-   * @returns How many pages the file lost.
+   * @returns The number of pages removed.
    * @throws {KvsError} `PAGER_WRITE_FAILED`.
    */
   async trimTail(options: TrimOptions = {}): Promise<number> {
@@ -404,10 +421,11 @@ export class Pager {
   }
 
   /**
-   * Writes the header with the next sequence number and waits until it is durable. One call at a
-   * time.
+   * Writes the header with the next sequence number, and waits until it is durable. Calls must not
+   * overlap.
    *
-   * @throws {KvsError} `DISK_FULL`: the header before still holds. `PAGER_WRITE_FAILED`.
+   * @throws {KvsError} `DISK_FULL`, in which case the previous header stays in effect;
+   *   `PAGER_WRITE_FAILED`.
    */
   async writeHeader(header: Omit<PageFileHeader, "sequence">): Promise<void> {
     if (this.error !== undefined) throw this.error;
@@ -415,15 +433,20 @@ export class Pager {
   }
 
   /**
-   * Looks at up to `countMax` pages of the file from `from` on, and names those in use that are not
-   * under the current key: plain, or sealed with another. It changes nothing, for a page that is
-   * written anew needs its image in the log first. So touch each one: load it, log its image, call
-   * `dirtied`; then make a checkpoint, and look again. When a pass over the whole file finds nothing,
-   * and nothing pending, no page that is in use is under another key; when a checkpoint that began
-   * after that pass is complete, no crash brings one back, and two headers were written since:
-   * `headerKeyIds` tells. Then old keys may be destroyed.
+   * Scans up to `countMax` pages of the file, starting at `from`, and returns the used pages that
+   * are unencrypted or encrypted with an old key. It changes nothing, because a page's image must
+   * be logged before the page is rewritten.
    *
-   * @throws {KvsError} Of the disk, but `DISK_IO`: such a page is counted as damaged.
+   * To rotate keys:
+   *
+   * 1. Load each returned page, log its image, and call `dirtied`. Then take a checkpoint.
+   * 2. Repeat until a scan of the whole file finds no such pages and no pending ones.
+   * 3. Complete a checkpoint that began after that scan, so that no crash can bring an old page
+   *    back.
+   * 4. Check in `headerKeyIds` that both header copies have been rewritten. The old keys may then
+   *    be destroyed.
+   *
+   * @throws {KvsError} Disk errors, except `DISK_IO`, for which the page is counted as damaged.
    */
   pagesUnderOldKeys(from: PageId, countMax: number): Promise<OldKeyPages> {
     const deps = { ...this.#deps, space: this.space };
@@ -431,10 +454,12 @@ export class Pager {
   }
 
   /**
-   * Reads up to `countMax` pages from the file, whether or not the cache has them, and names those in use that a load would
-   * refuse. Pages 0 and 1 are the copies of the header. It changes nothing: a damaged page that is cached goes on serving.
+   * Reads up to `countMax` pages from the file, bypassing the cache, and reports the used pages
+   * that would fail to load. Pages 0 and 1 are the copies of the header. It changes nothing, so the
+   * cached copy of a damaged page stays in use.
    *
-   * @throws {KvsError} `PAGER_CLOSED`, `PAGER_WRITE_FAILED`; of the disk, but `DISK_IO`: such a page is damaged.
+   * @throws {KvsError} `PAGER_CLOSED`, `PAGER_WRITE_FAILED`; disk errors, except `DISK_IO`, for
+   *   which the page is counted as damaged.
    */
   scrub(from: PageId, countMax: number, control: WalkControl): Promise<WalkedPages> {
     assert(countMax >= 1, "a stretch has a page at least");
@@ -444,20 +469,26 @@ export class Pager {
   }
 
   /**
-   * Whether an intact page that somebody read from the file is what was written there last, as far as
-   * is known. False also while a write of it is under way: read it again then.
+   * Returns whether an intact page that was read from the file is the last version written, as far
+   * as the pager knows. It also returns false while the page is being written, so read the page
+   * again in that case.
    */
   isAsWritten(id: PageId, page: Uint8Array): boolean {
     const expected = this.#deps.written.expected(id);
     return expected === 0 || expected === readPageLsn(page);
   }
 
-  /** The keys that the two copies of the header are under; 0 for a plain, missing or damaged one. */
+  /**
+   * The ids of the keys that protect the two copies of the header. The id is 0 for a copy that has
+   * no key, or is missing or damaged.
+   */
   get headerKeyIds(): readonly number[] {
     return this.#file.headerKeyIds;
   }
 
-  /** Stops all writing for good. Whoever waits for a write, or for a frame, gets the error. */
+  /**
+   * Stops all writes permanently. Callers that are waiting for a write or a frame receive `error`.
+   */
   poison(error: KvsError): void {
     this.#writeBack.poison(error);
   }
@@ -479,8 +510,9 @@ export class Pager {
   }
 
   /**
-   * The pages that were found damaged, by number, 1,024 at most: each answers with the same error,
-   * unread, until it is created anew or dropped. All others are as good as before.
+   * Returns the ids of up to 1,024 pages that were found damaged, in ascending order. Loading such
+   * a page throws the same error again without reading the disk, until the page is recreated or
+   * dropped. Other pages are unaffected.
    */
   quarantined(): readonly PageId[] {
     return this.#loader.quarantine.pages;

@@ -15,9 +15,12 @@ const KEEP_PAGES_MIN = 16;
 const KEEP_PAGES_MAX = 4096;
 
 export interface TrimOptions {
-  /** Free pages left at the end. Default: a sixteenth of the pages before them, from 16 to 4,096. */
+  /**
+   * The number of free pages to keep at the end of the file. Default: a sixteenth of the pages
+   * before them, but at least 16 and at most 4,096.
+   */
   readonly keepPages?: number;
-  /** Pages cut off at a time. Default: 4,096. */
+  /** The number of pages to truncate in each step. Default: 4,096. */
   readonly stepPages?: number;
 }
 
