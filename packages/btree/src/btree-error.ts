@@ -1,8 +1,8 @@
 import { type ErrorDetails, KvsError } from "@kvs/env";
 
 /**
- * Codes of this package. None of them changed anything, so the outcome is always `none`; a repetition
- * fails the same way.
+ * The error codes of this package. A call that fails with one of them has changed nothing, so the
+ * outcome is always `none`. A retry fails the same way.
  *
  * - `BTREE_DAMAGED_OP`: a change in the log cannot be applied to its page; restore a backup.
  * - `BTREE_DAMAGED_PAGE`: an intact page is at the wrong position in its tree; restore a backup.

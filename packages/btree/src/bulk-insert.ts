@@ -20,7 +20,10 @@ import {
 import { type TreeState } from "./tree-state.ts";
 import { type IsSeen, prunableSlots } from "./vacuum.ts";
 
-/** Internal to KVS. Fewer rows for a leaf are cheaper to insert one by one. */
+/**
+ * Internal to KVS. The minimum number of rows in a bulk insert into one leaf. Fewer rows are
+ * cheaper to insert individually.
+ */
 export const BULK_ROWS_MIN = 8;
 /** So are rows that fit the leaf and take fewer bytes, because they need no image of it in the log. */
 const BULK_BYTES_MIN: number = PAGE_BYTES >>> 1;
@@ -34,18 +37,21 @@ const FULL_BYTES: number = BODY_BYTES - (BODY_BYTES >>> 3);
 const SPARSE_SHARE = 6 / 7;
 
 /**
- * Inserts many rows that belong to one leaf in one mini-transaction. It merges them with the rows of the leaf, writes the
- * result as whole leaves, and adds their separators to the parent:
+ * Inserts many rows that belong to one leaf in a single mini-transaction. It merges them with the
+ * leaf's rows, writes the result as whole leaves, and adds their separators to the parent:
  *
  *   parent   … │ k │ …                  … │ k │ o │ s │ …
  *   leaves     [k p t]  + l m n o q r s  →  [k l m n] [o p q r] [s t]
  *
- * A row is copied twice and needs no search, no op and no split. Applying then takes 16 % of an import, not 34 %.
+ * Each row is copied twice, and needs no search, page operation or split. Applying the rows then
+ * takes 16% of an import's time instead of 34%.
  *
- * 1. It takes only keys that the leaf does not have, and only a leaf with one version of each key and nothing to prune.
- *    `TreeWriter.insert` does everything else, and also splits a parent that has no room.
- * 2. `plan` is the gather phase of the mini-transaction. It changes nothing, and `write` follows it in the same attempt.
- * 3. The log gets the leaves as images. Undo removes the new rows by their keys, and the new leaves stay, as after a split.
+ * 1. It accepts only new keys, and only a leaf that has one version of each key and nothing to
+ *    prune. `TreeWriter.insert` handles all other cases, and also splits a full parent.
+ * 2. `plan` is the gather phase of the mini-transaction, and changes nothing. Call `write` after it
+ *    in the same attempt.
+ * 3. The leaves are logged as full page images. Undo removes the new rows by key, and keeps the new
+ *    leaves, as it does after a split.
  *
  * Source: Graefe, "Modern B-Tree Techniques" (2011), on bulk insertion.
  */
@@ -75,12 +81,16 @@ export class BulkInsert extends ManyFields {
   }
 
   /**
-   * Picks the rows and the pages of one step.
+   * Selects the rows and pages for the next `write`.
    *
-   * @param rows Is read as far as the rows ascend and belong to the leaf of the first, and may be read further.
-   * @param horizon As for `TreeWriter.insert`.
-   * @returns How many of the first rows `write` will insert. With 0, insert the next row by itself.
-   * @throws {PageMiss}. Insert the next row by itself then: each call needs all pages from the root to the leaf at once.
+   * @param rows Consumed while the keys ascend and belong to the first row's leaf, and possibly
+   *   further.
+   * @param horizon The lowest version at which any current or future reader reads, or -1 to keep
+   *   all versions.
+   * @returns The number of leading rows that `write` will insert. If it is 0, insert the next row
+   *   individually.
+   * @throws {PageMiss} If a page is not cached. Insert the next row individually in that case,
+   *   because each call needs all pages from the root to the leaf at once.
    */
   plan(rows: SortedRows, version: number, horizon: number): number {
     const newLeavesMax = Math.min(NEW_LEAVES_MAX, this.#writer.runPagesMax / FRAMES_DIVISOR) >>> 0;
@@ -116,7 +126,11 @@ export class BulkInsert extends ManyFields {
     return 0;
   }
 
-  /** Inserts the rows that `plan` has picked. @throws {PageMiss} before anything changed; go on as after a miss of `plan`. */
+  /**
+   * Inserts the rows that `plan` selected.
+   *
+   * @throws {PageMiss} Before anything has changed. Handle it like a miss in `plan`.
+   */
   write(): void {
     const writer = this.#writer;
     const tree = this.#tree;

@@ -19,16 +19,19 @@ const EXTENT_PAGES = 32;
 const TWO_32 = 0x1_0000_0000;
 
 /**
- * Fills an empty tree from rows that come in order, from the leaves up: each page is written once,
- * nearly full, and nothing is searched. The tree stays empty until the last step, which makes what is on top
- * its root; before that the new pages belong to nobody, and whoever drives this gives them back if it
- * stops.
+ * Builds an empty tree from sorted rows, from the leaves up. Each page is written once, nearly
+ * full, and nothing is searched. The tree stays empty until the last step, which makes the top page
+ * its root. Until then, the new pages have no owner, so the caller must free them if it abandons
+ * the load.
  *
- * Use: `add` rows; whenever it returns true, call `step` until that returns false; after the last row
- * `close`, `step` until false, then `writeRoot`. `step` and `writeRoot` may throw `PageMiss` before
- * they changed anything: provide the page and call again. Each is at most one mini-transaction.
+ * Call `add` for each row. Whenever it returns true, call `step` until `step` returns false. After
+ * the last row, call `close`, then `step` until it returns false, and then `writeRoot`.
  *
- * Cost: a row is copied once, its page twice on its way to the writer. Memory: `EXTENT_PAGES` pages a level.
+ * `step` and `writeRoot` each run at most one mini-transaction. They may throw `PageMiss` before
+ * changing anything. In that case, load the page and call them again.
+ *
+ * Cost: each row is copied once, and its page twice on the way to the writer. Memory:
+ * `EXTENT_PAGES` pages per level.
  */
 export class BulkLoad {
   readonly #tree: TreeState;
@@ -43,7 +46,11 @@ export class BulkLoad {
   /** What becomes the root. */
   #rootPage: PageView | undefined = undefined;
 
-  /** @param version Of all rows. */
+  /**
+   * Starts a load into an empty tree.
+   *
+   * @param version The version that every row gets.
+   */
   constructor(tree: TreeState, writer: PageMaker, version: number) {
     this.#tree = tree;
     this.#writer = writer;
@@ -56,11 +63,11 @@ export class BulkLoad {
   }
 
   /**
-   * Adds a row, copied.
+   * Adds a copy of a row.
    *
-   * @param key Greater than all before; its first `keyBytes` bytes.
-   * @param value Its cell takes at most `LEAF_CELL_BYTES_MAX`.
-   * @returns whether `step` is due.
+   * @param key Holds the key in its first `keyBytes` bytes. Keys must be strictly ascending.
+   * @param value The row's value. Its cell must not exceed `LEAF_CELL_BYTES_MAX`.
+   * @returns Whether the caller must now call `step`.
    */
   add(key: Uint8Array, keyBytes: number, value: RowValue): boolean {
     assert(!this.#isClosed, "rows come before the end");
@@ -75,20 +82,23 @@ export class BulkLoad {
     return this.#levels[0]!.isDue;
   }
 
-  /** Whether this key is greater than that of the row added last. There must be one. */
+  /**
+   * Returns whether `key` is greater than the last key added. At least one row must have been
+   * added.
+   */
   isBehindLast(key: Uint8Array, keyBytes: number): boolean {
     return this.#levels[0]!.filler.isBehindLast(key, keyBytes);
   }
 
-  /** No more rows come. */
+  /** Marks the end of the input. No rows may be added afterwards. */
   close(): void {
     this.#isClosed = true;
   }
 
   /**
-   * Writes one extent of pages, if one is due.
+   * Writes one extent of pages, if one is ready.
    *
-   * @returns whether another is.
+   * @returns Whether another extent is ready to be written.
    */
   step(): boolean {
     const level = this.#dueLevel();
@@ -98,8 +108,8 @@ export class BulkLoad {
   }
 
   /**
-   * Makes the top page the root: from here on the tree has all rows. Nothing takes this step back: it
-   * is the last of its batch, and commits it.
+   * Makes the top page the root, so that the tree contains all the loaded rows. This step cannot be
+   * undone: it is the last step of its batch, and commits the batch.
    */
   writeRoot(): void {
     assert(this.#isClosed && this.#dueLevel() === undefined, "every other page is written");

@@ -24,56 +24,56 @@ import {
 import { type TreeState } from "./tree-state.ts";
 import { type ValueTail } from "./value-tail.ts";
 
-/**
- * Runs a piece of synchronous code again and again until no page is missing any more: `attempt` of
- * a pager.
- */
+/** Runs a synchronous function, and retries it after each page miss, like `Pager.attempt`. */
 export type Attempt = <Result>(body: () => Result) => Promise<Result>;
 
 /**
- * What is wrong with a tree.
+ * The kind of damage found in a tree.
  *
  * - `unreadable`: the page could not be read.
- * - `page`: its bytes break a rule; see `checkPage`.
- * - `place`: it is of another tree or level, or is reached twice.
- * - `fence`: an entry is outside the separators around its page.
- * - `prefix`: the page's prefix is not what those separators have in common.
- * - `next`: it does not link to the page that follows on its level.
+ * - `page`: the page's contents are invalid; see `checkPage`.
+ * - `place`: the page belongs to another tree or level, or is reached twice.
+ * - `fence`: an entry is outside the range between the separators around its page.
+ * - `prefix`: the page's prefix is not the common prefix of those separators.
+ * - `next`: the page does not link to the next page on its level.
  * - `value`: a long value cannot be read.
  */
 export type TreeFault = "unreadable" | "page" | "place" | "fence" | "prefix" | "next" | "value";
 
-/** One thing that is wrong, and where. */
+/** A problem found in a tree, and the page that has it. */
 export interface TreeFinding {
   readonly type: TreeFault;
   readonly page: PageId;
   readonly message: string;
 }
 
-/** What a walk over a whole tree saw. */
+/** The result of checking a whole tree. */
 export interface TreeReport {
-  /** Empty if the tree is sound; at most `FINDINGS_MAX`. */
+  /** The problems found, up to `FINDINGS_MAX`. Empty if the tree is intact. */
   readonly findings: readonly TreeFinding[];
   /** Every leaf and interior page, each parent before its children. */
   readonly pages: readonly PageId[];
-  /** Every extent of overflow pages that a row owns, and every shared page, once. */
+  /** Every extent of overflow pages that a row owns, and every shared page. Each is listed once. */
   readonly runs: readonly Extent<PageId>[];
   readonly rows: number;
   readonly leaves: number;
-  /** Levels of the tree; 1 if the root is a leaf. */
+  /** The number of levels in the tree, which is 1 if the root is a leaf. */
   readonly levels: number;
-  /** Bytes that entries and cells of leaves take: their share of `leaves` pages is the fill. */
+  /**
+   * The number of bytes used by entries and cells in all leaves. Divide it by the size of `leaves`
+   * pages to get the fill factor.
+   */
   readonly leafBytes: number;
 }
 
-/** Findings after which a check stops looking for more. */
+/** The number of findings after which a check stops. */
 export const FINDINGS_MAX = 1000;
 
 /**
- * Reads every page of a tree and every long value, and reports what breaks a rule. The tree must not
- * change meanwhile. Memory: a few bytes a page, and one page a level.
+ * Reads every page and long value of a tree, and reports any damage. The tree must not change
+ * meanwhile. Memory: a few bytes per page, and one page per level.
  *
- * @throws what `attempt` throws, but for pages that cannot be read: those are findings.
+ * @throws The errors of `attempt`, except that an unreadable page is reported as a finding.
  */
 export async function checkTree(
   tree: TreeState,

@@ -30,25 +30,25 @@ import { type TreeState } from "./tree-state.ts";
 type Mode = "lost" | "forward" | "backward" | "entering" | "standing";
 
 /**
- * Walks over the rows of a tree, in one direction or the other, and survives whatever happens to the
- * tree in between: it remembers its row by key and version and, when the tree has changed, finds the
- * place again. A row that is there all the time is met exactly once; one that comes or goes meanwhile
- * is met or not.
+ * Iterates over the rows of a tree in either direction, and stays valid while the tree changes. It
+ * remembers the key and version of its row, and seeks to them again after a change. A row that
+ * exists throughout the iteration is visited exactly once. A row that is added or removed meanwhile
+ * may or may not be visited.
  *
- * `next` and `previous` may throw `PageMiss`: provide the page and call again; nothing has moved.
- * What the fields and views say of the current row is valid within the turn. One page at a time needs
- * to be resident.
+ * `next` and `previous` may throw `PageMiss` without moving. In that case, load the page and call
+ * them again. Only one page at a time needs to be cached. The fields and views that describe the
+ * current row are valid only in the current turn of the event loop.
  *
- * Cost: a step inside an unchanged leaf is a few array reads and a copy of the key; a step back over
- * a leaf's edge is a descent, for there are no links to the left.
+ * Cost: a step within an unchanged leaf takes a few array reads and a copy of the key. A step back
+ * into the previous leaf descends from the root, because leaves have no links to the left.
  */
 export class Cursor {
-  /** The current row's key: the first `keyBytes` bytes. */
+  /** A buffer that holds the current row's key in its first `keyBytes` bytes. */
   readonly key: Uint8Array = new Uint8Array(TREE_KEY_BYTES_MAX);
   keyBytes = 0;
   /** The current row's version. */
   version = 0;
-  /** The leaf of the current row, and its slot there. */
+  /** The leaf that holds the current row. `slot` is the row's index in that leaf. */
   readonly view: PageView = new PageView();
   slot = -1;
   readonly #tree: TreeState;
@@ -69,8 +69,8 @@ export class Cursor {
   }
 
   /**
-   * Stands before the first row at or behind the probe: `next` gives that row, `previous` the one
-   * before it.
+   * Positions the cursor just before the first row at or after the probe. `next` then moves to that
+   * row, and `previous` to the row before it.
    */
   place(probe: Probe): void {
     this.key.set(probe.bytes.subarray(0, probe.length));
@@ -80,7 +80,7 @@ export class Cursor {
     this.#mode = "lost";
   }
 
-  /** Stands behind the last row. */
+  /** Positions the cursor after the last row. */
   placeAtEnd(): void {
     this.key.fill(0xff); // no key is greater
     this.keyBytes = TREE_KEY_BYTES_MAX;
@@ -93,21 +93,26 @@ export class Cursor {
     return (entryInfo(this.view, this.slot) & INFO_TOMBSTONE) !== 0;
   }
 
-  /** Whether the value is a descriptor of pages. */
+  /**
+   * Whether the current row's value is stored outside the leaf, which then holds only a descriptor.
+   */
   get isLong(): boolean {
     return (entryInfo(this.view, this.slot) & INFO_OVERFLOW) !== 0;
   }
 
-  /** The value's bytes in the page, or the descriptor's; not copied. */
+  /**
+   * Returns a view of the current row's value in the page, without copying it. For a long value, it
+   * returns the descriptor.
+   */
   valueView(): Uint8Array {
     const from = cellValueAt(this.view, this.slot);
     return this.view.u8.subarray(from, from + cellValueLength(this.view, this.slot));
   }
 
   /**
-   * Moves to the next row. Returns whether there is one; at the end it stays where it is.
+   * Moves to the next row, and returns whether there is one. At the end, the cursor does not move.
    *
-   * @throws {PageMiss}. {KvsError} `BTREE_DAMAGED_PAGE`.
+   * @throws {PageMiss} If a page is not cached. {KvsError} `BTREE_DAMAGED_PAGE`.
    */
   next(): boolean {
     let slot = this.#nextSlot();
@@ -126,9 +131,10 @@ export class Cursor {
   }
 
   /**
-   * Moves to the row before. Returns whether there is one; at the start it stays where it is.
+   * Moves to the previous row, and returns whether there is one. At the start, the cursor does not
+   * move.
    *
-   * @throws {PageMiss}
+   * @throws {PageMiss} If a page is not cached.
    */
   previous(): boolean {
     if (this.#isStanding() && this.slot > 0) {
@@ -154,8 +160,8 @@ export class Cursor {
   }
 
   /**
-   * Moves on to a later row of the leaf that it stands in, in the turn in which it came to stand
-   * there: for a caller that reads a whole leaf from `view` at once.
+   * Moves forward to `slot` in the current leaf, for callers that read a whole leaf from `view`.
+   * Call it in the same turn of the event loop in which the cursor reached its current row.
    */
   skipTo(slot: number): void {
     assert(this.#isStanding() && slot >= this.slot, "a cursor skips rows of its own leaf");

@@ -17,16 +17,19 @@ import {
 import { type TreeState } from "./tree-state.ts";
 
 /**
- * A way from the root to the page that a probe belongs to. It survives page misses: the next
- * attempt goes on where the last one stopped, unless a split or merge came between. So only one page
- * of the way needs to be resident at a time, however small the cache.
+ * A search from the root down to the page that a probe belongs to. After a page miss, the next
+ * attempt resumes where the last one stopped, unless a split or merge happened in between. Only one
+ * page of the path therefore needs to be cached at a time, however small the cache is.
  */
 export class Descent {
   readonly probe: Probe = new Probe();
-  /** Fences of the page reached; followed only by `reachWithFences` and `reachBefore`. */
+  /**
+   * The lower bound of the page reached; `high` is the upper bound. Only `reachWithFences` and
+   * `reachBefore` update them.
+   */
   readonly low: Fence = new Fence();
   readonly high: Fence = new Fence();
-  /** The page reached; valid within the turn. */
+  /** The page reached. Valid only in the current turn of the event loop. */
   readonly view: PageView = new PageView();
   readonly tree: TreeState;
   readonly #pages: PageReader;
@@ -44,41 +47,49 @@ export class Descent {
     this.#key = new Uint8Array(this.low.bytes.length);
   }
 
-  /** Forgets the way. Call it after `probe` was set to another position, or for another kind of `reach`. */
+  /**
+   * Makes the next search start at the root. Call it after changing `probe`, and before switching
+   * to a different `reach` method.
+   */
   restart(): void {
     this.#structure = -1;
   }
 
-  /** @deprecated It does what `restart` does: the way begins at the root. */
+  /** @deprecated Use `restart`, which has the same effect. */
   skipTo(_leaf: PageId, _rootLevel: number): void {
     this.restart();
   }
 
   /**
-   * Goes to the page of `level` that the probe belongs to, and points `view` at it.
+   * Descends to the page at `level` that the probe belongs to, and points `view` at that page.
    *
-   * @param level 0 for the leaf; at most the root's.
-   * @throws {PageMiss}; the next call goes on from there. {KvsError} `BTREE_DAMAGED_PAGE`.
+   * @param level From 0 for the leaf up to the root's level.
+   * @throws {PageMiss} If a page is not cached; the next call resumes from that page. {KvsError}
+   *   `BTREE_DAMAGED_PAGE`.
    */
   reach(level: number): Frame {
     return this.#reach(level, false, false);
   }
 
-  /** `reach`, which also follows the fences. */
+  /** Descends like `reach`, and also sets `low` and `high` to the bounds of the page reached. */
   reachWithFences(level: number): Frame {
     return this.#reach(level, true, false);
   }
 
   /**
-   * Goes to the page of `level` that holds the last entry before the probe, if that page is not empty:
-   * look before the low fence then. Follows the fences. With the low fence of a page as probe, it is the
-   * page on the left of that.
+   * Descends to the page at `level` that holds the last entry before the probe, and sets `low` and
+   * `high`. If that page is empty, search again before `low`. With a page's low fence as the probe,
+   * this finds the page's left sibling.
    */
   reachBefore(level: number = 0): Frame {
     return this.#reach(level, true, true);
   }
 
-  /** The leaf that the probe belongs to, which need not be resident. @throws as `reach`. */
+  /**
+   * Returns the id of the leaf that the probe belongs to. The leaf itself need not be cached.
+   *
+   * @throws The errors of `reach`.
+   */
   findLeaf(): PageId {
     const { tree, view } = this;
     this.#pages.fetch(tree.rootId, view);
@@ -87,18 +98,18 @@ export class Descent {
     return childAt(view, findChild(view, this.probe));
   }
 
-  /** The page on the way at `level`, which was passed or reached. */
+  /** Returns the id of the path's page at `level`. The descent must have reached that level. */
   pageAt(level: number): PageId {
     assert(level <= this.#rootLevel && level >= this.#level, "the way passed this level");
     return this.#path[level]! as PageId;
   }
 
-  /** The root's level, once the way has begun. */
+  /** The root's level. Valid once the descent has started. */
   get rootLevel(): number {
     return this.#rootLevel;
   }
 
-  /** Whether the pages of this level are the root alone, once the way has begun. */
+  /** Returns whether `level` is the root's level. Valid once the descent has started. */
   isRoot(level: number): boolean {
     return level === this.#rootLevel;
   }

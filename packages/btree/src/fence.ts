@@ -3,13 +3,16 @@ import { NEWEST_VERSION } from "./probe.ts";
 import { TREE_KEY_BYTES_MAX } from "./tree-page.ts";
 
 /**
- * A separator beside a page: all rows under the page are on one side of it. Infinite until one is
- * met on the way down.
+ * A lower or upper bound on the rows under a page, taken from a separator in an ancestor. The bound
+ * is infinite until the descent meets such a separator.
  */
 export class Fence {
   readonly bytes: Uint8Array = new Uint8Array(TREE_KEY_BYTES_MAX);
   length = 0;
-  /** `NEWEST_VERSION` if the separator has none: it stands before all versions of its key. */
+  /**
+   * The separator's version. A separator without one has `NEWEST_VERSION`, and so sorts before all
+   * versions of its key.
+   */
   version: number = NEWEST_VERSION;
   isFinite = false;
 
@@ -18,7 +21,7 @@ export class Fence {
     this.isFinite = false;
   }
 
-  /** Takes the first `length` of these bytes, copied, and a version. */
+  /** Sets the fence to a copy of the first `length` bytes of `bytes`, and to `version`. */
   set(bytes: Uint8Array, length: number, version: number = NEWEST_VERSION): void {
     assert(length <= TREE_KEY_BYTES_MAX, "a fence is no longer than a key");
     for (let at = 0; at < length; at++) this.bytes[at] = bytes[at]!;
@@ -27,7 +30,7 @@ export class Fence {
     this.isFinite = true;
   }
 
-  /** Whether it is finite and has this key. */
+  /** Returns whether the fence is finite and its key equals the first `length` bytes of `bytes`. */
   hasKey(bytes: Uint8Array, length: number): boolean {
     if (!this.isFinite || this.length !== length) return false;
     let at = 0;

@@ -30,9 +30,10 @@ const SHOWN_MAX = 48;
 const TREE_LINES_MAX = 10_000;
 
 /**
- * Prints a leaf or interior page for people: one line for the page, one for each entry.
+ * Returns a human-readable description of a leaf or interior page, with one line for the page and
+ * one for each entry.
  *
- * @param page Any bytes of that type: a damaged page is said to be damaged.
+ * @param page A page of either type. A damaged page is accepted, and described as damaged.
  */
 export function describePage(page: PageView): string {
   const faults = checkPage(page);
@@ -46,13 +47,17 @@ export function describePage(page: PageView): string {
 }
 
 export interface DescribeTreeOptions {
-  /** Lines after which the rest is left out. Default: 10,000. */
+  /** The maximum number of lines, after which the output is truncated. Default: 10,000. */
   readonly linesMax?: number;
   /** Whether the rows of leaves are shown. Default: true. */
   readonly rows?: boolean;
 }
 
-/** Prints a tree for people, indented by level. @throws what `attempt` throws. */
+/**
+ * Returns a human-readable description of a tree, indented by level.
+ *
+ * @throws The errors of `attempt`.
+ */
 export async function describeTree(
   tree: TreeState,
   pages: PageReader,

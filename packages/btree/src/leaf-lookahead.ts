@@ -3,7 +3,7 @@ import { type Pager } from "@kvs/pager";
 import { type Descent } from "./descent.ts";
 import { type TreeState } from "./tree-state.ts";
 
-/** @deprecated The rows of one group of a `LeafLookahead`. */
+/** @deprecated The number of rows in one group of a `LeafLookahead`, which has no effect. */
 export const LOOKAHEAD_ROWS = 16;
 
 /** @deprecated It has no effect: each insert finds its own leaf. */
@@ -15,7 +15,7 @@ export class LeafLookahead {
 
   add(_bytes: Uint8Array, _from: number, _to: number, _version: number): void {}
 
-  /** @returns Whether looking ahead pays, which it never does. */
+  /** Always returns false, meaning that looking ahead is not worthwhile. */
   find(_tree: TreeState): boolean {
     return false;
   }

@@ -16,20 +16,20 @@ export interface MapEntry {
 export interface LoadRowsOptions {
   readonly bulk: BulkLoad;
   readonly overflow: OverflowWriter;
-  /** Runs a step until no page is missing. */
+  /** Runs a step, and retries it after each page miss. */
   readonly run: <Result>(step: () => Result) => Promise<Result>;
-  /** Throws what is wrong with an entry besides what is checked here. */
+  /** Validates each entry in addition to the built-in checks, and throws if it is invalid. */
   readonly checkEntry?: (entry: MapEntry) => void;
   /** Runs the last step, which makes the top page the root. Default: `run`. */
   readonly runRoot?: (step: () => void) => Promise<void>;
 }
 
 /**
- * Feeds a bulk load with entries in ascending order of their keys, up to its root.
+ * Runs a whole bulk load, including its root, from entries in ascending key order.
  *
- * @returns How many there were.
- * @throws {KvsError} `BTREE_NOT_SORTED`, `BTREE_KEY_TOO_LARGE`, `BTREE_VALUE_TOO_LARGE`; what `run`
- *   throws, and what `entries` throw. The pages written so far are the caller's to give back.
+ * @returns The number of entries.
+ * @throws {KvsError} `BTREE_NOT_SORTED`, `BTREE_KEY_TOO_LARGE`, `BTREE_VALUE_TOO_LARGE`; the errors
+ *   of `run` and of `entries`. The caller must then free the pages written so far.
  */
 export async function loadRows(
   entries: Iterable<MapEntry> | AsyncIterable<MapEntry>,

@@ -3,13 +3,14 @@ import { damagedValue } from "./btree-error.ts";
 import { TREE_VALUE_BYTES_MAX, overflowPages } from "./overflow-value.ts";
 
 /**
- * A long value may be kept compressed: cut into blocks of 128 KiB, each of which is
+ * The compression settings for long values. A compressed value is split into blocks of 128 KiB,
+ * each stored as:
  *
- *   4   bytes of the block as it follows (bit 31: it stands there as it is)
+ *   4   the block's stored length in bytes (bit 31: the block is not compressed)
  *   …   the block, compressed
  *
- * The last block is shorter. The row's descriptor has the plain length. A value is compressed only if
- * that takes an eighth of its bytes away, and a page.
+ * The last block is shorter. The row's descriptor holds the uncompressed length. A value is stored
+ * compressed only if that saves at least an eighth of its bytes and one page.
  *
  * Format: docs/formats/btree-page.md.
  */

@@ -27,7 +27,10 @@ import { requirePiece } from "./shared-pages.ts";
 import { cellValueAt, cellValueLength } from "./tree-page.ts";
 import { type ValueTail } from "./value-tail.ts";
 
-/** Reads a long value, page by page; it survives page misses, each of which asks for the rest of its extent. */
+/**
+ * Reads a long value page by page, and resumes after a page miss. Each miss requests the rest of
+ * the current extent.
+ */
 export class OverflowReader {
   readonly #pages: PageReader;
   readonly #value: OverflowValue;
@@ -37,9 +40,12 @@ export class OverflowReader {
   #bytes: ExtentBytes | undefined = undefined;
 
   /**
-   * @param value As read from a cell; of a row that can be read, so that nothing of it is freed.
-   * @param packing What restores compressed values; `undefined` where there are none.
-   * @param room Where the bytes of the pages go, as long as `value.length`. Default: new memory.
+   * Creates a reader for one long value.
+   *
+   * @param value The descriptor from the row's cell. The row must still be readable, so that none
+   *   of its pages has been freed.
+   * @param packing Decompresses values. May be `undefined` if no value is compressed.
+   * @param room A buffer of `value.length` bytes for the stored bytes. Default: a new buffer.
    */
   constructor(
     pages: PageReader,
@@ -56,10 +62,10 @@ export class OverflowReader {
   }
 
   /**
-   * Reads on to the end.
+   * Reads the rest of the value.
    *
-   * @returns The value, in bytes of its own or in the room.
-   * @throws {PageMiss}: call again. {KvsError} `BTREE_DAMAGED_VALUE`.
+   * @returns The whole value, in a new buffer or in `room`.
+   * @throws {PageMiss} Load the page and call again. {KvsError} `BTREE_DAMAGED_VALUE`.
    */
   read(): Uint8Array {
     const bytes = this.readStored();
@@ -67,7 +73,7 @@ export class OverflowReader {
     return plainLength === 0 ? bytes : unpackValue(bytes, plainLength, this.#packing);
   }
 
-  /** As `read`, but compressed if it is kept so. */
+  /** Reads the value like `read`, but does not decompress it. */
   readStored(): Uint8Array {
     const extents = this.#list.read();
     this.#bytes ??= new ExtentBytes(
@@ -115,9 +121,9 @@ export class RunList {
   }
 
   /**
-   * The value's extents, freed ones included.
+   * Returns the value's extents, including those already freed.
    *
-   * @throws {PageMiss}: call again. {KvsError} `BTREE_DAMAGED_VALUE`.
+   * @throws {PageMiss} Load the page and call again. {KvsError} `BTREE_DAMAGED_VALUE`.
    */
   read(): readonly Extent<PageId>[] {
     if (this.#extents === undefined) {

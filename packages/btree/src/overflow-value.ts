@@ -22,47 +22,52 @@ import {
 import { HALF_PIECE_BYTES, type ValueTail, pieceBytesOf } from "./value-tail.ts";
 
 /**
- * A value that is too long for a leaf lies in overflow pages: extents of pages whose bodies, one after
- * the other, are the value. The leaf's cell holds their descriptor:
+ * The descriptor of a value that is too long for a leaf. The value is stored in the bodies of
+ * overflow pages, in one or more extents, and the leaf's cell holds this descriptor:
  *
  *   offset  size  field        integers are little-endian
- *        0     4  length       stored bytes; bit 31: they are the value compressed; bit 30: it has a tail
- *        4     4  checksum     CRC-32 of these bytes: pages of two values cannot be mixed up
- *        8     2  freedRuns    how many of the value's extents are given back already
- *       10     2  listedRuns   0: the extents here are the value's; else how many extents the list names
- *       12     4  plainLength  of the value; present only if it is compressed
- *        …   7+m  tail         present only with bit 30: shared page (4), piece id (1), m (2), m inline bytes
+ *        0     4  length       stored bytes; bit 31: the value is compressed; bit 30: it has a tail
+ *        4     4  checksum     CRC-32 of the stored bytes, which detects pages of another value
+ *        8     2  freedRuns    the number of the value's extents that are already freed
+ *       10     2  listedRuns   0 if `runs` are the value's extents; else the extents in the list
+ *       12     4  plainLength  uncompressed length; present only if the value is compressed
+ *        …   7+m  tail         only if bit 30: shared page (4), piece id (1), m (2), m inline bytes
  *        …    6n  runs         first page (4), count (2); in the value's order
  *
- * In a fragmented file a value may have more extents than a cell can name. They are listed then in
- * overflow pages of their own, and the descriptor names the extents of that list: a CRC-32 of the rest
- * (4), then the extents, six bytes each.
+ * In a fragmented file, a value may have more extents than fit in a cell. They are then listed in
+ * separate overflow pages, and the descriptor holds the extents of that list. The list is a CRC-32
+ * of its remainder (4 bytes), followed by the extents (6 bytes each).
  *
- * `freedRuns` is 0 while the row can be read. A row that nobody can need is removed in steps if its
- * pages lie under several bitmap pages; it is marked first (tombstone and overflow), and counts the
- * extents that are gone (row-removal.ts).
+ * `freedRuns` is 0 while the row is readable. An obsolete row whose pages span several bitmap pages
+ * is removed in steps: it is first marked as both tombstone and overflow, and `freedRuns` then
+ * counts the freed extents (row-removal.ts).
  *
- * The pages hold nothing of the descriptor, so that they can be found, read and freed without being
- * read first. The last page is padded with zeros. A value with a tail (value-tail.ts) has only full
+ * The overflow pages hold no part of the descriptor, so they can be located and freed without being
+ * read. The last page is padded with zeros. A value with a tail (value-tail.ts) has only full
  * pages, or none.
  *
  * Format: docs/formats/btree-page.md.
  */
 export interface OverflowValue {
-  /** Stored bytes, in the pages and the tail. */
+  /** The number of stored bytes, in the overflow pages and the tail together. */
   readonly length: number;
-  /** Of the value, if its pages hold it compressed; else 0. */
+  /** The value's uncompressed length, or 0 if the value is not compressed. */
   readonly plainLength: number;
   readonly checksum: number;
-  /** Extents of the value, or of the list of them. */
+  /**
+   * The value's extents. If `listedRuns` is not 0, the extents of the pages that list them instead.
+   */
   readonly runs: readonly Extent<PageId>[];
   readonly listedRuns: number;
   readonly freedRuns: number;
-  /** Where the bytes after the last full page are, unless they have a page of their own. */
+  /**
+   * The location of the bytes after the last full page. Absent if they have their own overflow
+   * page.
+   */
   readonly tail?: ValueTail | undefined;
 }
 
-/** Bytes of a value in one overflow page. */
+/** The number of value bytes that fit in one overflow page. */
 export const OVERFLOW_PAGE_BYTES: number = PAGE_BYTES - PAGE_HEADER_BYTES;
 /** Bytes of an extent in a descriptor or list. */
 export const EXTENT_BYTES = 6;
@@ -70,7 +75,10 @@ export const EXTENT_BYTES = 6;
 export const LIST_HEAD_BYTES = 4;
 /** Pages of the longest extent that can be named. */
 export const EXTENT_PAGES_MAX = 0xffff;
-/** The longest value of a tree, 64 MiB: even page by page, its extents are fewer than 2^16. */
+/**
+ * The maximum size of a value, 64 MiB. Even with one page per extent, such a value has fewer than
+ * 2^16 extents.
+ */
 export const TREE_VALUE_BYTES_MAX: number = 64 << 20;
 
 /** Bytes that every descriptor begins with. */
@@ -89,7 +97,9 @@ export const DIRECT_EXTENTS_MAX: number = Math.floor(
   (LEAF_CELL_BYTES_MAX - LEAF_REST_OFFSET - KEY_IN_CELL_MAX - FIXED_PACKED_BYTES) / EXTENT_BYTES,
 );
 
-/** Whether a value of this length, under a key of that length, gets pages of its own. */
+/**
+ * Returns whether a value is too long to be stored in its leaf, given the key and value lengths.
+ */
 export function isLongValue(keyBytes: number, valueBytes: number): boolean {
   return LEAF_REST_OFFSET + keyBytes + valueBytes > INLINE_CELL_BYTES_MAX;
 }
@@ -120,7 +130,7 @@ export function bytesInPages({ length, tail }: OverflowValue): number {
   return tail === undefined ? length : length - (length % OVERFLOW_PAGE_BYTES);
 }
 
-/** Pages that this many bytes take. */
+/** Returns the number of overflow pages needed for `length` bytes. */
 export function overflowPages(length: number): number {
   return Math.ceil(length / OVERFLOW_PAGE_BYTES);
 }
@@ -131,10 +141,10 @@ export function listBytes(extents: number): number {
 }
 
 /**
- * Reads a descriptor.
+ * Decodes the descriptor of a long value from the range [from, to) of `bytes`.
  *
- * @returns A value that does not refer to `bytes`.
- * @throws {KvsError} `BTREE_DAMAGED_VALUE` if it is none.
+ * @returns A descriptor that shares no memory with `bytes`.
+ * @throws {KvsError} `BTREE_DAMAGED_VALUE` if the bytes are not a valid descriptor.
  */
 export function readOverflow(bytes: Uint8Array, from: number, to: number): OverflowValue {
   const value = viewOverflow(bytes, from, to);
@@ -215,7 +225,7 @@ function checkOverflow(value: OverflowValue, isPacked: boolean): void {
     throw damagedValue("its descriptor marks more extents as freed than the value has");
 }
 
-/** Writes a descriptor. */
+/** Encodes the descriptor of a long value into `writer`. */
 export function writeOverflow(writer: ByteWriter, value: OverflowValue): void {
   assert(value.runs.length <= DIRECT_EXTENTS_MAX, "a descriptor fits its cell");
   const isPacked = value.plainLength > 0;

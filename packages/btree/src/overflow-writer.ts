@@ -27,11 +27,12 @@ import { type PageMaker } from "./page-writer.ts";
 import { type ValueTail } from "./value-tail.ts";
 
 /**
- * Writes a long value into new pages, an extent at a time, each extent a mini-transaction of its own; then,
- * if its extents are too many for a cell, a list of them likewise. The pages belong to nobody until a
- * row names them: whoever drives this gives them back if it stops in between.
+ * Writes a long value into new pages, one extent per mini-transaction. If the value has too many
+ * extents for a cell, it then writes a list of them in the same way. The pages have no owner until
+ * a row refers to them, so the caller must free them if it stops before that.
  *
- * With `packing` the value is compressed first, a block a step, and kept so if that is worth it.
+ * With `packing`, the value is first compressed, one block per step, and is stored compressed if
+ * that saves enough space.
  *
  * A long value is thus written twice, into the log and later into its pages. Logging only a reference would need the pages to
  * be durable first, so each commit would wait for the disk twice. For 64 values of 16 KiB that took 1.5 times as long with
@@ -62,10 +63,11 @@ export class OverflowWriter {
   }
 
   /**
-   * Begins with this value, which must stay unchanged until it is written.
+   * Starts writing a value, which must stay unchanged until it is written.
    *
-   * @param keyBytes The length of the row's key. With it the value may get a tail (value-tail.ts), which needs data format
-   *   24. The caller must then insert the row with its `piece`.
+   * @param keyBytes The length of the row's key. If given, the value may get a tail
+   *   (value-tail.ts), which requires data format 24. The caller must then insert the row with its
+   *   `piece`.
    */
   begin(value: Uint8Array, keyBytes?: number): void {
     assert(value.length > 0, "a long value is not empty");
@@ -79,7 +81,10 @@ export class OverflowWriter {
     this.#packer = compressor && new ValuePacker(compressor, value);
   }
 
-  /** Bytes compressed so far, of all values: what that costs is not seen in the log. */
+  /**
+   * The number of bytes compressed so far, across all values. It measures work that the log's size
+   * does not show.
+   */
   get packedBytes(): number {
     return this.#packedBytes;
   }
@@ -124,13 +129,16 @@ export class OverflowWriter {
     return false;
   }
 
-  /** The bytes that belong into a shared page, for `RowValue.piece`. Read it after the last step and before `finish`. */
+  /**
+   * The bytes to store in a shared page, for `RowValue.piece`. Read it after the last `step` and
+   * before `finish`.
+   */
   get piece(): Uint8Array | undefined {
     const pieceBytes = this.#pieceBytes ?? 0;
     return pieceBytes === 0 ? undefined : this.#value.subarray(-pieceBytes);
   }
 
-  /** What the row is to name, once all is written. */
+  /** Returns the descriptor to store in the row. Call it after `step` has returned true. */
   finish(): OverflowValue {
     assert(this.#pagesDone === overflowPages(this.#bytes.length), "all pages are written");
     assert(this.#extents.length <= DIRECT_EXTENTS_MAX, "a cell has room for the extents");

@@ -37,10 +37,11 @@ const LEAF_INFO = INFO_LENGTH_MASK | INFO_TOMBSTONE | INFO_OVERFLOW;
 const INTERIOR_INFO = INFO_LENGTH_MASK | INFO_VERSION;
 
 /**
- * Says what is wrong with the bytes of a tree page, looked at alone; nothing if it is sound. Safe for
- * any bytes. Cost: some 20 µs for a full page.
+ * Checks one tree page in isolation. It is safe to call on arbitrary bytes, and takes about 20 µs
+ * for a full page.
  *
- * @returns Sentences, the first broken rule of the layout only, for the rest could not be read then.
+ * @returns A message for each problem, or an empty array if the page is valid. If the layout is
+ *   broken, only the first problem is reported, because the rest of the page cannot be read.
  */
 export function checkPage(page: PageView): string[] {
   const fault = layoutFault(page);

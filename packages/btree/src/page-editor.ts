@@ -48,29 +48,31 @@ import {
   treeIdOf,
 } from "./tree-page.ts";
 
-/** What a tree page is made with. */
+/** The header fields of a new tree page. */
 export interface TreePageShape {
   readonly id: PageId;
   readonly level: number;
   readonly treeId: number;
   readonly next: PageId;
-  /** Interior pages only. */
+  /** The leftmost child. Used only in interior pages. */
   readonly firstChild: PageId;
 }
 
-/** An entry to be put in: its words, and where its cell lies in the bytes given with it. */
+/**
+ * An entry to insert: its `head` and `info`, and the range of its cell in the accompanying buffer.
+ */
 export interface NewEntry {
-  /** The first four key bytes behind the page's prefix, big-endian, zero-padded. */
+  /** The first four key bytes after the page's prefix, big-endian and zero-padded. */
   readonly head: number;
-  /** Length of the key behind the prefix, and flags. */
+  /** The key's length without the page's prefix, combined with the entry's flags. */
   readonly info: number;
   readonly from: number;
   readonly to: number;
 }
 
 /**
- * Changes the bytes of tree pages. Every method is a function of the page's bytes and its
- * arguments alone: the same start gives the same result, bit for bit. Redo depends on that.
+ * Modifies the bytes of tree pages. Every method is deterministic: the same page and arguments give
+ * the same result, bit for bit. Redo depends on this.
  */
 export class PageEditor {
   readonly #scratch: Uint8Array = new Uint8Array(PAGE_BYTES);
@@ -109,10 +111,11 @@ export class PageEditor {
   }
 
   /**
-   * Removes an entry and inserts another. If the new cell is not longer it takes the place of the one
-   * that goes, so that the page need not be compacted: of an insert into a full page that is most.
+   * Removes one entry and inserts another. If the new cell is no longer than the old one, it reuses
+   * the old cell's space. This avoids compacting the page, which is most of the cost of an insert
+   * into a full page.
    *
-   * @param at The entry that goes, and before which of the others the new one stands.
+   * @param at `gone` is the slot to remove. `slot` is where to insert, counted without that entry.
    */
   replace(
     page: PageView,
@@ -158,11 +161,11 @@ export class PageEditor {
   }
 
   /**
-   * Moves all cells to the page's end, in the order in which they lie, so that free space is
-   * contiguous and zero.
+   * Moves all cells to the end of the page, keeping their order, so that the free space is
+   * contiguous and zeroed.
    *
-   * Cost: a step for each entry and each byte of garbage, and a copy for each stretch of cells
-   * between garbage; a third less than a copy of each cell.
+   * Cost: one step per entry and per byte of garbage, and one copy per run of adjacent cells. This
+   * is a third less than copying each cell.
    */
   compact(page: PageView): void {
     const { u8, u16, base } = page;
@@ -232,7 +235,7 @@ export class PageEditor {
     return next;
   }
 
-  /** Makes the frame an empty tree page whose keys all begin with `prefix`. */
+  /** Initializes `page` as an empty tree page whose keys will all begin with `prefix`. */
   format(page: PageView, shape: TreePageShape, prefix: Uint8Array): void {
     const lsn = pageLsn(page); // the caller moves it on, when the change is in the log
     formatPage(page, shape.id, shape.level === 0 ? PAGE_LEAF : PAGE_INTERIOR);
@@ -248,8 +251,9 @@ export class PageEditor {
   }
 
   /**
-   * Appends the entries [from, to) of another page behind the last of this one. Both are on the same
-   * level; the keys have this page's prefix, which may be longer or shorter than the other's.
+   * Appends the entries [from, to) of `source` to `page`. Both pages must be on the same level. The
+   * keys must begin with the prefix of `page`, which may be longer or shorter than that of
+   * `source`.
    */
   appendFrom(page: PageView, source: PageView, from: number, to: number): void {
     assert(pageLevel(page) === pageLevel(source), "entries stay on their level");
@@ -278,8 +282,9 @@ export class PageEditor {
   }
 
   /**
-   * Keeps the first `count` entries, at least one, rebuilt under a prefix of this length, and links
-   * the page to a new right sibling: what the left page of a split becomes.
+   * Turns the page into the left half of a split. It keeps the first `count` entries (at least
+   * one), rebuilds them with a prefix of `prefix` bytes, and links the page to its new right
+   * sibling.
    */
   keepFirst(page: PageView, count: number, prefix: number, next: PageId): void {
     assert(count >= 1 && count <= entryCount(page), "entries that are there are kept");
@@ -299,8 +304,8 @@ export class PageEditor {
   }
 
   /**
-   * Appends a parent's separator at `slot` with another child: what joins the two halves when
-   * interior pages merge.
+   * Appends the separator at `slot` of `parent` to `page`, pointing to `child`. This joins the two
+   * halves when interior pages merge.
    */
   appendSeparator(page: PageView, parent: PageView, slot: number, child: PageId): void {
     const keyBytes = copyKey(parent, slot, this.#key);

@@ -7,14 +7,17 @@ import { setChildAt, setNextPage } from "./tree-page.ts";
 import { type TreeState } from "./tree-state.ts";
 import { writePageAs } from "./write-page-as.ts";
 
-/** Internal to KVS. Pages that must be resident at once: more than any other change of a tree needs. */
+/**
+ * Internal to KVS. The number of pages that a page move needs in the cache at once, which is more
+ * than any other change to a tree needs.
+ */
 export const PAGE_MOVE_FRAMES = 6;
 
 /**
  * Internal to KVS.
- * Moves a page of a tree to a lower place in the file, so that the file's tail becomes free. One
- * mini-transaction changes the parent, the left sibling, the new page and one or two bitmap pages: see
- * that there are more than `PAGE_MOVE_FRAMES` frames. A root keeps its place.
+ * Moves a tree page closer to the start of the file, so that the end of the file becomes free. The
+ * root is never moved. One mini-transaction changes the parent, the left sibling, the new page and
+ * one or two bitmap pages, so the cache must have more than `PAGE_MOVE_FRAMES` frames.
  */
 export class PageMove {
   readonly #tree: TreeState;
@@ -33,7 +36,7 @@ export class PageMove {
     this.#before = new Descent(tree, pages);
   }
 
-  /** Begins with the page of `level` that this probe belongs to. */
+  /** Selects the page to move: the page at `level` that the probe belongs to. */
   begin(probe: Probe, level: number): void {
     this.#level = level;
     for (const descent of [this.#page, this.#parent]) {
@@ -44,10 +47,10 @@ export class PageMove {
   }
 
   /**
-   * Moves the page, if a free one is lower.
+   * Moves the page, if there is a free page with a lower id.
    *
-   * @returns where it is now; `NO_PAGE` if it stays: nothing changed.
-   * @throws {PageMiss} before anything changed; call again.
+   * @returns The page's new id, or `NO_PAGE` if nothing changed.
+   * @throws {PageMiss} Before anything has changed. Load the page and call again.
    */
   run(): PageId {
     const writer = this.#writer;

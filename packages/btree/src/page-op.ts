@@ -38,8 +38,9 @@ import {
 } from "./tree-page.ts";
 
 /**
- * A page op: the smallest change of one page, as bytes. A change is encoded once and executed by
- * {@link PageOps.apply}, at first as in redo: what was done and what is redone cannot differ.
+ * The opcode of a full page image. A page operation (op) is the smallest change to one page,
+ * encoded as bytes. {@link PageOps.apply} executes the same bytes for the original change and for
+ * redo, so the two cannot differ.
  *
  *   every op:     opcode (1), page id (4), then
  *   IMAGE         gapFrom (2), gapTo (2), bytes [4, 8) of the header, bytes [64, gapFrom) and
@@ -78,7 +79,7 @@ export function writeOpHeader(writer: ByteWriter, opcode: number, page: PageId):
   buffer[at + 4] = page >>> 24;
 }
 
-/** Writes the page as it is now, header of the op included. */
+/** Writes an `OP_IMAGE` operation, including its header, with the page's current contents. */
 export function writeImage(writer: ByteWriter, page: PageView): void {
   const { u8, base } = page;
   const [gapFrom, gapTo] = gapOf(page);
@@ -109,7 +110,10 @@ function gapOf(page: PageView): [from: number, to: number] {
   return [(end << 2) - base, PAGE_BYTES];
 }
 
-/** Reads and executes page ops. Holds scratch space: one for each user. */
+/**
+ * Decodes and executes page operations. It holds scratch space, so each user needs its own
+ * instance.
+ */
 export class PageOps {
   readonly #editor = new PageEditor();
   readonly #image: PageView = PageView.of(new Uint8Array(PAGE_BYTES));
@@ -120,20 +124,23 @@ export class PageOps {
     to: 0,
   };
 
-  /** The page that the op at `at` changes. */
+  /** Returns the id of the page that the operation at offset `at` changes. */
   static pageOf(bytes: Uint8Array, at: number): PageId {
     return readU32(bytes, at + 1) as PageId;
   }
 
-  /** Whether the op at `at` needs nothing of the page's old content. */
+  /**
+   * Returns whether the operation at offset `at` is a full page image, which does not depend on the
+   * page's old contents.
+   */
   static isImage(bytes: Uint8Array, at: number): boolean {
     return bytes[at] === OP_IMAGE;
   }
 
   /**
-   * Where the op at `at` ends: the offset of the next one.
+   * Returns the offset just past the operation at `at`, where the next operation begins.
    *
-   * @param to Where its record ends.
+   * @param to The offset at which the enclosing record ends.
    * @throws {KvsError} `BTREE_DAMAGED_OP`.
    */
   static endOf(bytes: Uint8Array, at: number, to: number = bytes.length): number {
@@ -143,10 +150,10 @@ export class PageOps {
   }
 
   /**
-   * Executes the op at `at` on its page.
+   * Applies the operation at offset `at` to its page.
    *
-   * @throws {KvsError} `BTREE_DAMAGED_OP` if the bytes are no op that fits this page; the page is
-   *   unchanged.
+   * @throws {KvsError} `BTREE_DAMAGED_OP` if the bytes are not a valid operation for this page. The
+   *   page is then unchanged.
    */
   apply(page: PageView, bytes: Uint8Array, at: number): void {
     PageOps.endOf(bytes, at);

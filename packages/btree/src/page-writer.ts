@@ -2,21 +2,24 @@ import { type ByteWriter } from "@kvs/codec";
 import { type Frame, type PageId, type PageView, type Extent } from "@kvs/pager";
 
 /**
- * How a tree changes pages: one mini-transaction after another, each of which happens whole or not
- * at all. Whoever owns the log implements it.
+ * The interface through which a tree changes pages, in a series of atomic mini-transactions. The
+ * owner of the log implements it.
  *
  * Each mini-transaction has two phases.
  *
- * 1. Gather. The tree names every page it will change (`need`, `allocate`, `allocateRun`,
- *    `needBits`). What is missing is thrown as a `PageMiss`; nothing has changed, and the attempt
- *    starts again when the page is there.
- * 2. Mutate, from `begin` to `end`, in one go. Nothing may throw any more: half-changed pages must
- *    never reach the disk, so whatever throws here poisons the store.
+ * 1. Gather. The tree declares every page that it will change (`need`, `allocate`, `allocateRun`,
+ *    `needBits`). If a page is missing, a `PageMiss` is thrown before anything has changed, and the
+ *    attempt restarts once the page is available.
+ * 2. Mutate, synchronously from `begin` to `end`. Nothing may throw in this phase. Partly changed
+ *    pages must never reach the disk, so an exception here stops all of the store's writes.
  *
- * Every changed page is either changed by ops alone, or declared with `image`, not both.
+ * Each page is changed either through page operations or directly, with `image`, but not both ways.
  */
 export interface PageWriter {
-  /** The largest extent that `allocateRun` gives: what frames and log records allow at once. */
+  /**
+   * The maximum number of pages that `allocateRun` returns, limited by the available frames and the
+   * size of a log record.
+   */
   readonly runPagesMax: number;
 
   /**
@@ -26,59 +29,67 @@ export interface PageWriter {
    */
   need(id: PageId, view: PageView): Frame;
   /**
-   * Picks a free page, with its bitmap page and a frame for it at hand. It becomes used in `begin`;
-   * an attempt that does not get that far changes nothing.
+   * Reserves a free page, and ensures that its bitmap page and a frame for it are available.
+   * `begin` marks the page as used, so an attempt that stops earlier changes nothing.
    *
    * @throws {PageMiss}; {KvsError} `DISK_FULL` if the file cannot grow.
    */
   allocate(): PageId;
-  /** Picks 1 to `countMax` free pages in a row, as `allocate` does one. */
+  /** Reserves 1 to `countMax` consecutive free pages, in the same way as `allocate`. */
   allocateRun(countMax: number): Extent<PageId>;
-  /** Makes sure that `free` of this extent can change its bitmap page. */
+  /** Ensures that the extent's bitmap page is available, so that `free` can change it. */
   needBits(extent: Extent<PageId>): void;
 
-  /** Begins the mutation. */
+  /** Begins the mutate phase. `undo` says how to roll the mini-transaction back. */
   begin(undo: UndoKind): void;
-  /** Where to write the next op; follow with `apply`. Valid until then. */
+  /**
+   * The writer for the next page operation. Write the operation, then call `apply`. The writer is
+   * valid only until that call.
+   */
   readonly ops: ByteWriter;
-  /** Executes the op just written on the page in this frame. */
+  /** Applies the operation just written to `ops` to the page in this frame. */
   apply(frame: Frame): void;
   /**
-   * Gives an allocated page its frame, to be filled directly; implies `image`. It is all zeros, except
-   * for `bodyBytes` behind the page's header, which hold anything until the caller fills them.
+   * Gives an allocated page a frame, which the caller fills directly. This implies `image`. The
+   * page is zeroed, except for `bodyBytes` bytes after its header, which the caller must overwrite.
    */
   create(id: PageId, view: PageView, bodyBytes?: number): Frame;
-  /** Declares that the page in this frame is changed directly, not by ops. */
+  /**
+   * Declares that the page in this frame is changed directly, instead of through page operations.
+   */
   image(frame: Frame): void;
-  /** Gives pages back. Their content is void from here on. */
+  /** Frees the pages of an extent. Their contents are invalid afterwards. */
   free(extent: Extent<PageId>): void;
   /** Ends the mini-transaction and hands it to the log. */
   end(): void;
 }
 
-/** What loads and long values need of a writer: they write whole pages, and free none. */
+/**
+ * The part of `PageWriter` that bulk loads and long values need. They write whole pages, and never
+ * free any.
+ */
 export type PageMaker = Pick<
   PageWriter,
   "runPagesMax" | "need" | "allocateRun" | "begin" | "create" | "image" | "end"
 >;
 
 /**
- * What takes a mini-transaction back, if the batch it belongs to does not commit.
+ * How to undo a mini-transaction if its batch does not commit.
  *
- * - `row`: removing the row of the operation under way, if it is there.
- * - `rows`: removing the rows that a `BulkInsert` has planned.
- * - `pages`: giving back the pages allocated.
- * - `none`: nothing: splits, merges and removals of what nobody can read stay.
+ * - `row`: remove the row of the current operation, if it exists.
+ * - `rows`: remove the rows that a `BulkInsert` has planned.
+ * - `pages`: free the allocated pages.
+ * - `none`: do nothing. Splits, merges and removals of obsolete rows are not undone.
  */
 export type UndoKind = "row" | "rows" | "pages" | "none";
 
-/** What reading needs: pages that are resident, or a `PageMiss`. */
+/** Read access to cached pages. A page that is not cached causes a `PageMiss`. */
 export interface PageReader {
   /**
-   * Points `view` at the page, and notes that it was used.
+   * Points `view` at a cached page, and marks the page as used.
    *
-   * @param runPages As for `Pager.fetch`. Default: 1.
-   * @throws {PageMiss}
+   * @param runPages How many consecutive pages you will fetch, starting with this one. Default: 1.
+   * @throws {PageMiss} If the page is not cached.
    */
   fetch(id: PageId, view: PageView, runPages?: number): Frame;
 }

@@ -25,13 +25,13 @@ const EXTENT_PAGES_MAX = 256;
 export const PLAIN_LSN: PageLsn = 1 as PageLsn;
 
 /**
- * Changes the pages of a pager without a log. What was changed is safe once the pager has written and
- * synced it; a crash before leaves some pages new and some old.
+ * A `PageWriter` that changes pages without a log. Changes are durable once the pager has written
+ * and synced them. A crash before that leaves a mix of old and new pages.
  */
 export class PlainPages implements PageWriter {
   readonly ops: ByteWriter = new ByteWriter({ initialBytes: 8192 });
   readonly runPagesMax: number;
-  /** Set it to an array to have the pages listed there that are allocated from then on. */
+  /** If set to an array, receives every extent that is allocated from then on. */
   taken: Extent<PageId>[] | undefined = undefined;
   readonly #pager: Pager;
   readonly #pageOps = new PageOps();
@@ -49,10 +49,10 @@ export class PlainPages implements PageWriter {
   }
 
   /**
-   * Runs one step of an operation until no page is missing. Everything that gathers or changes pages
-   * goes through this.
+   * Runs one step of an operation, and retries it after each page miss. All code that gathers or
+   * changes pages must run through this method.
    *
-   * @throws what `Pager.attempt` throws; nothing has changed then.
+   * @throws The errors of `Pager.attempt`, in which case nothing has changed.
    */
   async run<Result>(step: () => Result): Promise<Result> {
     try {

@@ -3,43 +3,49 @@ import { HEAD_BYTES, TREE_KEY_BYTES_MAX } from "./tree-page.ts";
 
 const TWO_32 = 0x1_0000_0000;
 
-/** The newest version there can be; no entry is before a key with it. */
+/** The highest possible version. It sorts before every other version of the same key. */
 export const NEWEST_VERSION: number = Number.MAX_SAFE_INTEGER;
 
-/** No version: a position with it is behind every row of its key. */
+/** A special version that positions a probe after every row of its key. */
 export const BEHIND_ALL_VERSIONS = -1;
 
 /** Below this many bytes a loop beats `set`. Every search comes here, so the loop is not that of `copyBytes`, which sees many classes of arrays. */
 const COPY_LOOP_BYTES = 48;
 
 /**
- * A position in a tree's order: a key and a version. Entries of the key that are newer stand before
- * it, the version itself and older ones at or behind it. Made once and set again for each search, so
- * that searching allocates nothing.
+ * A position in a tree's sort order, given by a key and a version. Newer versions of the key sort
+ * before the position, and this version and older ones sort at or after it. Reuse one probe for
+ * many searches, so that searching allocates nothing.
  *
- * It holds a copy of the key: callers pass arrays of several classes, and the search is twice as fast
- * if it sees one (see Cost in row-finder.ts).
+ * The probe holds a copy of the key. Callers pass several classes of array, and the search is twice
+ * as fast if it sees only one class (see Cost in row-finder.ts).
  */
 export class Probe {
-  /** The key's bytes are the first `length` of these, then come zeros for the last head. */
+  /**
+   * A buffer that holds the key in its first `length` bytes, followed by zero padding for
+   * `headFrom`.
+   */
   readonly bytes: Uint8Array = new Uint8Array(TREE_KEY_BYTES_MAX + HEAD_BYTES);
   length = 0;
-  /** Of no meaning: see `touchAhead` in search.ts. */
+  /**
+   * A meaningless value that keeps prefetch reads from being optimized away. See `touchAhead` in
+   * search.ts.
+   */
   touched = 0;
   versionHigh = 0;
   versionLow = 0;
 
   /**
-   * Points at a key and version.
+   * Sets the probe to a key and version.
    *
-   * @param bytes Whose first `length` bytes are the key; copied.
+   * @param bytes Holds the key in its first `length` bytes, which are copied.
    * @param version An integer in [0, 2^53), or `BEHIND_ALL_VERSIONS`.
    */
   set(bytes: Uint8Array, length: number, version: number): this {
     return this.setRange(bytes, 0, length, version);
   }
 
-  /** As `set`, with a key that is the bytes [from, to). */
+  /** Sets the probe like `set`, but takes the key from the range [from, to) of `bytes`. */
   setRange(bytes: Uint8Array, from: number, to: number, version: number): this {
     const length = to - from;
     assert(length <= TREE_KEY_BYTES_MAX, "a key of a tree has at most 1,100 bytes");
@@ -53,7 +59,7 @@ export class Probe {
     return this;
   }
 
-  /** Points where another probe does. */
+  /** Sets the probe to the key and version of another probe. */
   copyFrom(other: Probe): void {
     this.set(other.bytes, other.length, other.version);
   }
@@ -63,7 +69,7 @@ export class Probe {
   }
 
   /**
-   * The key's four bytes from `offset` on as one number, zero-padded behind its end.
+   * Returns the four key bytes at `offset` as a big-endian number, zero-padded past the key's end.
    *
    * @param offset At most the key's length.
    */

@@ -15,18 +15,24 @@ import {
 } from "./tree-page.ts";
 import { type TreeState } from "./tree-state.ts";
 
-/** Where a random way down a tree has ended. */
+/** The result of a random descent through a tree. */
 export interface DrawnKey {
-  /** The key of the row there, which may be a tombstone. `undefined` if the way met no row, or an older version of one. */
+  /**
+   * The key of the row reached, which may be a tombstone. `undefined` if the descent reached no
+   * row, or an older version of a row.
+   */
   readonly key: Uint8Array | undefined;
-  /** The chance of this way was one in so many. A caller that wants equal chances keeps a key in proportion to it. */
+  /**
+   * The inverse of the probability of this descent. For a uniform sample, accept each key with a
+   * probability proportional to this number.
+   */
   readonly odds: number;
 }
 
 /**
  * Internal to KVS.
- * One way from the root to a row between two positions, which takes a random child of each page. If pages split or merge
- * meanwhile, it may end outside the positions.
+ * Descends from the root to a random row between two positions, by choosing a random child of each
+ * page. If pages split or merge meanwhile, the row may be outside that range.
  *
  * Source: Olken and Rotem, "Random Sampling from B+ Trees" (1989).
  */
@@ -55,7 +61,11 @@ export class RandomDescent {
     this.#to = to;
   }
 
-  /** @throws what `attempt` throws. */
+  /**
+   * Performs the descent, and returns the key that it reached.
+   *
+   * @throws The errors of `attempt`.
+   */
   async draw(attempt: Attempt): Promise<DrawnKey> {
     const [descent, root] = [this.#descent, new PageView()];
     let level = LEVEL_MAX;

@@ -18,23 +18,25 @@ import { type TreeState } from "./tree-state.ts";
 /** Ways looked at besides those to the range's ends, to see how full pages are. */
 const SAMPLES = 6;
 
-/** What a range of a tree holds, about. */
+/** The estimated size of a range of a tree. */
 export interface RangeEstimate {
-  /** Every version and every tombstone counts as a row. */
+  /** The number of rows, counting every version and every tombstone. */
   readonly rows: number;
-  /** What they take in leaves: keys, values that are not long, and what goes with them. */
+  /** The bytes that the rows occupy in leaves: keys, inline values and per-row overhead. */
   readonly bytes: number;
-  /** Whether that is exact: the range lies within one leaf. */
+  /** Whether the estimate is exact, because the range lies within one leaf. */
   readonly isExact: boolean;
 }
 
 /**
  * Internal to KVS.
- * Estimates how many rows lie between two positions, from the ways down to them and a few between.
- * What lies beside the ways is counted in children, each taken to be as full as the pages seen.
+ * Estimates the number of rows between two positions, by descending to both and to a few positions
+ * between them. Subtrees that it does not visit are assumed to be as full as the pages that it
+ * does.
  *
- * Cost: eight descents at most, however many rows there are. Mostly within a fifth; worse where some
- * parts of the range are full and others nearly empty. Rows that come or go meanwhile may count.
+ * Cost: at most eight descents, however many rows there are. The estimate is usually within 20%,
+ * but is worse if some parts of the range are full and others nearly empty. Rows that are added or
+ * removed meanwhile may be counted.
  */
 export class RangeEstimator {
   readonly #tree: TreeState;
@@ -49,9 +51,9 @@ export class RangeEstimator {
   }
 
   /**
-   * @param from Rows at or behind it count.
-   * @param to Rows at or behind it do not.
-   * @throws what `attempt` throws.
+   * Estimates the size of the range [from, to).
+   *
+   * @throws The errors of `attempt`.
    */
   async estimate(from: Probe, to: Probe): Promise<RangeEstimate> {
     const low = await this.#wayTo(from);

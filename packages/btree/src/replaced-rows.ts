@@ -19,16 +19,16 @@ import {
 import { hasSameKey } from "./vacuum.ts";
 
 /**
- * Hears of a row that only readers of the past need.
+ * Called for each row that only readers of older versions need.
  *
- * @param untilVersion Readers at this version or a later one do not need it.
- * @param bytes What it takes in its leaf, and in pages of its own.
+ * @param untilVersion Readers at this version or later do not need the row.
+ * @param bytes The space that the row occupies in its leaf and in overflow pages.
  */
 export type ReplacedRowListener = (untilVersion: number, bytes: number) => void;
 
 /**
- * Internal to KVS.
- * Finds the replaced versions and the tombstones in the leaves of one tree, which it is shown from left to right.
+ * Internal to KVS. Finds the replaced versions and the tombstones in one tree. Pass the leaves to
+ * `visit` from left to right.
  */
 export class ReplacedRows {
   readonly #listener: ReplacedRowListener;
@@ -40,7 +40,12 @@ export class ReplacedRows {
     this.#listener = listener;
   }
 
-  /** @param from Rows before it were seen already: a merge may have moved them into this leaf. */
+  /**
+   * Reports the replaced versions and tombstones of a leaf to the listener.
+   *
+   * @param from Rows before this position are skipped, because they were already visited. A merge
+   *   may have moved them into this leaf.
+   */
   visit(leaf: PageView, from: Probe): void {
     const [first, count] = [lowerBound(leaf, from), entryCount(leaf)];
     for (let slot = first; slot < count; slot++) {

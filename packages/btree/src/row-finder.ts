@@ -9,10 +9,11 @@ import { childAt, entryCount, nextPage, pageLevel, treeIdOf } from "./tree-page.
 import { type TreeState } from "./tree-state.ts";
 
 /**
- * Finds single rows. Hot: the way down is a loop over resident pages that allocates nothing.
+ * Looks up single rows. This is a hot path: the descent loops over cached pages, and allocates
+ * nothing.
  *
- * After a hit `view` and `slot` tell where the row is, valid until the next call that may load or
- * evict a page.
+ * After a successful lookup, `view` and `slot` locate the row. They are valid until the next call
+ * that may load or evict a page.
  */
 export class RowFinder {
   readonly view: PageView = new PageView();
@@ -25,9 +26,10 @@ export class RowFinder {
   }
 
   /**
-   * Finds the newest row of the probe's key that is not newer than the probe's version.
+   * Finds the newest row with the probe's key that is not newer than the probe's version, and
+   * returns whether there is one.
    *
-   * @throws {PageMiss}: the way begins at the root again; see `findBy`. {KvsError}
+   * @throws {PageMiss} A retry starts at the root again, unlike with `findBy`. {KvsError}
    *   `BTREE_DAMAGED_PAGE`.
    */
   find(tree: TreeState, probe: Probe): boolean {
@@ -65,10 +67,11 @@ export class RowFinder {
   }
 
   /**
-   * As `find` with the descent's probe, but goes on where the last miss stopped it: one page at a
-   * time needs to be resident. It may move the probe on; set it anew for another search.
+   * Finds a row like `find`, using the descent's probe. It resumes after a page miss, so only one
+   * page at a time needs to be cached. It may advance the probe, so set the probe again before
+   * another search.
    *
-   * @throws {PageMiss}: call again. {KvsError} `BTREE_DAMAGED_PAGE`.
+   * @throws {PageMiss} Load the page and call again. {KvsError} `BTREE_DAMAGED_PAGE`.
    */
   findBy(descent: Descent): boolean {
     const { probe, high } = descent;

@@ -24,15 +24,23 @@ import {
 } from "./tree-page.ts";
 import { hasSameKey } from "./vacuum.ts";
 
-/** Rows for a `BulkInsert`, one after the other in one array. Each value is short enough to stay in its leaf. */
+/**
+ * An iterator over the rows for a `BulkInsert`, which are stored consecutively in one buffer. Each
+ * value must be short enough to be stored in its leaf.
+ */
 export interface SortedRows {
   readonly bytes: Uint8Array;
-  /** The current key is the bytes [keyFrom, keyTo), and its value the bytes [valueFrom, valueTo) behind them. */
+  /**
+   * The offset of the current key in `bytes`. The key is at [keyFrom, keyTo), and its value follows
+   * at [valueFrom, valueTo).
+   */
   readonly keyFrom: number;
   readonly keyTo: number;
   readonly valueFrom: number;
   readonly valueTo: number;
-  /** Moves to the next row, at first to the first. False if there is none. */
+  /**
+   * Moves to the next row, and returns whether there is one. The first call moves to the first row.
+   */
   next(): boolean;
 }
 

@@ -11,14 +11,17 @@ import {
   prefixLength,
 } from "./tree-page.ts";
 
-/** What stands behind a key and version: bytes of a value, or of a descriptor of its pages. */
+/** The contents of a row: the bytes of its value, or of the descriptor of a long value. */
 export interface RowValue {
   /** 0, `INFO_TOMBSTONE` or `INFO_OVERFLOW`. */
   readonly flags: number;
   readonly bytes: Uint8Array;
   readonly from: number;
   readonly to: number;
-  /** With a descriptor whose tail has a piece: its bytes. `TreeWriter.insert` stores them, and writes their place into `bytes`. */
+  /**
+   * The bytes to store in a shared page, if the descriptor's tail has a piece. `TreeWriter.insert`
+   * stores them, and writes their location into `bytes`.
+   */
   readonly piece?: Uint8Array | undefined;
 }
 

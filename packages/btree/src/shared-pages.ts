@@ -159,7 +159,10 @@ export class SharedPages {
   }
 }
 
-/** The shared pages of one tree that are known to have room. It is kept only in memory, and is empty after a restart. */
+/**
+ * The shared pages of one tree that are known to have free space. This list is kept only in memory,
+ * and is empty after a restart.
+ */
 export class RoomyPages {
   /** Pages with room for a third but not for a half, and those with room for a half. The latest is last. */
   readonly #thirds: PageId[] = [];
@@ -186,7 +189,10 @@ export class RoomyPages {
     this.#lists.delete(page);
   }
 
-  /** The page that most recently had room for such a piece. It is the most likely to be cached, and dirty already. */
+  /**
+   * Returns the page that most recently had room for a piece of this size. That page is the most
+   * likely to be cached and already dirty.
+   */
   latest(pieceBytes: number): PageId | undefined {
     const third = pieceBytes <= THIRD_PIECE_BYTES ? this.#thirds.at(-1) : undefined;
     return third ?? this.#halves.at(-1);

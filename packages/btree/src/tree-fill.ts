@@ -38,13 +38,13 @@ const KEY_BOUNDARY_SLOTS = 8;
 
 /**
  * Internal to KVS.
- * Makes the leaves of a tree full again, from left to right, a few at a time: rows move from a leaf
- * into the one on its left until that is full, and a leaf that became empty is given back. Each step
- * is one mini-transaction of at most four pages: parent, two leaves, a bitmap page. Leaves under
- * different parents are left as they are.
+ * Compacts the leaves of a tree from left to right, a few at a time. Rows move into the left
+ * sibling until it is full, and a leaf that becomes empty is freed. Rows never move between leaves
+ * with different parents. Each step is one mini-transaction on at most four pages: the parent, two
+ * leaves and a bitmap page.
  *
- * Use it as any change of the tree: `begin`, then `step` until it returns true. Between two steps the
- * tree may be read and changed; the walk goes on behind the last key that it has passed.
+ * Call `begin`, and then `step` until it returns true. The tree may be read and changed between
+ * steps, and compaction resumes after the last key that it has passed.
  */
 export class TreeFill {
   readonly #tree: TreeState;
@@ -74,16 +74,16 @@ export class TreeFill {
     this.#aim(probe.bytes, probe.length, probe.version);
   }
 
-  /** Where the walk is: `begin` with it goes on from there. Valid until the next step. */
+  /** The current position, which you can pass to `begin` to resume. Valid until the next step. */
   get place(): Probe {
     return this.#look.probe;
   }
 
   /**
-   * Looks at one leaf, and fills it if that is worth while.
+   * Examines one leaf, and fills it if that is worthwhile.
    *
-   * @returns whether it was the last.
-   * @throws {PageMiss} before anything changed; call again.
+   * @returns Whether this was the last leaf.
+   * @throws {PageMiss} Before anything has changed. Load the page and call again.
    */
   step(): boolean {
     this.#look.reach(0);

@@ -55,7 +55,10 @@ export const ENTRY_BYTES = 8;
 /** Key bytes that the head holds, so that cells leave them out. */
 export const HEAD_BYTES = 4;
 export const VERSION_BYTES = 7;
-/** Internal to KVS. Where the rest of the key begins in a leaf's cell: behind version and value length. */
+/**
+ * Internal to KVS. The offset of the rest of the key in a leaf's cell, after the version and the
+ * value's length.
+ */
 export const LEAF_REST_OFFSET: number = VERSION_BYTES + 2;
 /** Where the rest of the key begins in an interior page's cell: behind the child. */
 export const INTERIOR_REST_OFFSET = 4;
@@ -67,14 +70,17 @@ export const INFO_VERSION = 0x2000;
 
 /** The highest level: more than 2^32 pages of three children each can have. */
 export const LEVEL_MAX = 31;
-/** The longest key of a tree: three cells with such keys still fit a page. */
+/**
+ * The maximum length of a key in bytes. Three cells with keys of this length still fit in a page.
+ */
 export const TREE_KEY_BYTES_MAX = 1100;
 /** Bytes that prefix, entries and cells share. */
 export const BODY_BYTES: number = PAGE_BYTES - PREFIX_OFFSET;
 /** The longest leaf cell of all: a full page holds three at least, so that it can be split. */
 export const LEAF_CELL_BYTES_MAX: number = Math.floor(BODY_BYTES / 3) - ENTRY_BYTES;
 /**
- * The longest leaf cell whose value stays inside. Outside, a value takes a whole page however short it is.
+ * The maximum size of a leaf cell that holds its value inline. An overflow page is used whole,
+ * however short its value is.
  *
  * @alias
  */
@@ -141,7 +147,9 @@ export function entryWord(page: PageView, slot: number): number {
   return ((page.base + entriesOffset(prefixLength(page))) >>> 2) + 2 * slot;
 }
 
-/** Length of the key behind the prefix, and flags. */
+/**
+ * Returns the info word of the entry at `slot`: its flags, and its key's length without the prefix.
+ */
 export function entryInfo(page: PageView, slot: number): number {
   return page.u16[2 * entryWord(page, slot) + 3]!;
 }
@@ -157,7 +165,7 @@ export function restLength(info: number): number {
   return length > HEAD_BYTES ? length - HEAD_BYTES : 0;
 }
 
-/** Length of the key of the entry at `slot`, prefix included. */
+/** Returns the length of the key at `slot`, including the page's prefix. */
 export function keyLength(page: PageView, slot: number): number {
   return prefixLength(page) + (entryInfo(page, slot) & INFO_LENGTH_MASK);
 }
@@ -248,13 +256,16 @@ export function separatorVersion(page: PageView, slot: number): number {
   return versionHigh(page.u8, at) * 0x1_0000_0000 + versionLow(page.u8, at);
 }
 
-/** Length of the value bytes in a leaf's cell: the value, or the descriptor of its pages. */
+/**
+ * Returns the length of the value in a leaf's cell. For a long value, this is the length of its
+ * descriptor.
+ */
 export function cellValueLength(page: PageView, slot: number): number {
   const at = cellAt(page, slot) + VERSION_BYTES;
   return page.u8[at]! | (page.u8[at + 1]! << 8);
 }
 
-/** Index into `page.u8` of the value bytes in a leaf's cell. */
+/** Returns the offset in `page.u8` of the value in a leaf's cell. */
 export function cellValueAt(page: PageView, slot: number): number {
   return cellAt(page, slot) + LEAF_REST_OFFSET + restLength(entryInfo(page, slot));
 }

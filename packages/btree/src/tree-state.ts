@@ -1,20 +1,35 @@
 import { type PageId } from "@kvs/pager";
 import type { RoomyPages } from "./shared-pages.ts";
 
-/** What is known in memory of one tree. Its pages are the truth; this only tells of changes. */
+/**
+ * The in-memory state of one tree. The data is in the tree's pages; this object identifies the tree
+ * and tracks changes to it.
+ */
 export interface TreeState {
-  /** Number in every page of the tree, so that a page of another tree is noticed. */
+  /**
+   * The tree's id. Every page of the tree stores it, so that a page of another tree is detected.
+   */
   readonly treeId: number;
-  /** Never changes: a split of the root moves its content, not its number. */
+  /**
+   * The id of the root page. It never changes, because a split of the root moves its contents to
+   * other pages.
+   */
   readonly rootId: PageId;
   /**
-   * Grows with each change of an interior page: ways remembered from before are void. It grows before
-   * the mini-transaction ends, for the pages stay changed if the log refuses it.
+   * A counter that increases with each change to an interior page, which invalidates saved paths.
+   * It increases before the mini-transaction ends, because the pages stay changed even if the log
+   * rejects the mini-transaction.
    */
   structureVersion: number;
-  /** Grows with each change of an entry or page: positions remembered from before are void. */
+  /**
+   * A counter that increases with each change to an entry or page, which invalidates saved
+   * positions.
+   */
   changeVersion: number;
-  /** Grows whenever pages of a long value move: descriptors remembered from before may be void. Absent: 0. */
+  /**
+   * A counter that increases whenever the pages of a long value move, which may invalidate saved
+   * descriptors. Default: 0.
+   */
   valueMoveCount?: number;
   /** Internal to KVS. The shared pages that are known to have room. */
   roomyPages?: RoomyPages | undefined;

@@ -31,17 +31,18 @@ import { type IsSeen, hasSameKey, prunableSlots, replaceableSlot } from "./vacuu
 export interface TreeWriterOptions {
   /** @deprecated Has no effect. */
   readonly prunesTombstonesEarly?: boolean;
-  /** Whether a reader may read at a version in [from, below). Default: always. */
+  /** Returns whether any reader may read at a version in [from, below). Default: always true. */
   readonly isSeen?: IsSeen;
 }
 
 /**
- * Changes one tree, one operation at a time. An operation is a series of attempts: begin it, then
- * call its method until it returns true. Each call does at most one mini-transaction, and may throw
- * `PageMiss` before it changed anything; provide the page and call again. No attempt needs more than
- * four pages at the same time, new ones included.
+ * Changes one tree, one operation at a time. Start an operation with `begin`, then call its method,
+ * such as `insert`, until it returns true. Each call runs at most one mini-transaction, and may
+ * throw `PageMiss` before changing anything. In that case, load the page and call again. No call
+ * needs more than four pages at once, including new ones.
  *
- * Cost of an insert into a resident leaf with room: one descent, one op, no allocation.
+ * An insert into a cached leaf that has room costs one descent and one page operation, and
+ * allocates nothing.
  */
 export class TreeWriter extends ManyFields {
   readonly #tree: TreeState;
@@ -82,12 +83,18 @@ export class TreeWriter extends ManyFields {
     this.#isSeen = options.isSeen;
   }
 
-  /** Inserts many ascending rows at once, between two operations. It is made at its first use, because it takes 150 KB. */
+  /**
+   * The `BulkInsert` that inserts many ascending rows at once. Use it only between operations. It
+   * is created on first use, because it takes 150 KB.
+   */
   get bulk(): BulkInsert {
     return (this.#bulk ??= new BulkInsert(this.#tree, this.#pages, this.#writer, this.#isSeen));
   }
 
-  /** The frame of the leaf that the latest row went into. It tells whether rows share a leaf, and must not be read. */
+  /**
+   * The frame of the leaf that received the latest row. Use it only to tell whether rows share a
+   * leaf, and not to read the page.
+   */
   get lastFrame(): number {
     return this.#leaf.frame;
   }
@@ -111,15 +118,16 @@ export class TreeWriter extends ManyFields {
   follow(_lookahead: LeafLookahead): void {}
 
   /**
-   * Inserts a row with the probe's key and version. Older versions of the key that nobody can need
-   * at `horizon` go in the same mini-transaction.
+   * Inserts a row with the probe's key and version. The same mini-transaction removes the older
+   * versions of the key that no reader needs at `horizon`.
    *
-   * A row with the same key and version is replaced, and the pages of its value are given back: a
-   * batch that may be undone names each key once.
+   * A row with the same key and version is replaced, and the pages of its value are freed. A batch
+   * that may be undone must therefore write each key only once.
    *
-   * @param value Its cell takes at most `LEAF_CELL_BYTES_MAX`.
-   * @param horizon No reader, now or later, reads at a lower version; -1 to keep all.
-   * @returns true when done; false after another step, such as a split: call again.
+   * @param value The row's value. Its cell must not exceed `LEAF_CELL_BYTES_MAX`.
+   * @param horizon The lowest version at which any current or future reader reads, or -1 to keep
+   *   all versions.
+   * @returns True when done. False after an intermediate step, such as a split; call again.
    */
   insert(value: RowValue, horizon: number): boolean {
     if (this.#detour === "split") {
@@ -163,10 +171,11 @@ export class TreeWriter extends ManyFields {
   }
 
   /**
-   * Removes the row with exactly this key and version, if it is there.
+   * Removes the row with exactly the probe's key and version, if it exists.
    *
-   * @param freesValue Whether the pages of a long value are given back with it. Its piece in a shared page always is.
-   * @returns true when done; false after another step: call again.
+   * @param freesValue Whether to free the overflow pages of a long value as well. The value's piece
+   *   in a shared page is always freed.
+   * @returns True when done. False after an intermediate step; call again.
    */
   remove(freesValue: boolean): boolean {
     if (this.#detour === "merge") return this.#merge.step();
@@ -178,9 +187,9 @@ export class TreeWriter extends ManyFields {
   }
 
   /**
-   * Removes what nobody can need at `horizon` from the leaf that the probe belongs to.
+   * Removes the rows that no reader needs at `horizon` from the leaf that the probe belongs to.
    *
-   * @returns true when done; false after another step: call again.
+   * @returns True when done. False after an intermediate step; call again.
    */
   vacuum(horizon: number): boolean {
     if (this.#detour === "merge") return this.#merge.step();

@@ -77,7 +77,7 @@ export function replaceableSlot(page: PageView, horizon: number, cellBytes: numb
   return -1;
 }
 
-/** Whether a reader, now or later, may read at a version in [from, below). */
+/** Returns whether any current or future reader may read at a version in [from, below). */
 export type IsSeen = (from: number, below: number) => boolean;
 
 /** The first slot of a key's, from the newest on, that is not above the horizon; `to` if none. */
@@ -123,7 +123,8 @@ export function hasSameKey(page: PageView, a: number, b: number): boolean {
 
 /**
  * Internal to KVS.
- * How many keys of the rows [from, to) of a leaf have a value at a version. No newer row of the first key is visible.
+ * Counts the keys in the slots [from, to) of a leaf that have a value at `version`. It assumes that
+ * no row of the first key before `from` is visible at that version.
  */
 export function countValues(page: PageView, from: number, to: number, version: number): number {
   const { u8, u16, u32, base } = page;

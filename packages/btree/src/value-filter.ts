@@ -14,19 +14,26 @@ import { hasSameKey } from "./vacuum.ts";
 /** The words of a line in the processor's cache. */
 const LINE_WORDS = 16;
 
-/** Internal to KVS. Tests the values that the keys of a leaf have at one version, where they lie. */
+/**
+ * Internal to KVS. Applies a predicate to the values in a leaf that are visible at one version,
+ * without copying them.
+ */
 export class ValueFilter {
-  /** The values that the test has not kept. */
+  /** The number of values that the predicate has rejected. */
   droppedCount = 0;
-  /** The bytes of the values that were tested. Its user sets it back. */
+  /** The total size of the tested values in bytes. The caller resets it. */
   testedBytes = 0;
-  /** Has no meaning. Without it the compiler would remove the reads of `#prefetch`. */
+  /** A meaningless value that keeps the compiler from removing the reads in `#prefetch`. */
   prefetched = 0;
   readonly #high: number;
   readonly #low: number;
   readonly #keeps: (bytes: Uint8Array, from: number, to: number) => boolean;
 
-  /** @param keeps Is given each value in [from, to). */
+  /**
+   * Creates a filter for the values that are visible at `version`.
+   *
+   * @param keeps The predicate, which receives each value as the range [from, to) of `bytes`.
+   */
   constructor(version: number, keeps: (bytes: Uint8Array, from: number, to: number) => boolean) {
     this.#high = Math.floor(version / 0x1_0000_0000);
     this.#low = version >>> 0;
@@ -34,8 +41,9 @@ export class ValueFilter {
   }
 
   /**
-   * The first of the rows [from, to) whose value is kept or long, or else `to`. A long value is left for the caller to test.
-   * No newer row of the first key is visible.
+   * Returns the first slot in [from, to) whose value passes the predicate or is long, or `to` if
+   * there is none. The caller must test long values itself. It assumes that no row of the first key
+   * before `from` is visible.
    */
   firstKept(page: PageView, from: number, to: number): number {
     const { u8, u16, u32, base } = page;
@@ -58,7 +66,7 @@ export class ValueFilter {
     return to;
   }
 
-  /** Tests one value. */
+  /** Returns whether one value passes the predicate, and updates the counters. */
   keeps(bytes: Uint8Array, from: number, length: number): boolean {
     this.testedBytes += length;
     if (this.#keeps(bytes, from, from + length)) return true;

@@ -36,10 +36,13 @@ const STEP_PAGES = 4;
 
 /** A writer that lets its caller choose free pages. */
 export interface PlacingWriter extends PageWriter {
-  /** The first free extent of `count` pages below page `end`, or else the longest; it may be empty. Takes nothing. */
+  /**
+   * Returns the first free extent of `count` pages below page `end`, or else the longest one, which
+   * may be empty. It does not allocate the pages.
+   */
   findFree(count: number, end: number): Extent;
   isFree(id: PageId): boolean;
-  /** As `allocateRun`, of exactly these free pages. */
+  /** Reserves exactly these free pages, in the same way as `allocateRun`. */
   allocateAt(extent: Extent<PageId>): void;
 }
 
@@ -53,16 +56,17 @@ interface Move {
 
 /**
  * Internal to KVS.
- * Moves the pages of a tree's long values to the start of the file, so that its tail becomes free.
+ * Moves the pages of a tree's long values toward the start of the file, so that the end of the file
+ * becomes free.
  *
- * Each step is one mini-transaction, which copies a few pages, names the copies in the row, and frees the originals. So a
- * crash at any moment leaves a whole value. The row keeps its key and version. A reader that waits for a page of the value
- * meanwhile must be a {@link MovableValue}.
+ * Each step is one mini-transaction that copies a few pages, points the row at the copies, and
+ * frees the originals. A crash therefore always leaves a complete value. The row keeps its key and
+ * version. A reader that may wait for a page of the value meanwhile must use {@link MovableValue}.
  *
- * A value stays if it has, or would get, more extents than its cell can name.
+ * A value is not moved if it has, or would get, more extents than fit in its cell.
  */
 export class ValueMove {
-  /** Pages moved so far. */
+  /** The number of pages moved so far. */
   pageCount = 0;
   readonly #tree: TreeState;
   readonly #writer: PlacingWriter;
@@ -83,10 +87,11 @@ export class ValueMove {
   }
 
   /**
-   * Moves some pages of the next value that reaches beyond page `end`, or goes on to the next leaf.
+   * Moves some pages of the next value that extends beyond page `end`, or advances to the next
+   * leaf.
    *
-   * @returns Whether the tree is done.
-   * @throws {PageMiss} before anything changed; call again.
+   * @returns Whether the whole tree has been processed.
+   * @throws {PageMiss} Before anything has changed. Load the page and call again.
    */
   step(end: number): boolean {
     const descent = this.#descent;
@@ -202,26 +207,27 @@ export function isLiveLongValue(leaf: PageView, slot: number): boolean {
   return (entryInfo(leaf, slot) & (INFO_OVERFLOW | INFO_TOMBSTONE)) === INFO_OVERFLOW;
 }
 
-/** Internal to KVS. How often pages of the tree's long values have moved. */
+/** Internal to KVS. Returns how many times pages of the tree's long values have moved. */
 export function valueMovesOf(tree: TreeState): number {
   return tree.valueMoveCount ?? 0;
 }
 
-/** A row with a long value, as a reader has found it. */
+/** A row with a long value, in the state in which a reader found it. */
 export interface FoundLongValue {
   readonly tree: TreeState;
-  /** Must stay unchanged until the value is read. */
+  /** The row's key, which must stay unchanged until the value has been read. */
   readonly key: Uint8Array;
   readonly version: number;
   readonly overflow: OverflowValue;
-  /** `valueMovesOf` the tree when the row was found, or earlier. */
+  /** The result of `valueMovesOf(tree)` when the row was found, or earlier. */
   readonly moveCount: number;
 }
 
 /**
  * Internal to KVS.
- * Reads a long value over several turns. A snapshot keeps the row, but not the place of its pages: after each move in its
- * tree the reader looks at the row again, and begins anew if the row names other pages.
+ * Reads a long value whose pages may move during the read. A snapshot preserves the row, but not
+ * the location of its pages. After each move in the tree, the reader therefore looks up the row
+ * again, and restarts if the row refers to other pages.
  */
 export class MovableValue {
   readonly #pages: PageReader;
@@ -233,7 +239,11 @@ export class MovableValue {
   /** The way to the row, while it is being looked for again. */
   #descent: Descent | undefined;
 
-  /** @param room As for `OverflowReader`. */
+  /**
+   * Creates a reader for the value of `found`.
+   *
+   * @param room A buffer for the stored bytes, of exactly their length. Default: a new buffer.
+   */
   constructor(
     pages: PageReader,
     found: FoundLongValue,
@@ -248,7 +258,7 @@ export class MovableValue {
     this.#reader = new OverflowReader(pages, found.overflow, packing, room);
   }
 
-  /** As `OverflowReader.read`. */
+  /** Reads the rest of the value, with the same result and errors as `OverflowReader.read`. */
   read(): Uint8Array {
     if (this.#moveCount !== valueMovesOf(this.#found.tree)) this.#findAgain();
     return this.#reader.read();

@@ -2,23 +2,25 @@ import { type PageId } from "@kvs/pager";
 import { BODY_BYTES, ENTRY_BYTES, LEAF_REST_OFFSET } from "./tree-page.ts";
 
 /**
- * The tail of a long value: what remains after its whole overflow pages. From data format 24 on, a tail gets no page of its
- * own. Its first bytes lie in the row's cell, and the rest is a *piece* in a page that several values share:
+ * The tail of a long value: the bytes that remain after its full overflow pages. Since data format
+ * 24, a tail gets no page of its own. Its first bytes are stored in the row's cell, and the rest is
+ * a *piece* in a page that several values share:
  *
  *   value   │ 4,032 │ 4,032 │ … │ inline, 0 to 1,000 │ piece, up to 1,987 │
  *             overflow pages      in the leaf          in a shared page (shared-pages.ts)
  *
- * A piece is cut to exactly a half or a third of a shared page where the tail is that long. So shared pages fill up whatever
- * the lengths of the values are, and the room of one piece fits the next.
+ * If the tail is long enough, its piece is exactly a half or a third of a shared page. Shared pages
+ * therefore fill up whatever the values' lengths are, and a new piece fits in the space of a freed
+ * one.
  *
  * Format: docs/formats/btree-page.md. Reasons: docs/decisions/0124-tails-share-pages.md.
  */
 export interface ValueTail {
-  /** The bytes in the cell. */
+  /** The part of the tail that is stored in the row's cell. */
   readonly inline: Uint8Array;
-  /** The shared page with the piece; `NO_PAGE` if the tail has no piece. */
+  /** The shared page that holds the piece, or `NO_PAGE` if the tail has no piece. */
   readonly page: PageId;
-  /** The piece's key in that page. */
+  /** The id of the piece within its shared page. */
   readonly pieceId: number;
 }
 
