@@ -36,10 +36,12 @@ test("cluster status shows the nodes and who leads", async () => {
   expect(exitCode).toBe(0);
   expect(stdout).toMatch(/│ n7 +│ 127\.0\.0\.1:\d+ │ leader │ up /);
   expect(stdout).toContain("n7 is the leader, term 1");
+  const serverVersion = (await run("--version")).stdout.trim();
+  expect(stdout).toContain(`│ ${serverVersion} `);
   const asJson = await run("--json", "cluster", "status");
   expect(JSON.parse(asJson.stdout)).toMatchObject({
     leaderName: "n7",
-    members: [{ name: "n7", address: `127.0.0.1:${server.port}`, isLeader: true }],
+    members: [{ name: "n7", address: `127.0.0.1:${server.port}`, isLeader: true, serverVersion }],
   });
 });
 

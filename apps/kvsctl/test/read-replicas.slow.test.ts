@@ -57,7 +57,7 @@ test("read replicas with TLS and logins serve both kinds of clients, until kvsct
   };
 
   const status = await kvsctl("cluster", "status");
-  expect(status).toMatch(/us-a +│ 127\.0\.0\.1:\d+ +│ us\/a +│ (?:n1|us-b) +│ \d+ ms/);
+  expect(status).toMatch(/us-a +│ 127\.0\.0\.1:\d+ +│ us\/a +│ (?:n1|us-b) +│ \d+ ms +│ 1\.2\.3 /);
 
   const atReplica = `kvss://127.0.0.1:${replicas[1]!.port}/shop?region=us`;
   await expect(connect(atReplica, { tls: { authority } })).rejects.toThrow("UNAUTHENTICATED");

@@ -138,7 +138,11 @@ export class TestServer implements AsyncDisposable {
       fields: TraceFields = {},
     ): void => void this.log.push([message, ...Object.values(fields)].join(" "));
     const environment = createNodeEnvironment({ trace: { isEnabled: () => false, event } });
-    this.#running = await runServer(environment, loadConfig({ variables: {}, flags: all }));
+    this.#running = await runServer(
+      environment,
+      loadConfig({ variables: {}, flags: all }),
+      "1.2.3",
+    );
     return this;
   }
 

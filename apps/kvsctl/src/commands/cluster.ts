@@ -17,6 +17,8 @@ import { CommandFailure, type Invocation, urlOfNode, withDatabase } from "../inv
 
 /** Time for another node to say what it knows. */
 const STATUS_MS = 1000;
+/** Shown for a node that responds without a version, as all releases before 0.2.0 do. */
+const UNREPORTED_VERSION = "unknown";
 /** Between two looks whether a node is gone. */
 const POLL_MS = 200;
 
@@ -28,18 +30,22 @@ export function clusterStatus(invocation: Invocation): Promise<void> {
       status: known,
       quarantined: await quarantinedNames(node, known),
     }));
-    const timings = await timingsOf(invocation, status);
+    const reports = await askEachNode(invocation, status);
+    const timings = timingsOf(status, reports);
     if (output.isJson) {
-      const timed = status.members.map((each) =>
-        Object.assign({}, each, timings.has(each.name) && { timing: timings.get(each.name) }),
-      );
+      const withReport = <T extends { readonly name: string }>(node: T): T => {
+        const timing = timings.get(node.name);
+        const serverVersion = reports.get(node.name)?.serverVersion;
+        return { ...node, ...(timing && { timing }), ...(serverVersion && { serverVersion }) };
+      };
       return output.value({
         ...status,
-        members: timed,
+        members: status.members.map(withReport),
+        ...(status.replicas && { replicas: status.replicas.map(withReport) }),
         ...(quarantined.length > 0 && { quarantined }),
       });
     }
-    await printNodes(invocation, status, quarantined);
+    await printNodes(invocation, status, quarantined, reports);
     if (status.isStandby === true) {
       return output.say("this site does not accept writes; see: kvsctl standby status");
     }
@@ -63,37 +69,58 @@ async function printNodes(
   { output }: Invocation,
   status: ClusterStatus,
   quarantined: readonly string[],
+  reports: ReadonlyMap<string, ClusterStatus>,
 ): Promise<void> {
   const hasLocations = status.members.some((member) => locationText(member) !== "");
+  const location = hasLocations ? ["location"] : [];
+  const versionOf = (name: string): string =>
+    reports.has(name) ? (reports.get(name)!.serverVersion ?? UNREPORTED_VERSION) : "";
   await output.table(
-    ["node", "address", "role", "state", "log", "behind", ...(hasLocations ? ["location"] : [])],
+    ["node", "address", "role", "state", "log", "behind", ...location, "version"],
     status.members.map((member) => [
       ...rowOf(member, status, quarantined.includes(member.name)),
       ...(hasLocations ? [locationText(member)] : []),
+      versionOf(member.name),
     ]),
   );
   if (status.replicas !== undefined && status.replicas.length > 0) {
-    const heads = ["read replica", "address", "location", "source", "lag"];
-    await output.table(heads, status.replicas.map(replicaRow));
+    const heads = ["read replica", "address", "location", "source", "lag", "version"];
+    const rows = status.replicas.map((replica) => [
+      ...replicaRow(replica),
+      versionOf(replica.name),
+    ]);
+    await output.table(heads, rows);
   }
 }
 
-/** Only a node itself knows its delays, so each voter is asked. One that does not respond is left out. */
-async function timingsOf(
+/**
+ * Returns each node's own status by name, because only a node itself knows its version and its
+ * delays. A node that does not respond is left out.
+ */
+async function askEachNode(
   invocation: Invocation,
   status: ClusterStatus,
-): Promise<Map<string, NodeTiming>> {
-  const others = status.members.filter(({ name, role, isActive }) => {
-    return (
-      name !== status.nodeName && isActive === true && (role === "voter" || role === "witness")
-    );
-  });
+): Promise<Map<string, ClusterStatus>> {
+  const active = status.members.filter(({ isActive }) => isActive === true);
+  const others = [...active, ...(status.replicas ?? [])].filter(
+    ({ name }) => name !== status.nodeName,
+  );
   const statuses = await Promise.all(
     others.map(({ address }) => askNode(invocation, address, async (_node, own) => own)),
   );
+  const reports = [status, ...statuses].filter((each) => each !== undefined);
+  return new Map(reports.map((each) => [each.nodeName, each]));
+}
+
+/** Returns the delays of the responding node and of the nodes that vote. */
+function timingsOf(
+  status: ClusterStatus,
+  reports: ReadonlyMap<string, ClusterStatus>,
+): Map<string, NodeTiming> {
   const timings = new Map<string, NodeTiming>();
-  for (const each of [status, ...statuses])
-    if (each?.timing) timings.set(each.nodeName, each.timing);
+  for (const [name, { role, timing }] of reports) {
+    if (timing && (name === status.nodeName || role !== "learner")) timings.set(name, timing);
+  }
   return timings;
 }
 

@@ -24,6 +24,8 @@ export interface ClusterStatus extends SiteState {
   readonly nodeName: string;
   /** The member id of this node. Older servers omit it. */
   readonly nodeId?: number;
+  /** The version of this node's program, such as "0.2.0". Releases before 0.2.0 omit it. */
+  readonly serverVersion?: string;
   /** The current role of this node. */
   readonly role: NodeRole;
   /** The current Raft term of this node. */
@@ -262,6 +264,7 @@ const STATUS = new MessageSchema<ClusterStatus>(
     clusterId: countSchema,
     nodeName: z.string(),
     nodeId: z.optional(countSchema),
+    serverVersion: z.optional(z.string()),
     role: z.enum(NODE_ROLES),
     term: countSchema,
     leaderName: z.optional(z.string()),

@@ -56,8 +56,8 @@ interface Replica {
   readonly unlist: () => void;
 }
 
-export function roleOf(control: ClusterControl): NodeRole {
-  return Object.assign(new AnyRole(control), partOfRole(control));
+export function roleOf(control: ClusterControl, serverVersion?: string): NodeRole {
+  return Object.assign(new AnyRole(control, serverVersion), partOfRole(control));
 }
 
 function partOfRole(control: ClusterControl): Sole | Member | Standby | Replica {
@@ -90,9 +90,12 @@ class AnyRole {
   /** `undefined` if the node has no store. */
   readonly storageFigures: (() => StorageFigures) | undefined;
   readonly #control: ClusterControl;
+  /** Added only to the status that clients request, and not to that of `GET /cluster`, which nodes poll. */
+  readonly #program: Pick<ClusterStatus, "serverVersion">;
 
-  constructor(control: ClusterControl) {
+  constructor(control: ClusterControl, serverVersion: string | undefined) {
     this.#control = control;
+    this.#program = serverVersion === undefined ? {} : { serverVersion };
     this.storageFigures = control.storageFigures?.bind(control);
   }
 
@@ -166,7 +169,7 @@ class AnyRole {
     };
     const execute = (request: DataRequest, context: RequestContext): unknown => {
       const { type } = request;
-      if (type === "clusterStatus") return cluster.status();
+      if (type === "clusterStatus") return { ...cluster.status(), ...this.#program };
       if (type === "follow") return feedOf(cluster).follow(request, context.principal);
       if (type === "followHead") return feedOf(cluster).head(request, context.principal);
       if (type === "transferLeadership") return cluster.transferLeadership(request.to);

@@ -59,7 +59,7 @@ export interface ServerOptions {
   readonly audit?: AuditOptions | undefined;
   /** Name of this node in health and handshakes. Default: `node-1`. */
   readonly nodeId?: string;
-  /** The version of the hosting program, which `GET /v1/health` names. Default: none. */
+  /** The version of the hosting program, which `GET /v1/health` and the cluster status report. Default: none. */
   readonly version?: string | undefined;
   /** What clients are told of the cluster. Default: that the server leads a cluster of one. */
   readonly clusterControl?: ClusterControl;

@@ -144,7 +144,8 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#systemMetrics = options.systemMetrics;
     this.#origins = new WebOrigins(options.allowedOrigins ?? []);
     const { limits, nodeId } = this.#settings;
-    this.#role = roleOf(options.clusterControl ?? new SoleNode(nodeId, () => this.#address()));
+    const control = options.clusterControl ?? new SoleNode(nodeId, () => this.#address());
+    this.#role = roleOf(control, options.version);
     const audit = options.audit && new AuditLog(environment, options.audit, nodeId);
     this.#audit = audit;
     audit?.addMetrics(this.#metrics.registry);
