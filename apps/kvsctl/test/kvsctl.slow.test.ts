@@ -346,8 +346,8 @@ test("mistakes are told in a line, with what was meant", async () => {
     [["gte", "x"], 2, /unknown command 'gte'\n\(Did you mean get\?\)/],
     [["set", "a", "1"], 2, /^kvsctl: unknown command 'set'\n\(Did you mean put\?\)\n/],
     [["rm", "people"], 2, /Did you mean del or delete\?/],
-    [["keys", "x"], 2, /\(usage: kvsctl encryption-key <create\|list\|rotate\|rewrap>; --help/],
-    [["get"], 2, /missing required argument 'key'\n\(usage: kvsctl get <key>; --help/],
+    [["keys", "x"], 2, /\(usage: kvsctl encryption-key <create\|list\|rotate\|rewrap>; add --help/],
+    [["get"], 2, /missing required argument 'key'\n\(usage: kvsctl get <key>; add --help/],
     [["scan", "x"], 2, /Expected 0 arguments but got 1: x\.\n\(usage: .*\)\n$/],
     [
       ["find", '{"a":1}', "people"],
