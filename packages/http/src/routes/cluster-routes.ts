@@ -48,6 +48,7 @@ export const CLUSTER_ROUTES: readonly Route[] = [
         },
         {
           leaderName: TEXT,
+          serverVersion: TEXT,
           replicas: listOf(output({ name: TEXT, address: TEXT, source: TEXT }, { lagMs: COUNT })),
           survival: output({ largest: TEXT, possible: TEXT, nodes: COUNT }),
           isStandby: FLAG,
