@@ -1,9 +1,9 @@
 /**
  * `pnpm release --dry-run` builds, packs and checks all that a release consists of:
  *
- *     release/kvsdb-0.1.0.tgz                 for the registry
- *     release/kvsdb-memory-server-0.1.0.tgz   for the registry
- *     release/kvs-wal-0.1.0.tgz …             the layers, as files: on the registry their scope belongs to others
+ *     release/kvsdb-VERSION.tgz                 for the registry
+ *     release/kvsdb-memory-server-VERSION.tgz   for the registry
+ *     release/kvs-wal-VERSION.tgz …             the layers, as files: on the registry their scope belongs to others
  *
  * `--versions` also installs the last commit from git, with several versions of npm and Node.js: that takes minutes.
  * Without `--dry-run` it publishes the first two then. `--into FOLDER` takes the place of `release`.
@@ -48,8 +48,7 @@ const { values: options } = parseArgs({
 const { scope } = options;
 const into = resolve(options.into ?? join(root, "release"));
 const unpacked = join(into, "unpacked");
-// Changesets sets the one version of all layers, and leaves that of `kvsdb` alone.
-const { version } = readManifest(scope === undefined ? root : join(root, "packages", "env"));
+const { version } = readManifest(root);
 
 if (scope !== undefined) {
   const problem = findScopeProblem(scope);

@@ -13,6 +13,7 @@ import { LAYERS, PRINTED, checkExampleTypes, runTwice, saveExample } from "./lay
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, "..", "..", "..");
+const VERSION = JSON.parse(await readFile(join(root, "package.json"), "utf8")).version;
 /** What running an example in the checkout leaves in its folder. */
 const LEFT_OUT = /[\\/](?:node_modules|dist|data|kvs-data|node-[123])$/;
 
@@ -215,7 +216,7 @@ test.for([
   const { code, stderr } = await run("node", words, { cwd: root }).catch((error) => error);
 
   expect([code, stderr]).toEqual([1, expect.stringContaining(message)]);
-  expect(await readdir(into)).toContain("kvsdb-0.1.0.tgz");
+  expect(await readdir(into)).toContain(`kvsdb-${VERSION}.tgz`);
 });
 
 const PROGRAM = `
@@ -280,13 +281,13 @@ test("pnpm, which gives a package only what it names, installs it", async () => 
   const own = join(folder, "pnpm-user");
   await mkdir(own);
   const options = ["--offline", "--store-dir", join(folder, "pnpm-store")];
-  await run("pnpm", ["add", ...options, "../release/kvsdb-0.1.0.tgz"], { cwd: own });
+  await run("pnpm", ["add", ...options, `../release/kvsdb-${VERSION}.tgz`], { cwd: own });
 
   const code = 'import("kvsdb/level").then(({ Level }) => console.log(typeof Level))';
   const { stdout } = await run("node", ["-e", code], { cwd: own });
   const version = await run(join(own, "node_modules", ".bin", "kvs-server"), ["--version"]);
 
-  expect([stdout, version.stdout]).toEqual(["function\n", "0.1.0\n"]);
+  expect([stdout, version.stdout]).toEqual(["function\n", `${VERSION}\n`]);
 });
 
 const EXAMPLES = join(root, "examples");
@@ -327,7 +328,7 @@ async function testExample(cwd: string, ...flags: string[]): Promise<string> {
 }
 
 /** npm installs this file's content from the repository's git URL, too. `pnpm release --versions` tries that. */
-const KVSDB = "../release/kvsdb-0.1.0.tgz";
+const KVSDB = `../release/kvsdb-${VERSION}.tgz`;
 
 test("the example of an HTTP API passes its tests, starts, and stops at a signal", async () => {
   const cwd = await installExample("hono-api", [KVSDB]);
@@ -367,7 +368,7 @@ describe.for(["kvsdb", "kvsdb-memory-server"])(
 
     beforeAll(async () => {
       own = await installExample("mongoose-vitest", [
-        `mongodb-memory-server@file:../release/${name}-0.1.0.tgz`,
+        `mongodb-memory-server@file:../release/${name}-${VERSION}.tgz`,
         join(root, "apps/memory-server/node_modules/mongodb"),
       ]);
     });
@@ -495,7 +496,7 @@ test("its programs start on every system", async () => {
     const { stdout } = await run(file, ["--version"]);
     const text = await readFile(file, "utf8");
 
-    expect(stdout).toBe("0.1.0\n");
+    expect(stdout).toBe(`${VERSION}\n`);
     expect(text.split("\n")[0]).toBe("#!/usr/bin/env node");
   }
 });

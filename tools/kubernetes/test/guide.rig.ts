@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { buildOperatorImage, buildServerImage } from "./images.ts";
 import { INSTALL_MS, Kubernetes, ROOT, canUnshare } from "./kubernetes.ts";
 
+const VERSION = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).version;
 const ORDER = '{"_id":"A-1","total":30';
 
 test.runIf(canUnshare)(
@@ -15,9 +16,9 @@ test.runIf(canUnshare)(
     const blocks = Array.from(page.matchAll(/^```sh\n(.*?)^```$/gms), ([, block]) => block!);
     const kubernetes = await Kubernetes.start();
     onTestFinished(() => kubernetes.stop());
-    kubernetes.addImage("kvs:0.1.0", await buildServerImage(join(kubernetes.folder, "kvs")));
+    kubernetes.addImage(`kvs:${VERSION}`, await buildServerImage(join(kubernetes.folder, "kvs")));
     kubernetes.addImage(
-      "kvs-operator:0.1.0",
+      `kvs-operator:${VERSION}`,
       await buildOperatorImage(join(kubernetes.folder, "operator")),
     );
 

@@ -15,6 +15,7 @@ import { checkWords } from "../src/check-words.ts";
 import { checkErrorCodes } from "../src/error-codes.ts";
 import { listProjects } from "../src/project.ts";
 import { readSourceTree } from "../src/source-tree.ts";
+import { checkVersions } from "../src/versions.ts";
 import { shown } from "./tree.ts";
 
 const tree = await readSourceTree(join(import.meta.dirname, "../../.."));
@@ -32,6 +33,7 @@ test.for([
   ["shell", checkShell],
   ["mutants", checkMutants],
   ["errors", checkErrorCodes],
+  ["versions", checkVersions],
 ] as const)("the repository passes the check of %s", ([, check]) => {
   expect(shown(check(tree))).toEqual([]);
 });
