@@ -84,7 +84,7 @@ export class ByteWriter {
   }
 
   /**
-   * Returns the output, and resets the writer. A long output is not copied: the writer hands over
+   * Returns the output, and resets the writer. Large output is not copied: the writer hands over
    * its buffer instead.
    */
   take(): Uint8Array {
@@ -254,8 +254,8 @@ export class ByteWriter {
   }
 
   /**
-   * Ensures that `count` more bytes fit in the buffer. Call it before a long output, because
-   * growing step by step takes three times the memory.
+   * Ensures that `count` more bytes fit in the buffer. Call it before writing a large amount of
+   * data, because growing the buffer step by step uses three times as much memory.
    */
   reserve(count: number): void {
     const needed = this.#position + count;

@@ -5,14 +5,14 @@ import { type ErrorDetails, KvsError } from "@kvs/env";
  * call, so the outcome is always `none`, and a repetition fails the same way.
  *
  * - `CODEC_TRUNCATED`: the input ends before the value does, or a length points past its end.
- * - `CODEC_MALFORMED`: the bytes are not in the expected format: an unknown tag, an overlong number, bytes left
- *   over after the value.
+ * - `CODEC_MALFORMED`: the bytes are not in the expected format. For example, a tag is unknown, a number has an
+ *   overlong encoding, or bytes are left over after the value.
  * - `CODEC_INVALID_UTF8`: a string is not well-formed UTF-8.
  * - `CODEC_DUPLICATE_NAME`: an object has two fields with the same name.
  * - `CODEC_OUT_OF_RANGE`: a number is well-formed, but too large for its type.
  * - `CODEC_UNSUPPORTED`: a value cannot be stored, such as a function, a symbol, a `Set`, a promise, a string with a lone
  *   surrogate, or NaN in a key. Convert it or leave it out.
- * - `CODEC_TOO_DEEP`: arrays and objects are nested deeper than the limit, perhaps in a cycle.
+ * - `CODEC_TOO_DEEP`: arrays and objects are nested deeper than the limit, or contain a circular reference.
  * - `CODEC_TOO_LARGE`: the encoded value exceeds the size limit; make it smaller, or split it.
  * - `CODEC_KEY_TOO_LARGE`: an encoded key would be longer than the limit.
  */

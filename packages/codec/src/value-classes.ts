@@ -8,7 +8,7 @@ import { TypedValue } from "./typed-value.ts";
 
 export const OBJECT_ID_BYTES = 12;
 
-/** MongoDB's identifier of twelve bytes. */
+/** A 12-byte MongoDB identifier. */
 export class ObjectId extends TypedValue {
   /** The id as 24 lowercase hexadecimal digits. */
   readonly hex: string;
@@ -130,7 +130,7 @@ export class Binary extends TypedValue {
   constructor(bytes: Uint8Array, subtype = 0) {
     super();
     if (!(bytes instanceof Uint8Array)) throw refused("a Binary", "a Uint8Array", bytes);
-    if ((subtype & 0xff) !== subtype) throw refused("a Binary", "a subtype of 0 to 255", subtype);
+    if ((subtype & 0xff) !== subtype) throw refused("a Binary", "a subtype from 0 to 255", subtype);
     this.bytes = bytes;
     this.subtype = subtype;
   }
@@ -223,8 +223,8 @@ export class MaxKey extends TypedValue {
 export class RegularExpression extends TypedValue {
   readonly pattern: string;
   /**
-   * The flags, each once and in alphabetical order. Only `i`, `l`, `m`, `s`, `u` and `x` can be
-   * stored.
+   * The flags, in alphabetical order and without duplicates. Only `i`, `l`, `m`, `s`, `u` and `x`
+   * can be stored.
    */
   readonly options: string;
 

@@ -359,7 +359,10 @@ function* lostArea(polygon: Polygon, coordinates: Value, at: string): Sliced<Pro
   if (!spansAll)
     return `the loop at ${at}[0] has no area, so strict winding order cannot determine its interior`;
   if (polygon.isBig && reaches(1, MAP_LATITUDE)) return undefined;
-  return `the loop at ${at}[0] has no area, because the longitudes -180 and 180 are the same; for all longitudes, use $box, a MultiPolygon of narrower parts, or a condition without this shape`;
+  return (
+    `the loop at ${at}[0] has no area, because the longitudes -180 and 180 are the same; ` +
+    "to cover all longitudes, use $box, a MultiPolygon of narrower parts, or a condition without this shape"
+  );
 }
 
 /** How far the positions of a line or a ring are read. */

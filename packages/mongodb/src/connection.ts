@@ -258,7 +258,12 @@ export class Connection {
   #refusal(error: unknown, name: string, body: CommandBody): Reply {
     if (!isKvsError(error)) {
       const fields = { command: name.slice(0, 100), error: String(error) };
-      this.#deps.environment.trace.event("error", "mongodb", "a command failed by a bug", fields);
+      this.#deps.environment.trace.event(
+        "error",
+        "mongodb",
+        "a command failed due to a bug",
+        fields,
+      );
       return errorReply(toKvsError(error, "unknown"));
     }
     return failure({ name, body }, error);

@@ -127,7 +127,7 @@ export class FailPoints {
     const mode = modeOf(members);
     this.#points.set(name, { ...mode, count, data: dataOf(members, known) });
     const fields = { connection: client.id, failPoint: name, isOn: mode.times > 0 };
-    this.#environment.trace.event("info", "mongodb", "a fail point is set", fields);
+    this.#environment.trace.event("info", "mongodb", "a fail point was configured", fields);
     return { count };
   }
 
@@ -190,7 +190,7 @@ function modeOf(members: Members): Mode {
   if (skip !== undefined) return { ...always, skip };
   const chance = numberIn(given.value("activationProbability") ?? null);
   if (chance !== undefined && chance >= 0 && chance <= 1) return { ...always, chance };
-  const modes = '"alwaysOn", "off", {times}, {skip} or {activationProbability} from 0 to 1';
+  const modes = '"alwaysOn", "off", {times: n}, {skip: n} or {activationProbability: 0 to 1}';
   throw mongoError("BadValue", `the mode of a fail point must be ${modes}`);
 }
 

@@ -300,20 +300,21 @@ function lockedError(path: string, { details }: KvsError, isReader: boolean): Kv
   const { owner } = details;
   const who =
     owner === process.pid
-      ? "another thread or test file of this process, by kvsdb/level, or by an older version of the package"
+      ? "another part of this process (a thread, a test file, kvsdb/level, or an older version of the package)"
       : owner === undefined
         ? "another process or thread"
         : `process ${owner}`;
   if (isReader) {
     const message =
       `${quote(path)} is open for writing in ${who}; close it there, or read a copy. ` +
-      "To read while it writes, open the folder with {shared: true} in every process, or use connect if that is a server";
+      "To read and write at the same time, open the folder with {shared: true} in every process. " +
+      "If the writer is a server, use connect()";
     return new KvsError("DISK_LOCKED", message, { outcome: "none", details });
   }
   const advice =
     process.env["NEXT_PHASE"] === "phase-production-build"
       ? "Next.js builds in several processes: open the folder with {shared: true}, or set experimental: {cpus: 1} in next.config.js"
-      : 'To share the data, open the folder with {shared: true} in every process, or start kvs-server on the folder and use connect. Tests that run in parallel can each open ":memory:"';
+      : 'To share the data, open the folder with {shared: true} in every process, or start kvs-server on the folder and use connect(). Tests that run in parallel can each open ":memory:"';
   const how = owner === undefined ? ", even if it is only reading" : ""; // the system names no owner of a reader's lock
   const message = `${quote(path)} is locked by ${who}; close it there${how}. ${advice}`;
   return new KvsError("DISK_LOCKED", message, { outcome: "none", details });

@@ -111,7 +111,7 @@ export class Bucket {
     const end = bytes.length - CHECKSUM_BYTES;
     if (end < 1 || crc32(bytes.subarray(0, end)) !== new ByteReader(bytes, end).u32())
       throw damaged("its checksum is wrong");
-    if (bytes[0] !== VERSION) throw damaged(`it has the unknown version ${bytes[0]}`);
+    if (bytes[0] !== VERSION) throw damaged(`it has an unknown format version (${bytes[0]})`);
     const reader = new ByteReader(bytes, 1, end);
     [this.count, this.pointBytes, this.minTimeMs, this.maxTimeMs, this.#timeField] = decoding(
       () =>

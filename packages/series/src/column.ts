@@ -36,7 +36,7 @@ export function openColumn(bytes: Uint8Array, count: number, depth: number): Col
     case Kind.MIXED:
       return new Mixed(reader, count, depth);
     default:
-      throw damaged(`a column has the unknown kind ${kind}`);
+      throw damaged(`a column has an unknown kind (${kind})`);
   }
 }
 

@@ -35,7 +35,7 @@ function creationOf(entry: Uint8Array, ofCreate: ReadonlySet<string>): Creation 
   const given = members.text("op") === "c" ? members.document("o") : undefined;
   const options = given && Members.within(given, "applyOps.o");
   if (options?.names[0] !== "create")
-    throw unsupported("applyOps for anything but creating a collection", NO_OPLOG);
+    throw unsupported("applyOps, except to create a collection", NO_OPLOG);
   options.only(ofCreate);
   const [database] = splitNamespace(members.text("ns") ?? members.missing("ns"));
   const uuid = members.value("ui");

@@ -68,7 +68,7 @@ export async function pointsOf(
   const bucket = await decode(encoded, turns);
   const [data, meta] = [memberOf(bucket, "data"), memberOf(bucket, "meta")];
   const times = isDocument(data) ? memberOf(data, timeField) : undefined;
-  if (times === undefined) throw badBucket(`has no column data.${timeField}`);
+  if (times === undefined) throw badBucket(`is missing the time column (data.${timeField})`);
   if (meta !== undefined && metaField === undefined)
     throw badBucket('has a "meta" field, but the collection has no metaField');
   let bytes = 0;

@@ -47,7 +47,7 @@ function rethrowInTransaction(cause: unknown): never {
   const message =
     "the transaction was aborted because its writes exceed the size limit of one commit; " +
     "split it into smaller transactions, " +
-    "or make these writes outside a transaction, where they may have any size unless limits.ruled applies";
+    "or make these writes outside a transaction, where their size is unlimited unless the limits.ruled settings apply";
   throw new KvsError(cause.code, message, { outcome: cause.outcome, cause });
 }
 

@@ -504,7 +504,7 @@ class Cursor implements BoundedCursor {
     const othersBytes = memory.usedBytes - this.#batchBytes - this.#stepBytes;
     if (othersBytes <= memory.limitBytes / 2) return false;
     const message =
-      "the server is short of memory for a batch of this size; try again, or use a cursor";
+      "the server does not have enough free memory for a batch of this size; try again, or use a cursor";
     throw mongoError("TemporarilyUnavailable", message);
   }
 }

@@ -96,7 +96,7 @@ export function inNamespace(error: unknown, namespace: string): unknown {
 
 const EFFECTS: Readonly<Record<Outcome, string>> = {
   none: "",
-  applied: " (the command has taken effect, wholly or in part)",
+  applied: " (the command has taken effect, fully or partially)",
   unknown: " (the command may have taken effect; check the data before you retry)",
 };
 

@@ -198,7 +198,8 @@ export class Profiler {
     else
       throw unsupported(
         `profiling more than ${DATABASES_MAX} databases`,
-        `in another database, set the level to 0 and the filter to "unset", and drop its ${PROFILE_COLLECTION}`,
+        'stop profiling one of them: set its level to 0 and its filter to "unset", ' +
+          `and drop its ${PROFILE_COLLECTION}`,
       );
   }
 

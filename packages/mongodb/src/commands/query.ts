@@ -170,7 +170,10 @@ export function requestOver(
     pipeline: [...stagesGiving(documents), ...rest],
   });
   if (request.type === "aggregate") return request;
-  throw mongoError("CommandNotSupported", "statistics cannot be written by $out or $merge");
+  throw mongoError(
+    "CommandNotSupported",
+    "a pipeline that reads statistics cannot use $out or $merge",
+  );
 }
 
 /** Those documents of an answer that a filter matches. The caller has been allowed the answer, and needs no further right. */

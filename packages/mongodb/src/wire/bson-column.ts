@@ -305,5 +305,5 @@ function viewOf(bytes: Uint8Array): DataView {
 }
 
 function malformed(): Error {
-  return conversionError("CODEC_MALFORMED", [], "has a compressed column that is not valid");
+  return conversionError("CODEC_MALFORMED", [], "has an invalid compressed column");
 }

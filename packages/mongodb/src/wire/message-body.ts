@@ -248,7 +248,7 @@ function requireShort({ from, to, member }: Member): void {
 /**
  * The error after which a connection cannot go on.
  *
- * - `MONGODB_MESSAGE`: a message breaks MongoDB's wire protocol, or exceeds its limit. The gateway closes the connection.
+ * - `MONGODB_MESSAGE`: a message violates MongoDB's wire protocol, or is too large. The gateway closes the connection.
  */
 export function messageError(problem: string): KvsError<"MONGODB_MESSAGE"> {
   const message = `invalid message: ${problem}; check that the client speaks MongoDB's protocol to this port`;

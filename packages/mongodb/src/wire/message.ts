@@ -261,7 +261,7 @@ function readSections(bytes: Uint8Array): Addressed {
   const sequences: Section[] = [];
   for (let at = HEADER_BYTES + 4; at < end;) {
     const kind = bytes[at++]!;
-    if (kind > 1) throw messageError(`it has a section of the unknown kind ${kind}`);
+    if (kind > 1) throw messageError(`it has a section of an unknown kind (${kind})`);
     const to = kind === 0 ? valueEnd(bytes, Bson.DOCUMENT, at, end) : at + readInt32(bytes, at);
     if (to < at + 5 || to > end) throw messageError("a section has an invalid length");
     (kind === 0 ? commands : sequences).push({ from: at, to });

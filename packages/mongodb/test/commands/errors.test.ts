@@ -47,7 +47,7 @@ test("a duplicate after earlier commits has its namespace, and says that they st
   const error = new KvsError("DUPLICATE_KEY", "", { outcome: "applied", details });
 
   expect(errorReply(inNamespace(error, "db.c") as KvsError)["errmsg"]).toBe(
-    "E11000 duplicate key error collection: db.c index: n_1 dup key: { n: 5 } (the command has taken effect, wholly or in part)",
+    "E11000 duplicate key error collection: db.c index: n_1 dup key: { n: 5 } (the command has taken effect, fully or partially)",
   );
 });
 

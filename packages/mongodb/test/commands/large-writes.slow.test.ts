@@ -54,7 +54,7 @@ test("a transaction that writes too much is told what a user of a driver can do"
   await expect(written).rejects.toMatchObject({
     code: 257,
     message: expect.stringMatching(
-      /split it .* outside a transaction, where they may have any size unless limits\.ruled applies$/,
+      /split it .* outside a transaction, where their size is unlimited unless the limits\.ruled settings apply$/,
     ),
   });
 });

@@ -102,7 +102,7 @@ export class LocalTransaction
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { type } = request;
     if (context.claims !== undefined)
-      throw notUnderRules("a transaction that began without claims");
+      throw notUnderRules("using a transaction that was started without claims");
     const isOrdered = context.transaction !== undefined; // a server has a queue of its own
     const goesFirst = type === "rollback" && !this.#transaction.isCommitDue;
     if (isOrdered || goesFirst) return this.#run(request, context);

@@ -250,7 +250,7 @@ async function membersAmong(
 ): Promise<DocumentValue[]> {
   const members = await reader.readAmong(candidates);
   if (members !== undefined) return members;
-  throw lookupTooLongError(name, "refer to fewer of its values in one request");
+  throw lookupTooLongError(name, "use fewer of the lookup's values in each request");
 }
 
 /** Leaves out repeated strings and numbers, and the values that no lookup can supply. */

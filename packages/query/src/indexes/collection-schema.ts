@@ -197,6 +197,6 @@ export function validatesPlaces({ validator }: ValidatorOptions): boolean {
 /** Thrown as it is, such an error would stop a report, and refuse a write that should only be warned of. */
 function beyondBounds(error: unknown): SchemaViolation {
   if (!isKvsError(error, "QUERY_SCHEMA_LIMIT")) throw error;
-  const message = `the document is too complex to validate (limit): ${error.message}`;
+  const message = `the document is too complex to validate (rule "limit"): ${error.message}`;
   return { path: "", rule: "limit", value: undefined, message, schemaPath: "schema" };
 }

@@ -5,15 +5,17 @@ import { type ErrorDetails, KvsError } from "@kvs/env";
  *
  * - `DUPLICATE_KEY`: another document already has this value in a unique index; the message names the value and that
  *   document.
- * - `INDEX_BAD_DEFINITION`: the fields or options of an index are invalid, or the collection has 64 indexes.
+ * - `INDEX_BAD_DEFINITION`: the fields or options of an index are invalid, or the collection already has the
+ *   maximum of 64 indexes.
  * - `INDEX_CONFLICT`: an index with this name already exists with different options, or the same index exists under another
  *   name. Use the existing index, or drop it first.
  * - `INDEX_BAD_DOCUMENT`: a document cannot be indexed; change the document or the index. Possible causes are indexed
  *   fields in two different arrays, an array in a hashed field, an unsupported text language, an invalid location, or more
  *   than 100,000 index keys.
  * - `INDEX_DROPPED`: the index was dropped before it was built.
- * - `INDEX_NOT_FOUND`: a search needs a search or vector index that the collection lacks; create it, or check its name.
- * - `INDEX_NOT_READY`: the index of a search is still being built; search again when it is ready.
+ * - `INDEX_NOT_FOUND`: the collection does not have the search or vector index that the query needs; create the index, or
+ *   check its name.
+ * - `INDEX_NOT_READY`: the index that the search needs is still being built; search again when it is ready.
  * - `INDEX_AMBIGUOUS`: several of the collection's indexes could serve this search; specify one by name.
  */
 export type IndexErrorCode =

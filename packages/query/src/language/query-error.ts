@@ -12,14 +12,14 @@ import { type ErrorDetails, KvsError } from "@kvs/env";
  * - `QUERY_BAD_PROJECTION`: a projection mixes inclusion and exclusion, names a field twice, or has a positional `$` that
  *   matches no array element.
  * - `QUERY_UNSUPPORTED`: this part of MongoDB's query language is not available.
- * - `QUERY_TOO_DEEP`: a query nests deeper than the limit, perhaps in a cycle.
- * - `QUERY_TOO_LARGE`: a query exceeds a limit of values, conditions or fields; split it.
+ * - `QUERY_TOO_DEEP`: a query is nested deeper than the limit, or contains a circular reference.
+ * - `QUERY_TOO_LARGE`: a query has too many values, conditions or fields; split it.
  * - `QUERY_TEXT_TOO_LONG`: a document has a string that is too long for this regular expression, for example in
  *   `$regexMatch`. Shorten the pattern, or exclude such documents with an earlier condition.
- * - `QUERY_SORT_PARALLEL_ARRAYS`: two sort fields lie in different arrays of one document; sort by only one of them.
+ * - `QUERY_SORT_PARALLEL_ARRAYS`: two sort fields are in different arrays of one document; sort by only one of them.
  * - `QUERY_SORT_TOO_LARGE`: a sort exceeds its disk limit, or a document's sort fields are too long; set a limit,
- *   filter more, or sort by shorter fields.
- * - `QUERY_EXPRESSION_FAILED`: an expression failed for a document, for example on a wrong type, a division by zero or
+ *   narrow the filter, or sort by shorter fields.
+ * - `QUERY_EXPRESSION_FAILED`: an expression failed for a document, for example because of a wrong type, a division by zero or
  *   an invalid date.
  * - `QUERY_EXPRESSION_LIMIT`: an expression needs too much work for one document, or its result is too large or too deeply
  *   nested. Simplify it, or use shorter arrays and strings.
@@ -30,7 +30,7 @@ import { type ErrorDetails, KvsError } from "@kvs/env";
  * - `QUERY_BAD_HINT`: the hinted index does not exist, is not ready, or cannot serve this query; correct the hint, or leave
  *   it out.
  * - `QUERY_TIME_LIMIT`: a query took longer than its `maxTimeMS`; add an index, or raise the limit.
- * - `QUERY_DAMAGED_ROW`: a stored row is invalid despite its checksum; restore a backup.
+ * - `QUERY_DAMAGED_ROW`: a stored row is invalid, although its checksum is correct; restore from a backup.
  */
 export type QueryErrorCode =
   | "QUERY_UNKNOWN_OPERATOR"

@@ -91,8 +91,8 @@ export function customAnalyzer(
   const { growth, cost, normalizers, stopTests } = build;
   if (growth > GROWTH_MAX)
     throw definition.refusal(
-      `the n-gram and shingle settings could expand one token into ${growth}, but the limit is ${GROWTH_MAX}; ` +
-        "use narrower size ranges",
+      `the n-gram and shingle settings could expand one token into ${growth} tokens, ` +
+        `but the limit is ${GROWTH_MAX}; use narrower size ranges`,
     );
   const normalize = (text: string): string =>
     normalizers.reduce((result, step) => step(result), text);

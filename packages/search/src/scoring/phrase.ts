@@ -101,7 +101,9 @@ export class PhraseScorer implements Scorer {
 }
 
 function tooManyPositions(limit: number): Error {
-  const message = `the words of a phrase occur more than ${limit} times in one document; search for a shorter phrase, or without slop`;
+  const message =
+    `the words of a phrase occur more than ${limit} times in one document; ` +
+    'search for a shorter phrase, or set "slop" to 0';
   return indexError("SEARCH_TOO_MANY_TERMS", message, { limit });
 }
 

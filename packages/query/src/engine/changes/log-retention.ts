@@ -130,7 +130,7 @@ export class LogRetention {
       if (!isKvsError(cause)) throw cause;
       const message =
         "the retention setting was saved, but the change log could not be turned on or off yet; " +
-        "that will happen later";
+        "the setting will be applied later";
       throw new KvsError(cause.code, message, { outcome: "applied", cause });
     } finally {
       this.#task.wake();

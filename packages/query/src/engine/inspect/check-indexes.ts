@@ -302,7 +302,7 @@ async function firstProblem(
     }
     await pause();
   }
-  if (surplus > 0) return `has ${surplus} entries that belong to no document`;
+  if (surplus > 0) return `has ${surplus} entries that do not belong to any document`;
   for (const key of flagKeys(index, flags)) {
     if ((await rows.read(key)) === undefined) return "is missing an internal flag";
   }

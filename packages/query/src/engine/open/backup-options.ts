@@ -12,7 +12,10 @@ import {
 
 /** The options of `open` for a continuous backup. */
 export interface OpenBackupOptions {
-  /** Backs the folder up continuously, to a folder, `s3://bucket/prefix` or `azblob://container/prefix`. Default: no backup. */
+  /**
+   * The target of a continuous backup of the database's folder: another folder,
+   * `s3://bucket/prefix` or `azblob://container/prefix`. Default: no backup.
+   */
   readonly backupTo?: string | undefined;
   /** The settings of the continuous backup. They have no effect without `backupTo`. */
   readonly backup?: BackupOptions | undefined;
@@ -20,34 +23,44 @@ export interface OpenBackupOptions {
 
 export interface BackupOptions {
   /**
-   * How often the log is uploaded, up to `"1h"`. A longer interval makes fewer requests, but
-   * increases the lag. Default: `"750ms"`.
+   * The interval between uploads of the log of recent writes, at most `"1h"`. A longer interval
+   * means fewer requests, but the backup lags further behind. Default: `"750ms"`.
    */
   readonly uploadInterval?: string | undefined;
-  /** When full backups are taken: an interval such as `"6h"`, or cron in UTC such as `"30 2 * * *"`. Default: `"1d"`. */
+  /**
+   * When full backups are taken: an interval such as `"6h"`, or a cron expression in UTC such as
+   * `"30 2 * * *"`. Default: `"1d"`.
+   */
   readonly schedule?: string | undefined;
-  /** How far back you can restore. Default: `"7d"`. */
+  /** How long backups are kept, which is how far back you can restore. Default: `"7d"`. */
   readonly keepFor?: string | undefined;
   /**
-   * When to restore the newest backup as a test and compare it with the data. It has the format of
-   * `schedule`. Default: never.
+   * When to test the newest backup by restoring it and comparing it with the database. The format
+   * is the same as for `schedule`. Default: never.
    */
   readonly verifySchedule?: string | undefined;
   /** The folder for the test restores of `verifySchedule`. Default: the database's folder. */
   readonly scratchDir?: string | undefined;
-  /** Encrypts the backups. Default: the provider of `encryption`, if there is one. */
+  /**
+   * Provides the master keys for encrypting the backups. Default: the key provider in the
+   * `encryption` option, if that option is set.
+   */
   readonly keyProvider?: KeyProvider | undefined;
   /**
-   * How much log to keep while the target is down. Exceeding it leaves a gap, which is a period
-   * that cannot be restored. Default: 1 GiB.
+   * The maximum size, in bytes, of the log that is kept for upload while the backup target is
+   * unavailable. If the log grows beyond this size, the backup has a gap: a period that cannot be
+   * restored. Default: 1 GiB.
    */
   readonly holdBytes?: number | undefined;
   /**
-   * Lets a restored or moved database reuse its old target. Pass the timeline from the
-   * `ARCHIVE_TARGET_IN_USE` error.
+   * Lets a restored or moved database reuse its previous backup target. Pass the timeline number
+   * that the `ARCHIVE_TARGET_IN_USE` error reports.
    */
   readonly takeOver?: number | undefined;
-  /** Receives each new failure and each gap. Default: `process.emitWarning`. */
+  /**
+   * Called for each new backup failure, and for each gap (a period that cannot be restored).
+   * Default: `process.emitWarning`.
+   */
   readonly onError?: ((error: KvsError) => void) | undefined;
 }
 
@@ -70,9 +83,11 @@ export interface ContinuousBackup {
   /** Returns the backup's state, its lag and its last error. */
   status(): BackupStatus;
   /**
-   * Waits until every write so far can be restored from the target. If the target is new or has
-   * lost an object, this includes waiting for a full backup. After frequent calls, or with a long
-   * log, it checks only the end of the log, at most every 30 seconds.
+   * Waits until every write made so far can be restored from the backup target. If the target is
+   * new, or a backup file is missing from it, this includes waiting for a full backup.
+   *
+   * If you call `flush` often, or the backed-up log is long, the check for missing files covers
+   * only the end of the log, and runs at most once every 30 seconds.
    *
    * @throws {KvsError} The first failure that occurs. The backup itself keeps retrying.
    */
@@ -80,7 +95,7 @@ export interface ContinuousBackup {
   /**
    * Takes a full backup now, and waits until it is complete.
    *
-   * @throws {KvsError} The errors of `flush`.
+   * @throws {KvsError} The same errors as `flush`.
    */
   take(): Promise<TakenBackup>;
 }

@@ -46,11 +46,14 @@ export interface OpenOptions
    */
   readonly shared?: boolean | undefined;
   /**
-   * How far back `db.at` can read: milliseconds, or a time such as `"1h"`, up to a year. Default:
-   * 0, which is off.
+   * How far into the past `db.at` can read, in milliseconds or as a duration such as `"1h"`. The
+   * maximum is one year. Default: 0, which keeps no history.
    */
   readonly history?: number | string;
-  /** The fast paths to turn off while hunting a fault, by their names in docs/shortcuts.md, or `["all"]`. Default: none. */
+  /**
+   * The optimizations to turn off when you diagnose a problem. Pass names from docs/shortcuts.md,
+   * or `["all"]`. Default: none.
+   */
   readonly shortcutsOff?: readonly string[] | undefined;
 }
 

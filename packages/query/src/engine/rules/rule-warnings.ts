@@ -34,7 +34,7 @@ export function arrayWarnings(rules: CompiledRules, typedFields: ReadonlySet<str
     .filter((path) => !typedFields.has(path.split(".")[0]!))
     .map(
       (path) =>
-        `a caller can set ${quote(path)} to an array that contains other values besides its own; ` +
+        `a caller can set ${quote(path)} to an array that contains other values besides the allowed one; ` +
         "to prevent this, use $in or a schema",
     );
 }

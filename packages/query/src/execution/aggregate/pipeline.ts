@@ -183,7 +183,7 @@ function checkSearchPlace(stage: GivenStage, position: number, within: PipelineC
   if (within.parents.at(-1) === "$facet") refuse("is not allowed inside $facet", 40_600);
   if (position > 0) {
     refuse(
-      "must be the first stage, and cannot follow the stages of a view; move it to the front, or into $unionWith",
+      "must be the first stage, and cannot follow the stages of a view; move it to the start, or into $unionWith",
       Object.hasOwn(FUSION_STAGES, name) ? 10_170_100 : 40_602,
     );
   }

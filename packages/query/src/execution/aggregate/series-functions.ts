@@ -159,9 +159,9 @@ function timeOf(
 ): NumberValue {
   if (unitMs === undefined ? isNumber(value) : isDate(value)) return numeric(value)!;
   if (unitMs !== undefined)
-    throw call.needs('a date to sort by when "unit" is set', value, codes[0]);
+    throw call.needs('the "sortBy" value to be a date when "unit" is set', value, codes[0]);
   throw call.needs(
-    'a number to sort by when "unit" is not set',
+    'the "sortBy" value to be a number when "unit" is not set',
     value,
     codes[isDate(value) ? 1 : 2],
   );
@@ -292,7 +292,7 @@ function linearFill(call: Call, context: Context): WindowFunction {
     const xAt = (position: number): NumberValue => {
       const x = numeric(rows[position]!.key[1]);
       if (x === undefined)
-        throw call.needs("a number or a date to sort by", rows[position]!.key[1], 14);
+        throw call.needs('a number or a date for "sortBy"', rows[position]!.key[1], 14);
       return x;
     };
     const yAt = (position: number): NumberValue | undefined => {

@@ -154,8 +154,8 @@ function rangeBounds(
     if (value === undefined || !(unit === undefined ? isNumber(value) : isDate(value)))
       throw stage.needs(
         unit === undefined
-          ? 'a number to sort by for a "range" window without "unit"'
-          : 'a date to sort by for a "range" window with "unit"',
+          ? 'the "sortBy" value to be a number in a "range" window without "unit"'
+          : 'the "sortBy" value to be a date in a "range" window with "unit"',
         value,
         unit === undefined ? 5_429_414 : 5_429_513,
       );

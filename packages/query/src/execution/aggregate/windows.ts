@@ -57,7 +57,7 @@ function setWindowFields(stage: StageCall): Stage {
   );
   const keyIn = (evaluation: Evaluation): SortKey => {
     const value = evaluation.weigh(partitionBy(evaluation)) ?? null;
-    if (isArray(value)) throw stage.needs("a value other than an array to partition by", value, 14);
+    if (isArray(value)) throw stage.needs('a non-array value for "partitionBy"', value, 14);
     return [collate(value, within.collation), ...sortKeyOf(evaluation.root as AnyDocument, sortBy)];
   };
   const keyOf = (document: StoredDocument): Soon<SortKey> => stage.read(document, keyIn);

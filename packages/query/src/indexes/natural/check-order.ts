@@ -29,7 +29,7 @@ export async function checkOrder(
     surplus += batch.count;
     await turns.wait();
   }
-  if (surplus > 0) return `has ${surplus} entries that belong to no document`;
+  if (surplus > 0) return `has ${surplus} entries that do not belong to any document`;
   return order.cap && checkState(rows, space, order, turns);
 }
 

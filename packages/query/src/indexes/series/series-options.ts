@@ -29,7 +29,7 @@ export function storedSeriesOptions(options: Options): SeriesOptions {
   if (timeseries === undefined) {
     if (expireAfterSeconds === undefined) return {};
     const message =
-      '"expireAfterSeconds" is a collection option only for a time series; ' +
+      'only a time series accepts "expireAfterSeconds" as a collection option; ' +
       "for other collections, set it on an index";
     throw seriesError(message, 72);
   }

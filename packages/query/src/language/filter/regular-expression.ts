@@ -451,7 +451,7 @@ const UNSUPPORTED: readonly Unsupported[] = [
     "use a plain group or quantifier, since matching never backtracks",
   ],
   [/^\(\?(?:R|[0-9+]|&|P>)/, "recursion", "write out each level of nesting"],
-  [/^\(\?\(/, "a conditional", "write both cases with |"],
+  [/^\(\?\(/, "a conditional", "write the two cases as alternatives, separated by |"],
 ];
 
 function findUnsupported(

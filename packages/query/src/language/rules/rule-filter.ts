@@ -130,12 +130,12 @@ export class RuleFilter {
       if (name.startsWith(TESTED))
         throw this.#malformed("a path must not start with a control character");
       if (REFUSED_OPERATORS.test(name))
-        throw this.#malformed(`a rule cannot use ${name}; compare fields with values`);
+        throw this.#malformed(`a rule cannot use ${name}; use a comparison such as $eq or $in`);
       const key = isVariable(name) ? TESTED + this.#note(name) : name;
       const operand = this.#parseable(given);
       if (name === "$regex" && isVariable(operand))
         throw this.#malformed(
-          "a rule cannot use $regex with a variable; compare fields with values",
+          "a rule cannot use $regex with a variable; use a constant pattern, or a comparison such as $eq or $in",
         );
       const isList = (name === "$in" || name === "$nin") && isVariable(operand);
       return [key, isList ? [operand] : operand];
@@ -147,7 +147,7 @@ export class RuleFilter {
   #noteConversion(claim: string): string {
     if (!claim.startsWith(CLAIM_PREFIX))
       throw this.#malformed(
-        `$toObjectId must have a claim such as "$$user.sub", but got ${quote(claim)}`,
+        `$toObjectId requires a claim such as "$$user.sub", but got ${quote(claim)}`,
       );
     this.#note(claim);
     this.#conversions.push(AS_OBJECT_ID + claim);

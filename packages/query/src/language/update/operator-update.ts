@@ -305,7 +305,7 @@ function unknownOperator(name: string): Error {
 function dollarField({ operator, path }: Operation): Error {
   const message =
     `${operator} cannot write ${quote(path)}, a top-level field that begins with $; ` +
-    "do not nest update operators, or for such a field use a pipeline with $setField";
+    "update operators cannot be nested; if this is really a field name, use a pipeline with $setField";
   return updateError("QUERY_BAD_PATH", Mongo.DOLLAR_PREFIXED_FIELD_NAME, message);
 }
 

@@ -12,7 +12,7 @@ import { type QueryErrorCode } from "../query-error.ts";
  *   is a number.
  * - `UPDATE_NO_POSITION`: the update uses the positional `$`, but the filter matched no array element; add a condition on
  *   that array to the filter.
- * - `UPDATE_OVERFLOW`: the result of `$inc` or `$mul` does not fit a 64-bit integer.
+ * - `UPDATE_OVERFLOW`: the result of `$inc` or `$mul` does not fit in a 64-bit integer.
  * - `UPDATE_CHANGES_ID`: the update would change or remove `_id`; insert a new document and delete the old one.
  * - `UPDATE_TOO_LARGE`: the update would make a document too large, pad an array with too many nulls, or need too much work
  *   or memory. Split the update or the document.

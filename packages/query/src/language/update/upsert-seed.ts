@@ -76,7 +76,7 @@ function refuseExpression(node: FilterNode): void {
   if ("filters" in node) node.filters.forEach(refuseExpression);
   if (node.type !== "expr") return;
   const message =
-    "the filter of an upsert cannot use $expr; compare fields with values, or insert separately";
+    "the filter of an upsert cannot use $expr; use operators such as $eq or $in, or insert the document separately";
   throw updateError("QUERY_UNSUPPORTED", Mongo.QUERY_FEATURE_NOT_ALLOWED, message);
 }
 
@@ -85,7 +85,7 @@ function ambiguous(first: string, second: string): Error {
     "UPDATE_PATH_CONFLICT",
     Mongo.NOT_SINGLE_VALUE_FIELD,
     `the upsert cannot build a document from the filter, because the equality conditions on ${JSON.stringify(first)} and ` +
-      `${JSON.stringify(second)} set the same field; keep one, or write the others with $elemMatch`,
+      `${JSON.stringify(second)} set the same field; keep only one as an equality, and remove the others or use $elemMatch`,
   );
 }
 
@@ -93,6 +93,6 @@ function partOfId(path: string): Error {
   return updateError(
     "QUERY_BAD_PATH",
     Mongo.NOT_EXACT_VALUE_FIELD,
-    `the filter of a replacement with upsert must specify the whole _id, but got ${JSON.stringify(path)}`,
+    `the filter of a replacement with upsert must specify the whole _id, but specifies only ${JSON.stringify(path)}`,
   );
 }

@@ -13,7 +13,7 @@ const DAMAGE: [string, (keys: Uint8Array[]) => Mutation][] = [
   ['is missing an entry for the document "a"', (keys) => ({ type: "delete", key: keys[1]! })],
   ['is missing an entry for the document "a"', (keys) => ({ type: "put", key: keys[2]!, value })],
   [
-    "has 1 entries that belong to no document",
+    "has 1 entries that do not belong to any document",
     (keys) => ({ type: "put", key: Uint8Array.of(...keys[2]!, 1), value }),
   ],
 ];

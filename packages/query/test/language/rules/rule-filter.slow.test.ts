@@ -111,7 +111,7 @@ test.each<[object, unknown, string[]]>([
 );
 
 test.each<[object, string]>([
-  [{ a: { $in: { $toObjectId: "$$teams" } } }, "must have a claim"],
+  [{ a: { $in: { $toObjectId: "$$teams" } } }, "requires a claim"],
   [{ a: { $regex: AS_ID } }, "$regex with a variable"],
   [{ a: { b: AS_ID } }, "by its dotted path"],
   [{ a: "$$toObjectId:$$user.sub" }, "unknown variable"],
