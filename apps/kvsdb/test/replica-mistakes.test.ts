@@ -83,7 +83,7 @@ test("a folder does not open under another node's id", async () => {
   const path = await newFolder();
   await (await openLeader(path)).close();
 
-  await expect(openLeader(path, {}, { self: 2 })).rejects.toThrow(/belongs to node 1.*self is 2/);
+  await expect(openLeader(path, {}, { self: 2 })).rejects.toThrow(/belongs to node 1.*"self" is 2/);
 });
 
 test("a leader whose state machine throws no longer leads, and its callers get the cause", async () => {

@@ -42,8 +42,8 @@ export class MemoryLogStore implements GroupLog {
   /**
    * Creates the log of a new replica.
    *
-   * @param founders The initial members, which must be the same on all founding nodes. Omit them
-   *   for a node that will be added to an existing group.
+   * @param founders The initial members, which must be the same on all initial nodes. Omit them for
+   *   a node that will be added to an existing group.
    */
   constructor(founders: ConfigurationInput = { incoming: [] }) {
     this.#base = { index: 0, term: 0, configuration: toFounders(founders) };

@@ -21,19 +21,26 @@ export interface OpenReplicaOptions<Result = unknown> extends Omit<
   GroupOptions<Result>,
   "group" | "log" | "snapshots"
 > {
-  /** The id of this node. The folder records it, and refuses any other. */
+  /**
+   * The id of this node. It is recorded in the folder, which then cannot be opened with a different
+   * id.
+   */
   readonly self: NodeId;
   /**
-   * The ids of the group's founders. All founders must get the same list. Pass an empty list for a
-   * node that waits to be added. Once the folder has a log, the members are read from that log.
+   * The ids of the group's initial members. Pass the same list to each of them. Pass an empty list
+   * for a node that waits to be added. Once the folder has a log, the members are read from that
+   * log.
    */
   readonly members: readonly NodeId[];
-  /** Where this node listens and finds its peers; or a hub, if all nodes run in this process. */
+  /**
+   * The address that this node listens on, and how it finds its peers. If all nodes run in this
+   * process, pass an `InProcessHub` instead.
+   */
   readonly network: Omit<ListeningTransportOptions, "self"> | InProcessHub;
 }
 
 export interface Replica<Result = unknown> extends AsyncDisposable {
-  /** The node, which takes proposals and reads. */
+  /** The running node, which accepts proposals and read requests. */
   readonly node: RaftNode<Result>;
   /** Stops the node, closes its sockets and files, and unlocks its folder. A second call waits for the first. */
   close(): Promise<void>;

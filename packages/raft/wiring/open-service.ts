@@ -17,10 +17,11 @@ const ERROR_LOGGER: ServiceLogger = {
 };
 
 /**
- * Starts one node of a replicated service. It resolves once the node listens, and a new node has been admitted. It does not
- * wait for a leader.
+ * Starts one node of a replicated service. It resolves once the node is listening and, if the node
+ * is joining, the group has admitted it. It does not wait for a leader.
  *
- * @param path A folder for the node's log and snapshots. It is made if absent, and locked until `close`.
+ * @param path A folder for the node's log and snapshots. It is created if necessary, and locked
+ *   until `close`.
  * @throws {KvsError} `BAD_ARGUMENT`, `DISK_LOCKED`, `NET_ADDRESS_IN_USE`; `RAFT_STATE_MISSING` if the snapshot or the state on
  *   disk is gone; `RAFT_ID_IN_USE`, `RAFT_REMOVED` or `RAFT_OTHER_GROUP` if the group refuses the node; `RAFT_TIMEOUT` or
  *   `RAFT_UNDECIDED` if joining times out, after which the call can be repeated.

@@ -1,7 +1,8 @@
 import { KvsError, isKvsError } from "@kvs/env";
 
 /**
- * What can be wrong with bytes from a peer. Nothing was taken in: the outcome is always `none`.
+ * The error codes for invalid frames from a peer. The whole frame is discarded, so the outcome is
+ * always `none`.
  *
  * - `RAFT_FRAME_DAMAGED`: a frame has a wrong checksum; check the network and the sender's memory. Raft retransmits
  *   what it needs.

@@ -13,7 +13,7 @@ import { drawWrite, entriesOf, LogModel, summarize } from "./log-model.ts";
 /** The log store under test, which holds the log of one group. */
 export interface LogStoreSubject {
   /**
-   * Opens the log, or creates it with these founding members if it does not exist. It is called
+   * Opens the log, or creates it with these initial members if it does not exist. It is called
    * again after `close`.
    */
   open(founders: ConfigurationInput): Promise<GroupLog>;

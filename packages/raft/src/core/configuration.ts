@@ -48,7 +48,8 @@ export interface MembershipOperation<Id = NodeId> {
    * What to do with the node:
    *
    * - `add-voter`: makes it a voter with data. It must not be a witness.
-   * - `add-witness`: makes it a voter without data. It must not be a member with data.
+   * - `add-witness`: makes it a voter without data. It must not already be a member that holds
+   *   data.
    * - `add-learner`: makes it a learner, which removes its vote. It must not be a witness.
    * - `remove`: removes it from the group.
    */

@@ -49,8 +49,8 @@ export function lastIndexOf(batch: EntryBatch): LogIndex {
 }
 
 /**
- * Returns the size in bytes that counts toward the limits on messages, in-flight entries and
- * caches: the payloads plus a fixed overhead for each entry.
+ * Returns the size of the entries in bytes: their payloads plus a fixed overhead for each entry.
+ * This size counts toward the limits on messages, in-flight entries and caches.
  */
 export function bytesOf(payloads: Payloads): number {
   const { offsets } = payloads;

@@ -239,15 +239,18 @@ export class Progress {
   /** The format of the peer's data on disk, or 0 until the peer reports it. */
   format = 0;
   /**
-   * Whether the peer's last heartbeat response said that it is withdrawn, and so must not be handed
-   * leadership.
+   * Whether the peer's last heartbeat response said that its state cannot be trusted. Leadership
+   * must not be transferred to such a peer.
    */
   isWithdrawn = false;
   /** The peer's `matchIndex` when the last heartbeat was sent to it. */
   matchAtHeartbeat: LogIndex = 0;
   /** The commit index that the peer was last sent. */
   sentCommit: LogIndex = 0;
-  /** The last tick in which the peer was sent a message only to announce the commit index. */
+  /**
+   * The last tick in which the leader sent this peer a message whose only purpose was to announce
+   * the commit index.
+   */
   newsTick = -1;
   /** Whether the peer agreed to hibernate at the leader's current last index. */
   isHibernating = false;

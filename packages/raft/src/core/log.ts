@@ -459,7 +459,7 @@ export interface LoadedLog {
   readonly hardState: HardState;
   /**
    * The point just before the log's first entry: the last compacted entry, or index 0 with the
-   * founding members.
+   * initial members.
    */
   readonly base: LogPoint;
   /**

@@ -47,7 +47,10 @@ export interface AppendRequest extends Envelope {
   readonly prevTerm: Term;
   readonly entries: readonly EntryBatch[];
   readonly commitIndex: LogIndex;
-  /** The index up to which all voters with data have the entries, so witnesses may drop them. */
+  /**
+   * The highest log index that every voter other than a witness has stored. Witnesses may discard
+   * the entries up to this index.
+   */
   readonly stableIndex: LogIndex;
 }
 
@@ -101,8 +104,8 @@ export interface HeartbeatResponse extends Envelope {
   /** The format version of the sender's data on disk. Default: 1. */
   readonly format?: number;
   /**
-   * Whether the sender must not be handed leadership. It is sent only together with `format` and
-   * `newestFormat`.
+   * Whether the sender's state cannot be trusted, so that leadership must not be transferred to it.
+   * This field is sent only together with `format` and `newestFormat`.
    */
   readonly isWithdrawn?: boolean;
 }

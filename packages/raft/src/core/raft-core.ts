@@ -64,7 +64,10 @@ export interface Proposed {
   readonly firstIndex: LogIndex;
   /** The index of the last entry of the proposal. */
   readonly lastIndex: LogIndex;
-  /** The proposal is committed if the entry at its index, once applied, has this term. */
+  /**
+   * The term in which the proposal was appended. The proposal was committed if the entry that is
+   * later applied at its index has this term.
+   */
   readonly term: Term;
 }
 
@@ -114,8 +117,8 @@ export class RaftCore {
   }
 
   /**
-   * Returns what to persist, send and apply since the last call, or `undefined` if there is
-   * nothing.
+   * Returns the work that has accumulated since the last call: what to persist, send and apply.
+   * Returns `undefined` if there is none.
    *
    * @param holdsApply Holds committed entries back for a later `Ready`.
    */
@@ -135,9 +138,9 @@ export class RaftCore {
   }
 
   /**
-   * Requests an index at which a read is linearizable. It returns a context, which appears in
-   * `reads` or `failedReads` of a later `Ready`. All calls between two Readys share one context. A
-   * follower asks its leader.
+   * Requests an index at which a read is linearizable. It returns a request id (the context), which
+   * appears in `reads` or `failedReads` of a later `Ready`. All calls between two calls of `ready`
+   * share one context. A follower forwards the request to its leader.
    *
    * @throws {KvsError} `RAFT_NOT_LEADER` if no leader is known, `RAFT_OVERLOADED` (both retryable).
    */
@@ -148,8 +151,8 @@ export class RaftCore {
   }
 
   /**
-   * Returns a lease to read the state at the returned index immediately. If the result is
-   * `undefined`, use `readIndex` instead.
+   * Returns permission to read under the leader's lease, without contacting other nodes, once the
+   * returned index is applied. If the result is `undefined`, use `readIndex` instead.
    */
   leaseRead(nowMs: number): LeaseRead | undefined {
     return openLeaseRead(this.#state, nowMs);
@@ -179,8 +182,9 @@ export class RaftCore {
   }
 
   /**
-   * Starts a leadership transfer. It has succeeded once `leader` is the target. It fails after one
-   * election timeout, and the leader then accepts proposals again.
+   * Starts a leadership transfer. The transfer has succeeded once `leader` equals `to`. If that
+   * does not happen within one election timeout, the transfer fails, and the leader accepts
+   * proposals again.
    *
    * @throws {KvsError} `RAFT_NOT_LEADER` (retryable) or `RAFT_INVALID_TRANSFER`.
    */
@@ -189,7 +193,10 @@ export class RaftCore {
     this.#call(wake);
   }
 
-  /** Sets whether this node's state is untrusted, so that other nodes should lead. */
+  /**
+   * Sets whether this node is withdrawn: its state cannot be trusted, so another node should be the
+   * leader.
+   */
   setWithdrawn(isWithdrawn: boolean): void {
     this.#call(wake);
     this.#call(setWithdrawn, isWithdrawn);
@@ -244,7 +251,7 @@ export class RaftCore {
   /**
    * Drops log entries up to `index`, and returns the new base of the log. It stops early at entries
    * that may still be needed: those that are not applied, are being sent as a snapshot, or, in a
-   * group with witnesses, are not yet held by all voters with data.
+   * group with witnesses, are not yet stored on all the other voters.
    */
   compact(index: LogIndex): LogIndex {
     return this.#call(compactLog, index);
@@ -323,7 +330,10 @@ export class RaftCore {
     return this.#state.log.lastIndex;
   }
 
-  /** The members as of the last configuration in the log, committed or not. */
+  /**
+   * The group's members according to the last configuration entry in the log, whether or not that
+   * entry is committed.
+   */
   get configuration(): Configuration {
     return this.#state.membership.current;
   }

@@ -3,19 +3,22 @@ import { KvsError } from "@kvs/env";
 import { type LogIndex, NOBODY, type NodeId } from "./ids.ts";
 
 /**
- * Codes of the core. None of them leaves a trace in the log: the outcome is always `none`.
+ * The error codes of `RaftCore`. A call that fails with one of them appends nothing to the log, so
+ * the outcome is always `none`.
  *
  * - `RAFT_NOT_LEADER` (retryable): this node is not the leader; `details.leader` names the leader, if known.
  * - `RAFT_OVERLOADED` (retryable): too many proposals or reads are waiting; retry later.
  * - `RAFT_TRANSFERRING` (retryable): leadership is being transferred; retry on the new leader.
- * - `RAFT_CHANGE_PENDING` (retryable): another membership change is in progress, or the leader is too new; retry.
+ * - `RAFT_CHANGE_PENDING` (retryable): another membership change is in progress, or a new leader
+ *   has not yet committed an entry; retry.
  * - `RAFT_INVALID_CHANGE`: the requested membership is invalid; correct the operations.
  * - `RAFT_LEARNER_BEHIND` (retryable): the node is too far behind to become a voter; let it catch up.
  * - `RAFT_VOTERS_SILENT` (retryable): the requested membership would lack a reachable majority; start or remove the
  *   unreachable nodes.
- * - `RAFT_INVALID_TRANSFER`: the target is already the leader, or is not a voter with data; choose another node.
+ * - `RAFT_INVALID_TRANSFER`: the target is already the leader, is a witness, or is not a voter;
+ *   choose another node.
  * - `RAFT_BATCH_TOO_LARGE`: a proposal is empty or larger than the limit; split it.
- * - `RAFT_INVALID_OPTIONS`: the settings of a node contradict each other or its log.
+ * - `RAFT_INVALID_OPTIONS`: a node's settings conflict with each other, or with its stored log.
  * - `RAFT_LOG_DIFFERS`: this replica's committed or acknowledged entries differ from the leader's, because a disk was
  *   lost or rolled back; rejoin it with an empty disk and a new id.
  */

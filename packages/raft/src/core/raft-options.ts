@@ -13,10 +13,14 @@ import type { RaftObserver } from "./raft-trace.ts";
 export interface RaftSettings {
   /**
    * The minimum election timeout: how long a follower waits for a silent leader before it
-   * campaigns. Observed delays raise both ends of the range.
+   * campaigns. Both the minimum and the maximum are raised automatically when the node observes
+   * delays.
    */
   readonly electionTicksMin: number;
-  /** The maximum election timeout. Each actual timeout is drawn at random from the range. */
+  /**
+   * The maximum election timeout. Each actual timeout is chosen at random between
+   * `electionTicksMin` and this value.
+   */
   readonly electionTicksMax: number;
   /** The interval between two rounds of heartbeats. */
   readonly heartbeatTicks: number;
@@ -31,7 +35,7 @@ export interface RaftSettings {
   readonly checkQuorum: boolean;
   /** The maximum size of the entries in one message. A message can always hold one entry. */
   readonly messageMaxBytes: number;
-  /** The maximum number of messages with entries in flight to one peer. */
+  /** The maximum number of append messages that may be in flight to one peer. */
   readonly inflightMessagesMax: number;
   /** The maximum size of the entries in flight to one peer. */
   readonly inflightMaxBytes: number;
@@ -39,26 +43,33 @@ export interface RaftSettings {
   readonly proposalMaxBytes: number;
   /** The maximum size of the entries that are appended but not yet committed. */
   readonly uncommittedMaxBytes: number;
-  /** The maximum size of the entries that are handed out to be applied at once. */
+  /**
+   * The maximum total size, in bytes, of the committed entries that are passed to the state machine
+   * at one time.
+   */
   readonly applyMaxBytes: number;
-  /** The maximum size of the entries that are cached in memory although the log store has them. */
+  /**
+   * The maximum total size, in bytes, of the entries that stay cached in memory after they were
+   * written to the log store.
+   */
   readonly cacheMaxBytes: number;
   /** The size of one chunk of a snapshot. */
   readonly snapshotChunkBytes: number;
   /** Resends a snapshot's chunk after the peer has been silent for this many ticks. */
   readonly snapshotRetryTicks: number;
   /**
-   * How long a write may take before the disk counts as hung, plus one tick for each 256 KiB. The
-   * node then does not campaign, and a leader hands over if another voter's disk is much faster.
+   * How many ticks a write may take before the disk is considered hung. One extra tick is allowed
+   * for each 256 KiB written. A node with a hung disk does not campaign. If it is the leader, it
+   * transfers leadership when another voter's disk is much faster.
    */
   readonly diskStallTicks: number;
   /** Makes a group hibernate after this many idle ticks. 0 means never. */
   readonly quietAfterTicks: number;
   /**
-   * How many committed entries a follower may leave unapplied until its next tick. If it is above
-   * 0, a busy leader also sends at most one message per tick that only announces commits, and
-   * announces the other commits with the next entries. Default: 0, so commits are announced and
-   * applied immediately.
+   * How many committed entries a follower may leave unapplied until its next tick. With a value
+   * above 0, a busy leader also sends at most one separate commit notification per tick, and
+   * reports further commits along with the next entries that it sends. Default: 0, so commits are
+   * announced and applied immediately.
    */
   readonly followerLagEntries?: number;
   /** Enables leader leases, which let reads skip the network. `undefined` turns them off. */
@@ -66,11 +77,15 @@ export interface RaftSettings {
 }
 
 /**
- * The settings of leader leases. A lease depends on the followers' promise to wait, so the leader
- * gets none unless a quorum has leases on and waits at least as long.
+ * The settings of leader leases. A lease relies on the followers' promise not to vote for another
+ * node for a while. The leader therefore gets a lease only if a quorum has leases enabled, and
+ * promises to wait at least as long as the lease lasts.
  */
 export interface LeaseSettings {
-  /** The length of a tick. The driver never ticks ahead of its clock. */
+  /**
+   * The length of a tick, in milliseconds. The driver must not report a tick before that much time
+   * has passed.
+   */
   readonly tickMs: number;
   /** How much faster one clock may run than another, as a fraction: 0.01 is 1%. */
   readonly driftBound: number;
@@ -126,7 +141,10 @@ export interface RaftOptions {
    */
   readonly checksum: (bytes: Uint8Array) => number;
   readonly settings?: Partial<RaftSettings>;
-  /** Whether a learner that has caught up becomes a voter now. Default: never. */
+  /**
+   * Decides whether to promote a learner that has caught up to a voter. Default: learners are never
+   * promoted automatically.
+   */
   readonly shouldPromote?: (learner: NodeId) => boolean;
   readonly observer?: RaftObserver;
   /** @deprecated Has no effect. */

@@ -89,7 +89,7 @@ export class RaftState extends ManyFields {
   votedFor: NodeId;
   /** Whether the term or vote has changed since it was last included in a `Ready`. */
   isHardStateDirty = false;
-  /** The last term that is durable. */
+  /** The latest term that has been durably written to disk. */
   durableTerm: Term;
   leader: NodeId = NOBODY;
   commitIndex: LogIndex;
@@ -97,7 +97,10 @@ export class RaftState extends ManyFields {
   appliedIndex: LogIndex;
   /** The index of the last entry that was passed to the driver to be applied. */
   handedIndex: LogIndex;
-  /** The index up to which all voters with data have the entries, as far as this node knows. */
+  /**
+   * The highest log index that every voter other than a witness has stored, as far as this node
+   * knows.
+   */
   stableIndex: LogIndex = 0;
 
   /** The number of ticks since the core was created. */
@@ -132,8 +135,8 @@ export class RaftState extends ManyFields {
   /** Whether `electionElapsed` was restarted since the last call of `tick`. */
   hasWaitBegun = false;
   /**
-   * Whether this node has let another node campaign first since it last heard from a leader or
-   * entered the current term.
+   * Whether this node has already postponed its own campaign in favor of another node. It is reset
+   * when the node hears from a leader or enters a new term.
    */
   hasGivenWay = false;
   /**
@@ -144,7 +147,7 @@ export class RaftState extends ManyFields {
    */
   voteBarrierTick: number;
   /**
-   * Whether this node's state is untrusted, so that other nodes should lead. See
+   * Whether this node's state cannot be trusted, so that another node should be the leader. See
    * `RaftCore.setWithdrawn`.
    */
   isWithdrawn = false;
@@ -260,8 +263,8 @@ export class RaftState extends ManyFields {
   }
 
   /**
-   * Whether this node believes that a leader is alive, which candidates must not disrupt (Ongaro's
-   * dissertation §4.2.3).
+   * Whether this node believes that a leader is alive. If so, candidates must not be allowed to
+   * disrupt that leader (Ongaro's dissertation §4.2.3).
    */
   get hearsLeader(): boolean {
     if (this.ticks < this.voteBarrierTick) return true;
@@ -333,7 +336,7 @@ export class RaftState extends ManyFields {
     this.membership.pack();
   }
 
-  /** The writes of each `Ready` that is not durable yet, oldest first. */
+  /** The writes that are not durable yet, one element for each `Ready`, oldest first. */
   get pendingWrites(): PendingWrite[] {
     return (this.#pendingWrites ??= []);
   }

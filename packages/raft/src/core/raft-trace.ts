@@ -40,7 +40,7 @@ export interface RaftEvent {
   readonly state: { readonly term: number; readonly vote: string; readonly commit: number };
   /** The last index of the log. */
   readonly log: number;
-  /** Incoming and outgoing voters. */
+  /** The ids of the current voters and, during a change of voters, the ids of the old voters. */
   readonly conf: readonly [readonly string[], readonly string[]];
   readonly msg?: RaftEventMessage;
 }

@@ -59,7 +59,10 @@ export interface NewBase {
   readonly keepsSuffix: boolean;
 }
 
-/** Allows the reads with this context to be served once the state machine has applied `index`. */
+/**
+ * A confirmed read request. The reads whose request id is `context` may be served once the state
+ * machine has applied `index`.
+ */
 export interface ConfirmedRead {
   readonly context: number;
   readonly index: LogIndex;
@@ -77,8 +80,8 @@ export interface ConfirmedRead {
  */
 export interface Ready {
   /**
-   * The number to pass to `core.persisted`. Numbers increase, but it is 0 if there is nothing to
-   * persist and `afterPersist` is empty.
+   * The number to pass to `core.persisted`. It is 0 if there is nothing to persist and
+   * `afterPersist` is empty. Otherwise, it is greater than that of any earlier `Ready`.
    */
   readonly number: number;
   /** The messages to send immediately, without waiting for the disk. */
@@ -106,11 +109,14 @@ export interface Ready {
   readonly apply: readonly EntryBatch[];
   /** The reads to serve once the state machine has applied their index. */
   readonly reads: readonly ConfirmedRead[];
-  /** The contexts of the reads to reject. Their callers may retry. */
+  /** The request ids (contexts) of the reads to reject. Their callers may retry. */
   readonly failedReads: readonly number[];
   /** The snapshot chunks to read and pass to `core.sendSnapshotChunk`. */
   readonly wantedChunks: readonly WantedChunk[];
-  /** Whether to take a snapshot, unless one is in progress, and then call `core.snapshotTaken`. */
+  /**
+   * Whether a snapshot is needed. If so, take one unless one is already in progress, and then call
+   * `core.snapshotTaken`.
+   */
   readonly isSnapshotWanted: boolean;
 }
 

@@ -3,7 +3,7 @@ import { KvsError } from "@kvs/env";
 import { type LogIndex, type NodeId } from "../core/ids.ts";
 
 /**
- * Codes of the driver, besides those of the core.
+ * The error codes of a running replica, in addition to those of `RaftCore`.
  *
  * - `RAFT_DROPPED` (retryable): a new leader overwrote the proposal; propose it again. If `outcome` is `unknown`, the start
  *   of the batch may be committed, so check that first.
@@ -31,7 +31,7 @@ type DriverError = KvsError<RaftDriverErrorCode>;
 
 export function dropped(index: LogIndex, isPartial: boolean): DriverError {
   const message = isPartial
-    ? `a new leader overwrote the batch from entry ${index} on; check what was committed before you retry`
+    ? `a new leader overwrote the batch, starting at entry ${index}; check what was committed before you retry`
     : `a new leader overwrote entry ${index}; retry the proposal`;
   const outcome = isPartial ? "unknown" : "none";
   return new KvsError("RAFT_DROPPED", message, { outcome, retryable: true, details: { index } });

@@ -12,11 +12,17 @@ import type { NodeHost } from "./node-host.ts";
 import { chunksOf, type SnapshotStore } from "./snapshot-store.ts";
 import { type StateMachine } from "./state-machine.ts";
 
-/** The options for opening one replica of a group. Its state machine returns `Result`s. */
+/**
+ * The options for opening one replica of a group. `Result` is the type of the state machine's
+ * results.
+ */
 export interface GroupOptions<Result = unknown> {
   readonly group: GroupId;
   readonly log: GroupLog;
-  /** The state machine to replicate. Without one, this node is permanently a witness. */
+  /**
+   * The state machine to replicate. If you omit it, this node is permanently a witness, which votes
+   * but holds no data.
+   */
   readonly machine?: StateMachine<readonly Result[] | void>;
   /**
    * Stores the state's snapshots, for lagging peers and for restarts. It is required with
@@ -46,15 +52,21 @@ export interface GroupOptions<Result = unknown> {
    */
   readonly snapshotBytes?: number;
   /**
-   * Returns the index after which all entries must be kept, for a later reader. It is called
-   * whenever the log is truncated. Default: no limit.
+   * Returns the highest index up to which the log may be truncated. Use it to keep entries that you
+   * will read later. It is called whenever the log is truncated. Default: no limit.
    */
   readonly truncationLimit?: () => LogIndex;
   /** How many ticks a proposal may wait for its outcome. Default: 1,000. */
   readonly proposalTimeoutTicks?: number;
-  /** Decides whether a learner that has caught up becomes a voter now. Default: never. */
+  /**
+   * Decides whether to promote a learner that has caught up to a voter. Default: learners are never
+   * promoted automatically.
+   */
   readonly shouldPromote?: (learner: NodeId) => boolean;
-  /** Receives a trace of the algorithm's steps, in the terms of etcd/raft's trace. */
+  /**
+   * Receives a trace of the algorithm's steps, using the same terminology as the traces of
+   * etcd/raft.
+   */
   readonly observer?: RaftObserver;
   /**
    * Receives the error when the replica stops because its disk or state machine failed, or because

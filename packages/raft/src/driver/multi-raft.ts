@@ -35,12 +35,12 @@ export interface MultiRaftOptions {
   readonly self: NodeId;
   /** The transport for all groups. `MultiRaft` takes ownership of it. */
   readonly transport: RaftTransport;
-  /** The length of a tick. Default: 10. */
+  /** The length of a tick, in milliseconds. Default: 10. */
   readonly tickMs?: number;
   /**
    * Limits the memory for the entries of all groups, excluding those that wait in the transport. As
-   * it fills, caches shrink, and then proposals are refused with `RAFT_OVERLOADED`. A single
-   * proposal may exceed it. Default: 512 MiB.
+   * usage approaches the limit, caches shrink, and then proposals are refused with
+   * `RAFT_OVERLOADED`. A single proposal may exceed the limit. Default: 512 MiB.
    */
   readonly memoryMaxBytes?: number;
   /**
@@ -50,8 +50,9 @@ export interface MultiRaftOptions {
    */
   readonly hasRoom?: (bytes: number) => boolean;
   /**
-   * Receives changes of a replica's role, term or leader. It is called at the end of the replica's
-   * turn, with several changes in one turn reported as one. It may call into the replica.
+   * Receives changes of a replica's role, term or leader. It is called after the replica has
+   * finished its current round of work, so several changes may be reported as one. The callback may
+   * call the replica's methods.
    */
   readonly onRole?: (change: RoleChange) => void;
 }
@@ -146,8 +147,8 @@ export class MultiRaft extends ManyFields implements AsyncDisposable {
   }
 
   /**
-   * The number of messages with entries that were dropped because the disk was full or too far
-   * behind.
+   * The number of append messages that were dropped because this node's disk was full or could not
+   * keep up.
    */
   get deferredAppends(): number {
     return this.#deferredAppends;

@@ -63,7 +63,7 @@ export interface NetworkTransportOptions {
   /** Returns a number that distinguishes clusters with the same `cluster` id, or 0 if unknown. */
   readonly origin?: () => number;
   /**
-   * Is called when a node connects and announces its address. The node may be a peer, or a node of
+   * Called when a node connects and announces its address. The node may be a peer, or a node of
    * another cluster, which is refused.
    */
   readonly greeted?: (cluster: number, address: string, peer: NodeId) => void;
@@ -77,9 +77,10 @@ export interface NetworkTransportOptions {
   /** How to compress traffic between peers. Default: no compression in either direction. */
   readonly compression?: PeerCompression | undefined;
   /**
-   * How long a peer may be silent before it counts as lost. It must be longer than the peer needs
-   * to open a connection back, or the two nodes keep dropping each other's connections. Connecting
-   * may take twice as long. The limit grows with the election timeout. Default: 500.
+   * How long a peer may be silent before it counts as lost. It must exceed the time that the peer
+   * needs to open its own connection to this node, or the two nodes keep dropping each other's
+   * connections. The timeout for connecting is twice this value. The limit grows with the election
+   * timeout. Default: 500.
    */
   readonly silenceMs?: number;
 }
@@ -257,7 +258,8 @@ export class NetworkTransport implements RaftTransport {
   }
 
   /**
-   * Takes over a connection that a peer opened. Call it in the same turn in which you received it.
+   * Takes over a connection that a peer opened. Call it in the same turn of the event loop in which
+   * you received the connection.
    */
   accept(connection: Connection): void {
     let peer: NodeId | undefined;

@@ -74,8 +74,8 @@ export interface RaftNodeStats {
 }
 
 /**
- * One replica of one Raft group, from `openReplica` or `MultiRaft.open`. Its state machine returns
- * `Result`s.
+ * One replica of one Raft group, from `openReplica` or `MultiRaft.open`. `Result` is the type of
+ * the state machine's results.
  */
 export class RaftNode<Result = unknown> implements AsyncDisposable {
   /** The underlying `RaftCore`, exposed for `findViolation` and tests. Do not call its methods. */
@@ -220,9 +220,9 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   /**
    * Sets whether this replica is withdrawn, which means that its state cannot be trusted. A
    * withdrawn replica still votes and acknowledges entries, with bounded memory even if its state
-   * machine is blocked. It sends no snapshots, is not handed leadership, and leads only until
-   * another voter has its entries. Do not propose commands on it. The setting does not survive a
-   * restart.
+   * machine is blocked. It sends no snapshots, and leadership is not transferred to it. If it is
+   * the leader, it remains so only until another voter has its entries. Do not propose commands on
+   * it. The setting does not survive a restart.
    */
   setWithdrawn(isWithdrawn: boolean): void {
     aBoolean("isWithdrawn", isWithdrawn);

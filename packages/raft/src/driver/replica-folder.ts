@@ -114,7 +114,9 @@ async function claimFolder(disk: Disk, path: string, self: NodeId): Promise<void
   const other = (await disk.list(path)).find((name) => name.startsWith(PREFIX) && name !== ownName);
   if (other !== undefined) {
     const owner = other.slice(PREFIX.length);
-    throw invalidOptions(`the folder ${path} belongs to node ${owner}, but self is ${self}`);
+    throw invalidOptions(
+      `the folder ${path} belongs to node ${owner}, but the option "self" is ${self}`,
+    );
   }
   const file = await disk.open(`${path}/${ownName}`, { create: true });
   await file.close();

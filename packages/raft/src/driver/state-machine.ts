@@ -22,8 +22,8 @@ export interface StateMachine<Returned extends Results = void> {
    *
    * @param batch The entries. Only those of kind `command` concern the state. Their bytes are
    *   shared, so copy what you keep, and do not change them.
-   * @param point The last entry of the batch. A state on disk must store it atomically with the
-   *   batch's changes, and return it from `durablePoint`.
+   * @param point The last entry of the batch. A state machine that stores its state on disk must
+   *   store this point atomically with the batch's changes, and return it from `durablePoint`.
    * @returns Nothing, or one result for each entry in order, such as whether a condition held.
    *   `RaftNode.submit` resolves with the results of entries that were submitted on this node.
    *   Results are not replicated, and those from a replay after a restart are discarded.
@@ -35,12 +35,13 @@ export interface StateMachine<Returned extends Results = void> {
    * the log. Its chunks are read later while `apply` continues, and reading may stop halfway.
    *
    * The snapshot may include entries that were applied after the call, provided that the machine
-   * skips entries that its state already has when it gets them again.
+   * skips those entries when they are applied again after a restore.
    */
   snapshot(): SnapshotStream;
   /**
-   * Replaces the state with a snapshot that was made at `point`. A state on disk must have stored
-   * both durably when this returns, and a crash must leave either the old state or the new one.
+   * Replaces the state with a snapshot that was made at `point`. A state machine that stores its
+   * state on disk must make both the state and `point` durable before it returns, and a crash must
+   * leave either the old state or the new one.
    *
    * @throws {KvsError} A retryable error, such as for a full disk, must leave the old state, and
    *   `restore` is then called again. Any other error stops the replica.

@@ -3,7 +3,10 @@ import { type Environment } from "@kvs/env";
 import { type NodeId } from "../core/ids.ts";
 import { type Message } from "../core/message.ts";
 
-/** The callbacks of a transport. They are never called from within the call that caused them. */
+/**
+ * The callbacks of a transport. They are always called asynchronously, never from within the call
+ * that triggered them.
+ */
 export interface TransportHandlers {
   /** Receives a peer's messages for this node. They may belong to any group. */
   received(messages: readonly Message[]): void;
@@ -24,7 +27,8 @@ export interface RaftTransport {
   /** Starts delivering messages to `handlers`. It is called once. */
   start(handlers: TransportHandlers): void;
   /**
-   * Sends one turn's messages of all groups to a peer. The caller does not change them afterwards.
+   * Sends a peer the messages that all groups have queued for it in this turn of the event loop.
+   * The caller does not change the messages afterwards.
    */
   send(to: NodeId, messages: readonly Message[]): void;
   /**

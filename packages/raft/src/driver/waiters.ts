@@ -29,12 +29,15 @@ type Resolve<T> = (value: T) => void;
 type Reject = (error: unknown) => void;
 
 /**
- * Links a command to earlier commands that it depends on, so that it is refused if they were.
- * Without a link, a leader that is low on memory may refuse one command and accept the next, before
- * the caller learns of the refusal.
+ * Links a command to earlier commands that it depends on, so that it is refused if any of them was
+ * refused. Without a link, a leader that is low on memory may refuse one command and accept the
+ * next, before the caller learns of the refusal.
  */
 export interface ProposalLink {
-  /** The links of the commands that this command depends on. It is refused if any of them was. */
+  /**
+   * The links of the commands that this command depends on. If any of those commands was refused,
+   * this command is refused too.
+   */
   readonly after: readonly ProposalLink[] | undefined;
   /**
    * The error with which the command was refused. The driver sets it when it declines to append the
@@ -49,7 +52,7 @@ export interface ProposalLink {
  */
 export interface Submitter<Result = unknown> {
   /**
-   * Is called when the command is committed in `term` but not yet applied. This happens only on the
+   * Called when the command is committed in `term` but not yet applied. This happens only on the
    * leader, and only if every earlier command was applied or its `committed` returned true.
    *
    * @returns Whether the submitter has responded to its caller. If true, the response gets a turn
@@ -57,13 +60,13 @@ export interface Submitter<Result = unknown> {
    *   called again.
    */
   committed?(term: Term): boolean;
-  /** Is called with the state machine's result once the command is applied. */
+  /** Called with the state machine's result once the command is applied. */
   resolve(result: Result | undefined): void;
-  /** Is called if the command fails, with one of the errors of `RaftNode.propose`. */
+  /** Called if the command fails, with one of the errors of `RaftNode.propose`. */
   reject(error: unknown): void;
   /**
-   * The command's link. Set it if the command depends on earlier commands, or if later commands may
-   * depend on it.
+   * Tracks the command's dependencies. Set it if the command depends on earlier commands, or if
+   * later commands may depend on it.
    */
   readonly link?: ProposalLink | undefined;
   /**

@@ -21,9 +21,9 @@ export interface ServiceOptions<Command = unknown, Result = unknown> {
   /** The state machine that the service replicates. */
   readonly machine: ServiceMachine<Command, Result>;
   /**
-   * The ids of all founders, each with its address as `host:port`. Pass the same list to every
-   * founder. Once the group has had a leader, it stores its members itself, and only a changed
-   * address here has an effect.
+   * The ids of the group's initial nodes, each with its address as `host:port`. Pass the same list
+   * to each of these nodes. Once the group has elected a leader, it stores its own list of members,
+   * and this option can only change their addresses.
    */
   readonly members?: Readonly<Record<number, string>> | undefined;
   /**
@@ -38,13 +38,17 @@ export interface ServiceOptions<Command = unknown, Result = unknown> {
   /** Encrypts all traffic, and admits only nodes with a certificate from `authority`. */
   readonly tls?: ServiceTls | undefined;
   /**
-   * Receives a line for each change of the leader, the members or their reachability, and for a
-   * failure. You can pass `console`. Default: failures go to stderr.
+   * Receives a log message when the leader or the membership changes, when a member becomes
+   * unreachable or reachable, and when the node fails. You can pass `console`. Default: failures go
+   * to stderr.
    */
   readonly logger?: ServiceLogger | undefined;
   /** The default timeout of each call, and the time limit for joining. Default: 10,000. */
   readonly timeoutMs?: number | undefined;
-  /** The shortest silence after which a leader is replaced. The node raises it when it observes delays. Default: 150. */
+  /**
+   * The minimum time without a message from the leader before a new leader is elected. The node
+   * raises this timeout when it observes delays. Default: 150.
+   */
   readonly electionTimeoutMs?: number | undefined;
   /** Saves a snapshot and truncates the log after this many bytes of commands. Default: 64 MiB. */
   readonly snapshotBytes?: number | undefined;
@@ -69,7 +73,7 @@ export interface ServiceLogger {
 export interface CallOptions {
   /** How long the call may take, or `Infinity`. Default: the service's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
-  /** An `AbortSignal` that ends the call. */
+  /** An `AbortSignal` that aborts the call. */
   readonly signal?: CancelSignal | undefined;
 }
 

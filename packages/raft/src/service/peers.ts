@@ -72,7 +72,7 @@ export class Peers {
     if (problem === undefined) return undefined;
     const isForeign = (this.#greetings.get(node)?.cluster ?? this.cluster) !== this.cluster;
     if (isForeign)
-      return "it belongs to another group; all founders must be started with the same `members`";
+      return "it belongs to another group; all initial nodes must be started with the same `members`";
     if (problem.startsWith("NET_REJECTED"))
       return "its port refuses Raft connections; check the address, and that either all nodes use TLS or none do";
     if (!problem.startsWith(NO_RESPONSE)) return problem;

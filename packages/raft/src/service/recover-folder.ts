@@ -37,7 +37,7 @@ export async function recoverFolder(
     // The next start would reset the log to that snapshot, and drop the new configuration with it.
     if (snapshot !== undefined && !reaches(image, snapshot.point))
       throw invalidOptions(
-        `node ${self} stopped while installing a snapshot; open and close it once, then retry`,
+        `node ${self} stopped while installing a snapshot; start and stop the node once, then retry`,
       );
     // The number changes first: the old members may be alive, and must not be heard from now on.
     const file = new NodeFile(environment, path, (await NodeFile.read(environment, path))!);

@@ -3,16 +3,18 @@ import { KvsError } from "@kvs/env";
 import { type NodeId } from "../core/ids.ts";
 
 /**
- * Codes of a replicated service.
+ * The error codes of a replicated service.
  *
  * - `RAFT_TIMEOUT` (retryable): a call had no effect within its `timeoutMs`. The message names the unreachable nodes.
  * - `RAFT_RESULT_LOST`: the command was applied, but its result is not available on this node; do not submit it again.
  * - `RAFT_MACHINE_FAILED`: a method of the state machine threw `cause`, or returned something invalid, so the node
  *   stopped. Fix the cause and open the node again.
- * - `RAFT_ID_IN_USE`: the node's id belongs to another folder; join with an empty folder and a new id.
+ * - `RAFT_ID_IN_USE`: the group already has a node with this id and a different data folder; join
+ *   with an empty folder and a new id.
  * - `RAFT_REMOVED`: the node was removed from its group; join with an empty folder and a new id.
- * - `RAFT_OTHER_HISTORY`: a majority of the founders lost their folders and created the group again; keep the nodes of
- *   one history, and see the guide on recovery.
+ * - `RAFT_OTHER_HISTORY`: a majority of the initial nodes lost their data and re-created the group,
+ *   so two histories exist; keep only the nodes that share one of them, and see the guide on
+ *   recovery.
  * - `RAFT_OTHER_GROUP`: the node at an address belongs to another group; check the options `members` and `join`.
  */
 export type RaftServiceErrorCode =
@@ -67,7 +69,7 @@ export function removed(node: NodeId): ServiceError {
 export function otherGroup(address: string): ServiceError {
   const message =
     `the node at ${address} belongs to another group; ` +
-    "start all founders with the same `members`, and later nodes with the option `join`";
+    "start all initial nodes with the same `members`, and any later nodes with the option `join`";
   return new KvsError("RAFT_OTHER_GROUP", message, { outcome: "none" });
 }
 

@@ -41,7 +41,7 @@ export interface ServiceMachine<Command = unknown, Result = unknown> {
   /**
    * Stores `checkpoint` together with all changes of `apply` and `restore` since the last call,
    * atomically and durably. Implement it only for a state on disk. It is called after each batch of
-   * commands, and after `restore`. A crash must undo any later changes.
+   * commands, and after `restore`. Changes made after the last call must not survive a crash.
    *
    * @param checkpoint Opaque bytes that record which commands the state includes.
    */

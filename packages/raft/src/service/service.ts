@@ -27,8 +27,9 @@ export interface Service<Command = unknown, Result = unknown> extends AsyncDispo
    */
   submit(command: Command, options?: CallOptions): Promise<Result>;
   /**
-   * Calls `read` once this node has applied every command that was acknowledged before, on any node, and resolves with its
-   * result. `read` runs between two commands, and must not change the state. Commands do not wait for an asynchronous `read`.
+   * Calls `read` once this node has applied every command that any node acknowledged before this
+   * call, and resolves with the result of `read`. `read` runs between two commands, and must not
+   * change the state. Commands do not wait for an asynchronous `read`.
    *
    * @example
    * ```ts
@@ -38,7 +39,10 @@ export interface Service<Command = unknown, Result = unknown> extends AsyncDispo
   read<T>(read: () => T, options?: CallOptions): Promise<Awaited<T>>;
   /** Resolves with the id of the leader as soon as this node knows one. `submit` and `read` wait for a leader by themselves. */
   waitForLeader(options?: CallOptions): Promise<number>;
-  /** Returns this node's view of the group, which says why a member is unreachable. */
+  /**
+   * Returns the group's status as this node sees it, including the reason why any member is
+   * unreachable.
+   */
   status(): ServiceStatus;
   /**
    * Saves a snapshot of this node's state, and truncates its log. This also happens automatically
@@ -47,7 +51,9 @@ export interface Service<Command = unknown, Result = unknown> extends AsyncDispo
   snapshot(): Promise<void>;
   /** Makes the voter `to` the leader. Without `to`, the leader chooses its successor. */
   transferLeadership(to?: number, options?: CallOptions): Promise<void>;
-  /** Removes a node from the group, whether it runs or not. Its id cannot be used again. */
+  /**
+   * Removes a node from the group, whether or not the node is running. Its id cannot be used again.
+   */
   removeMember(node: number, options?: CallOptions): Promise<void>;
   /** Removes this node from the group, and closes it. Its folder can then be deleted. */
   leave(options?: CallOptions): Promise<void>;
@@ -55,12 +61,18 @@ export interface Service<Command = unknown, Result = unknown> extends AsyncDispo
   on<Name extends keyof ServiceEvents>(event: Name, listener: ServiceEvents[Name]): this;
   /** Removes a listener. */
   off<Name extends keyof ServiceEvents>(event: Name, listener: ServiceEvents[Name]): this;
-  /** Stops the node, which stays a member, and releases its port and folder. Pending calls fail. */
+  /**
+   * Stops the node, and releases its port and folder. The node remains a member of the group.
+   * Pending calls fail.
+   */
   close(): Promise<void>;
 }
 
 export interface ServiceEvents {
-  /** Fires when this node learns of a new leader, and with `undefined` when it knows of none. */
+  /**
+   * Fires when this node learns of a new leader, and fires with `undefined` when no leader is
+   * known.
+   */
   leader: (leader: number | undefined) => void;
   /**
    * Fires when the node has stopped because its disk or its state machine failed, or because it was
@@ -82,15 +94,16 @@ export interface ServiceStatus {
   /** The index of the last log entry that this node has applied. */
   readonly appliedIndex: number;
   /**
-   * The term of the last entry in this node's log. After a lost majority, recover the node with the
-   * highest `lastTerm`, and among those the highest `lastIndex`.
+   * The term of the last entry in this node's log. If a majority of the nodes is lost, call
+   * `recoverService` on the node with the highest `lastTerm`. Break a tie by the highest
+   * `lastIndex`.
    */
   readonly lastTerm: number;
   /** The index of the last entry in this node's log. */
   readonly lastIndex: number;
   /** The group's members, as this node knows them. */
   readonly members: readonly MemberStatus[];
-  /** Why the node has stopped by itself, if it has. */
+  /** The error that stopped the node, or `undefined` if the node has not failed. */
   readonly failure: KvsError | undefined;
 }
 

@@ -10,15 +10,16 @@ export interface SimulateServiceOptions<
   /** Creates a node's state machine. It is called again after each crash of the node. */
   readonly createMachine: (context: MachineContext) => Machine | PromiseLike<Machine>;
   /**
-   * Creates a command from seeded random numbers. Include commands whose results show the state.
+   * Creates a command from seeded random numbers. Include commands that return part of the state,
+   * so that differences between nodes are detected.
    */
   readonly createCommand: (random: Random) => Command;
   /**
-   * Returns a machine's whole state as a value, without changing it. Default: its snapshot, which
-   * cannot show what `snapshot()` omits.
+   * Returns a machine's whole state as a value, without changing it. By default, the machine's
+   * snapshot is used, so any state that `snapshot()` omits is not compared.
    */
   readonly inspect?: ((machine: Machine) => unknown) | undefined;
-  /** Releases a machine after a crash, and at the end of a seed. It must not save anything. */
+  /** Releases a machine after a crash, and at the end of each run. It must not save anything. */
   readonly disposeMachine?: ((machine: Machine) => unknown) | undefined;
   /** The first seed. Default: 1. */
   readonly seed?: number | undefined;
@@ -33,7 +34,10 @@ export interface SimulateServiceOptions<
  * for each pair of `node` and `seed`.
  */
 export interface MachineContext {
-  /** 1 to 3 are the nodes of the cluster. 4 and 5 are reference machines, which never crash. */
+  /**
+   * The number of the node. 1 to 3 are the nodes of the cluster. 4 and 5 are reference machines,
+   * which never crash.
+   */
   readonly node: number;
   /** The seed of the current run. */
   readonly seed: number;

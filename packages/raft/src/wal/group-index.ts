@@ -88,8 +88,8 @@ export class GroupIndex {
   /**
    * Adds a batch after the last entry.
    *
-   * A gap before the batch means that the entries in between were pruned. Either a later base drops
-   * them, or they were moved and appear later in the shared log.
+   * A gap before the batch means that the entries in between were pruned. Those entries were either
+   * compacted away, as a later record shows, or moved to a later position in the shared log.
    *
    * @throws {KvsError} `RAFT_LOG_DAMAGED` if the index already has these entries.
    */

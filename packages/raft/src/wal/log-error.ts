@@ -1,7 +1,8 @@
 import { KvsError } from "@kvs/env";
 
 /**
- * Codes of the log store. Errors of the log below (`WAL_…`) pass through.
+ * The error codes of the log store. Errors from the underlying write-ahead log (`WAL_…`) are passed
+ * on unchanged.
  *
  * - `RAFT_LOG_DAMAGED`: the log is inconsistent or was written by a newer version of KVS, and was left unchanged;
  *   rejoin the node with a new id.

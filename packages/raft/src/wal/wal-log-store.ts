@@ -143,7 +143,10 @@ export class WalLogStore implements AsyncDisposable {
     return [...this.#groups.keys()].toSorted((left, right) => left - right);
   }
 
-  /** The positions of the log's start, its durable end and its end, for monitoring. */
+  /**
+   * Three log positions, for monitoring: where the log starts, how far it is durable, and where it
+   * ends.
+   */
   get extent(): { readonly head: number; readonly durable: number; readonly end: number } {
     const { headPosition: head, durableLsn: durable, endLsn: end } = this.#wal;
     return { head, durable, end };
@@ -153,7 +156,7 @@ export class WalLogStore implements AsyncDisposable {
    * Returns the log of a group, and creates it if necessary. A new log is durable when the promise
    * resolves. Call it once for each group.
    *
-   * @param founders The initial members of a new group, which must be the same on all founding
+   * @param founders The initial members of a new group, which must be the same on all initial
    *   nodes. By default there are none, and the replica waits to be added to a group. It is ignored
    *   if the group already has a log here.
    * @throws {KvsError} `RAFT_LOG_CLOSED`, and the errors of `Wal.sync`.
@@ -177,7 +180,7 @@ export class WalLogStore implements AsyncDisposable {
       this.#groups.set(group, found);
     }
     if (found.log !== undefined)
-      throw badArgument("group", "a group whose log was not requested before", group);
+      throw badArgument("group", "a group whose log has not been opened yet", group);
     found.log = this.#logOf(group, found.index);
     if (isNew) await this.#wal.sync();
     return found.log;
