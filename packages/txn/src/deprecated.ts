@@ -87,9 +87,9 @@ export interface TwoPhaseCommitParts extends Omit<TwoPhaseCommitDependencies, "l
 }
 
 /**
- * The number that a caller gives to a write. For compatibility with earlier releases, it may also
- * be a pipe to use for this write only, or any other object, which is passed to the pipe as
- * `origin`.
+ * The sequence number that a caller assigns to a write. For compatibility with earlier releases, it
+ * may also be a `CommitPipe` to use for this write only, or any other object, which is passed to
+ * the pipe as `origin`.
  */
 export type Via = WriteNumber | CommitPipe | object;
 

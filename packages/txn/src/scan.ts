@@ -56,9 +56,10 @@ export interface ScanRange {
    */
   readonly keeps?: ValueTest | undefined;
   /**
-   * An optional shortcut for `keeps`, which may be called first for a value that is longer than a
-   * page, and reads only the parts that it needs. It must return the same result as `keeps`, or
-   * `undefined` if it needs the whole value. Only then is `keeps` called for that value.
+   * An optional faster form of `keeps` that reads only the parts of a value that it needs. The scan
+   * may call it first for a value that is longer than a page. It must return the same result as
+   * `keeps`, or `undefined` if it needs the whole value. Only then is `keeps` called for that
+   * value.
    */
   readonly keepsParts?: ((value: ValueParts) => boolean | undefined) | undefined;
   /**
@@ -78,7 +79,7 @@ export interface ScanRange {
 /**
  * Tests the value in the range [from, to) of `bytes`, and must not keep a reference to the bytes.
  * The range is empty if a long value is not immediately available, because it is compressed, is
- * longer than 128 KiB, or has a page that must be waited for.
+ * longer than 128 KiB, or has a page that cannot be read without waiting.
  */
 export type ValueTest = (bytes: Uint8Array, from: number, to: number) => boolean;
 

@@ -18,9 +18,8 @@ export function timelinePath(path: string): string {
 }
 
 /**
- * Internal to KVS.
- * Durably creates a directory and any missing parents. Once the call resolves, a crash cannot lose
- * the directory, or the files that are made durable in it.
+ * Internal to KVS. Durably creates a directory and any missing parents. Once the call resolves, the
+ * directory survives a crash, and so do any files that are later made durable in it.
  */
 export async function makeDirectory({ disk }: Environment, path: string): Promise<void> {
   // A process that died may have made it a moment ago: its name is never taken for durable.

@@ -39,22 +39,23 @@ export interface StoreOptions {
    * Default: 64 MiB.
    */
   readonly segmentBytes?: number;
-  /** Starts a checkpoint after this many bytes of log. Default: 256 MiB. */
+  /** Starts a checkpoint after this many bytes have been written to the log. Default: 256 MiB. */
   readonly checkpointLogBytes?: number;
   /** Starts a checkpoint after this many milliseconds, if anything was written. Default: 60,000. */
   readonly checkpointIntervalMs?: number;
   /**
    * How many milliseconds into the past `snapshotAt` can read. 0 turns history off. The default is
-   * the value from the store's last open, so that a tool does not discard a program's history. For
-   * a new store, it is 0.
+   * the value with which the store was last opened, so that opening it with a tool does not discard
+   * an application's history. For a new store, it is 0.
    */
   readonly historyMs?: number;
   /**
    * The size limit for past versions on disk. At the limit, the oldest are dropped early.
    * `Infinity` means no limit.
    *
-   * By default, history may take as much space as it leaves free on the disk, and at least 64 MiB.
-   * Without `historyMs`, that amount is added to the history that the store already has.
+   * By default, history may grow until it is as large as the remaining free disk space, and always
+   * to at least 64 MiB. If `historyMs` is omitted, that allowance is in addition to the history
+   * that the store already has.
    */
   readonly historyBytes?: number | undefined;
   /**
@@ -74,7 +75,10 @@ export interface StoreOptions {
    * combined with `isReplicated`. Default: none.
    */
   readonly commitStream?: CommitStreamOptions;
-  /** Compresses long values, the log, or both. You can change it at any open. Default: none. */
+  /**
+   * Compresses long values, the log, or both. You can change this setting each time you open the
+   * store. Default: none.
+   */
   readonly compression?: CompressionOptions;
   /**
    * Makes the store apply timestamped batches from an external log, through `Store.replicated`. The
@@ -84,9 +88,10 @@ export interface StoreOptions {
    */
   readonly isReplicated?: boolean;
   /**
-   * Lets a lone writer block the event loop during disk writes, which is a third faster. It applies
-   * only while a single caller awaits one batch after another, and such writes take less than a
-   * millisecond. Turn it off to stay responsive when the disk hangs. Default: true.
+   * Lets a single writer block the event loop during disk writes, which makes its writes about a
+   * third faster. It applies only while a single caller awaits one batch after another, and such
+   * writes take less than a millisecond. Turn it off to stay responsive when the disk hangs.
+   * Default: true.
    */
   readonly mayBlock?: boolean;
   /**
@@ -98,11 +103,14 @@ export interface StoreOptions {
   readonly startPosition?: number;
   /** The timestamp at which a new store begins, for tests of large counters. Default: 0. */
   readonly startTimestamp?: number;
-  /** Receives the progress of crash recovery, a few hundred times. It must not throw. */
+  /**
+   * Called with the progress of crash recovery, up to a few hundred times per recovery. It must not
+   * throw.
+   */
   readonly onProgress?: (progress: RecoveryProgress) => void;
   /**
-   * Receives the cause, once, when a failure has stopped all writes. The store may still be opening
-   * or closing. It must not throw.
+   * Called once, with the error, when a failure has stopped all writes. The store may still be
+   * opening or closing. It must not throw.
    */
   readonly onFailure?: (error: unknown) => void;
 }
@@ -114,8 +122,8 @@ export interface EncryptionOptions {
 
 export interface CompressionOptions {
   /**
-   * Compresses values that have pages of their own, if that saves at least an eighth. It uses a
-   * method that favors size. Default: false.
+   * Compresses values that are large enough to be stored in separate pages, if that saves at least
+   * an eighth of their size. It uses a method that favors small size over speed. Default: false.
    */
   readonly values?: boolean;
   /** Compresses log records, with a method that favors speed. Default: false. */

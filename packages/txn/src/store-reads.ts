@@ -34,7 +34,7 @@ import { TIMESTAMP_MAX, type Timestamp } from "./timestamp.ts";
 import { closedError } from "./txn-error.ts";
 import { LONG_BYTES, type ReadMemory, type ReaderMemory } from "./value-memory.ts";
 
-/** Selects the tree and the moment to read. */
+/** Selects the tree to read, and the point in time at which to read it. */
 export interface ReadOptions {
   /** The number of the tree, from `openTree`. Default: `MAIN_TREE`. */
   readonly tree?: number;

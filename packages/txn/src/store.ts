@@ -447,8 +447,8 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Opens a snapshot of the store as it was at a timestamp. The newest batch can be read however
-   * old it is.
+   * Opens a snapshot of the store as it was at a timestamp. The latest state can always be read,
+   * however long ago it was written.
    *
    * @returns `undefined` if the timestamp is older than `history.oldestTs`, or if history is off.
    */
@@ -496,8 +496,8 @@ export class Store implements CommitPipe, AsyncDisposable {
    * Takes a checkpoint, which shortens recovery. It writes the changed pages and truncates the log,
    * while reads and writes continue.
    *
-   * @param options `dropsSpares` also removes the log segments that are kept for reuse, which an
-   *   open must search.
+   * @param options `dropsSpares` also removes the log segments that are kept for reuse, so that the
+   *   next open does not have to search them.
    */
   async checkpoint(options: { readonly dropsSpares?: boolean } = {}): Promise<void> {
     this.#requireOpen();
@@ -584,9 +584,9 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Starts a copy of the running store, which holds its data as of now or a little later. See
-   * {@link HotCopy}. The store retains its log until the copy is read to its end or abandoned, or
-   * until the store is closed.
+   * Starts copying the store while it keeps running. The copy holds the data as of this call or
+   * slightly later. See {@link HotCopy}. The store retains its log until the copy is read to its
+   * end or abandoned, or until the store is closed.
    */
   hotCopy(options: HotCopyOptions = {}): HotCopy {
     this.#requireOpen();
@@ -746,7 +746,10 @@ export interface StoreStats {
   readonly checkpointCount: number;
   /** The bytes logged since the latest checkpoint began, which recovery would have to read. */
   readonly logBytes: number;
-  /** The extent and size of the store's history. Absent if history is off: see `historyMs`. */
+  /**
+   * How far back the store's history reaches, and its size. Absent if history is off: see
+   * `historyMs`.
+   */
   readonly history?: (KeptHistory & HistorySize) | undefined;
   readonly wal: ReturnType<Wal["stats"]>;
   readonly pager: ReturnType<Pager["stats"]>;

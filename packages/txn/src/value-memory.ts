@@ -1,8 +1,14 @@
 import { type Clock, MemoryBudget, TurnBudget } from "@kvs/env";
 
-/** A memory budget for reading long values, which reserves memory by a value's length. */
+/**
+ * A memory budget for reading long values. Each read reserves memory according to the value's
+ * length.
+ */
 export interface ReaderMemory {
-  /** Reserves memory for a value if that needs no waiting, and returns whether it did. */
+  /**
+   * Reserves memory for a value if enough is available immediately, and returns whether it
+   * succeeded.
+   */
   tryTake(valueBytes: number): boolean;
   /**
    * Reserves memory for a value, and waits until it is available.

@@ -25,8 +25,8 @@ interface AnyCommitLog {
    */
   sync(): Promise<void> | undefined;
   /**
-   * Throws if another copy of the write with this number arrived first. The error is the one that
-   * `append` would reject the commit with.
+   * Throws if this write is a duplicate, because a write with the same number arrived earlier.
+   * `append` would reject the commit with the same error.
    */
   requireNew(number: WriteNumber): void;
   /**
@@ -79,8 +79,8 @@ export interface Commit {
   /** The keys that the writer has locked for this commit. A blind write has none. */
   readonly keys: WrittenKeys;
   /**
-   * The number that the client gave this write. A replicated log commits a numbered write at most
-   * once.
+   * The sequence number that the client assigned to this write, so that retries can be recognized.
+   * A replicated log commits a numbered write at most once.
    */
   readonly number: WriteNumber | undefined;
   /**
@@ -91,7 +91,10 @@ export interface Commit {
   /** Returns the individual writes that produced the batch, in order, for the change log. */
   readonly history: (() => Iterable<PastWrite>) | undefined;
   readonly listener: CommitListener;
-  /** The parent for the spans of the log. Absent unless the request is traced. */
+  /**
+   * The parent of the tracing spans that the commit log creates. Absent unless the request is
+   * traced.
+   */
   readonly span?: Span;
 }
 
@@ -107,9 +110,9 @@ export interface CommitListener {
    */
   onApplied(): void;
   /**
-   * Called when a replicated log has assigned the batch its position, and the version that it will
-   * have if it takes effect. A log that calls this must refuse every commit whose `dependency`
-   * names a refused commit.
+   * Called when a replicated log has assigned the batch its position. `version` is the version that
+   * the batch will have if it takes effect. A log that calls this method must refuse every commit
+   * whose `dependency` names a refused commit.
    */
   onProposed(version: Timestamp): void;
   /**
@@ -143,7 +146,10 @@ export interface CommitDependency {
   refusal: KvsError | undefined;
 }
 
-/** The number that a client gave to a write. `NumberedWrite` of `@kvs/protocol` describes its members. */
+/**
+ * The sequence number that a client assigned to a write, so that retries can be recognized.
+ * `NumberedWrite` of `@kvs/protocol` describes its members.
+ */
 export interface WriteNumber {
   readonly session: number;
   readonly sequence: number;
@@ -178,8 +184,8 @@ export interface ChangeStage {
   /** Whether changes are logged. */
   readonly isOn: boolean;
   /**
-   * Whether commits must go through this stage, because it is on or still has earlier commits in
-   * its queue.
+   * Whether commits must go through this stage, because change logging is enabled or earlier
+   * commits are still in the stage's queue.
    */
   readonly takesCommits: boolean;
   /**
@@ -211,7 +217,7 @@ const NO_WRITER = { keys: NO_KEYS, number: undefined, dependency: undefined, his
 /**
  * Appends a batch, and waits until it is published.
  *
- * @param original The commit that the batch stands for. Its listener receives the early
+ * @param original The commit that the batch was derived from. Its listener receives the early
  *   notifications, but not the outcome.
  * @param onApplied Called before the `onApplied` of the original's listener.
  * @throws {KvsError} The errors that `CommitListener.onFailed` describes.

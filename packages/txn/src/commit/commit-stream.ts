@@ -33,7 +33,10 @@ const READ_BYTES = { min: 64 << 10, max: 4 << 20 } as const;
 const LOSSES = ["WAL_TRUNCATED", "WAL_DAMAGED", "WAL_KEY_UNKNOWN", "WAL_NOT_AUTHENTIC"] as const;
 
 export interface CommitStreamOptions {
-  /** The maximum number of log bytes to retain for commits that have not been released. */
+  /**
+   * The maximum number of log bytes to retain for commits that the stream's reader has not yet
+   * released with `release`.
+   */
   readonly holdBytes: number;
 }
 
@@ -182,7 +185,7 @@ export class CommitStream {
   /**
    * Tells the stream that the log or the page file could not grow. Only the store calls this.
    *
-   * @returns Whether the stream has released log that a checkpoint can now drop.
+   * @returns Whether the stream has released log records that a checkpoint can now remove.
    */
   noteFullDisk(): boolean {
     if (!this.#keepsOldLog) return false;

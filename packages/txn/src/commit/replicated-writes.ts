@@ -66,8 +66,8 @@ export class ReplicatedWrites {
 
   /**
    * Synchronously applies consecutive batches, starting at index `from`, as long as each has one
-   * short row and needs no waiting. Each batch keeps its timestamp, and readers see them all when
-   * the call returns.
+   * short row and can be applied without waiting. Each batch keeps its timestamp, and readers see
+   * them all when the call returns.
    *
    * @returns The index of the first batch that was not applied. If that is `from`, pass that batch
    *   to `apply`.

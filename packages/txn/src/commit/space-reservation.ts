@@ -177,7 +177,7 @@ export class SpaceReservation {
 
 function noSpaceToOverwrite(path: string): KvsError {
   const message =
-    `the disk with "${path}" is nearly full, and its file system needs free space to overwrite anything: ` +
+    `the disk with "${path}" is nearly full, and its file system needs free space even to overwrite data: ` +
     "writes are rejected, but reads still work; free some disk space, or delete data that you do not need";
   return new KvsError("DISK_FULL", message, {
     outcome: "none",

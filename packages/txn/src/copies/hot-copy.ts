@@ -43,7 +43,10 @@ const TRIES_MAX = 4;
 const HEADER_PAGES = 2;
 
 export interface HotCopyOptions {
-  /** Limits the copy's speed, to leave disk and CPU time for other work. Default: 112 MiB. */
+  /**
+   * Limits the copy's speed, to leave disk and CPU time for other work. Default: 112 MiB per
+   * second.
+   */
   readonly bytesPerSecond?: number;
 }
 

@@ -54,9 +54,9 @@ export interface RestoredCopy {
  * Creates a store from a copy that `hotCopy` or `copyTo` made. Open the store as usual afterwards,
  * which recovers it.
  *
- * The restore checks every frame and page, and that none is missing. The page file gets its name
- * last. Until then, opening the directory fails with `TXN_RESTORE_INCOMPLETE`. After a failure or a
- * crash, you can retry in the same directory.
+ * The restore checks every frame and page, and that none is missing. The page file is renamed to
+ * its final name in the last step. Until then, opening the directory fails with
+ * `TXN_RESTORE_INCOMPLETE`. After a failure or a crash, you can retry in the same directory.
  *
  * @param source The bytes of the copy, in chunks of any length.
  * @param path The directory of the new store, which is created if necessary. It must not hold a

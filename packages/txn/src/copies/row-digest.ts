@@ -32,7 +32,7 @@ export interface DigestPart {
   readonly rowCount: number;
   /** The number of bytes hashed: the keys and values, plus 11 bytes or slightly more per row. */
   readonly bytes: number;
-  /** The SHA-256 hash of the part's rows, chained over runs of about 256 KiB. */
+  /** The SHA-256 hash of the part's rows, computed as a hash chain over chunks of about 256 KiB. */
   readonly hash: Uint8Array;
 }
 
@@ -63,10 +63,10 @@ export interface DigestOptions {
 }
 
 /**
- * Internal to KVS.
- * Hashes the rows after a position, in parts. It keeps only one scan batch and one run of rows in
- * memory, and yields to the event loop when the `TurnBudget` is used up. Like every scan, it reads
- * pages through the probationary tenth of the cache.
+ * Internal to KVS. Hashes the rows after a position, in parts. It keeps only one scan batch and one
+ * run of rows in memory, and yields to the event loop when the `TurnBudget` is used up. Like every
+ * scan, it loads pages into the tenth of the cache that holds newly read pages, so it does not
+ * evict frequently used ones.
  *
  * @throws {KvsError} The errors of `Store.scan`, and whatever `pause` throws.
  */

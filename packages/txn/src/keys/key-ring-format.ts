@@ -33,7 +33,8 @@ import { NONCE_BYTES, TAG_BYTES, type WrappedKey, assert, isKvsError } from "@kv
 import { txnError } from "../txn-error.ts";
 
 /**
- * The state of a data key, which tells what may still be encrypted with it. See `KeyInfo.state`.
+ * The state of a data key, which indicates what data may still be encrypted with the key. See
+ * `KeyInfo.state`.
  */
 export type KeyState = "current" | "retired" | "rewritten" | "destroyed";
 

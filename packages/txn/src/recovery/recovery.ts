@@ -186,9 +186,9 @@ function payloadOf({ bytes, from, to }: RecordSpan): Uint8Array {
 /**
  * The progress of crash recovery. What the byte counts measure depends on the phase:
  *
- * - `analysis`: log that has been read.
- * - `redo`: log whose changes have been applied to the pages.
- * - `undo`: log of the batches that are being rolled back.
+ * - `analysis`: the bytes of the log that have been read.
+ * - `redo`: the bytes of the log whose changes have been applied to the pages.
+ * - `undo`: the bytes of the log that belong to the batches being rolled back.
  *
  * The final checkpoint of recovery is taken after the store is already in use.
  */

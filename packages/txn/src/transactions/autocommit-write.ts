@@ -18,7 +18,10 @@ export interface WriteCall {
   readonly isCounted: boolean;
   /** The write's position in the queue, or `undefined` if it is not ordered with other writes. */
   readonly place: QueuePosition | undefined;
-  /** The precomputed lock keys of all the write's keys. See `Transactions.withLockKeys`. */
+  /**
+   * The lock keys for all keys that the write touches, computed in advance. See
+   * `Transactions.withLockKeys`.
+   */
   readonly nameSet?: ReadonlySet<string>;
 }
 

@@ -35,7 +35,7 @@ const NO_KEY = new Uint8Array(0);
 
 export interface DraftedWriteDependencies {
   readonly context: TransactionContext;
-  /** Begins a pessimistic transaction at the level `snapshot`. */
+  /** Begins a pessimistic transaction with `snapshot` isolation. */
   readonly begin: () => Transaction;
   /**
    * Waits until no write has an unknown outcome, and rejects if that cannot be resolved. Such a

@@ -15,7 +15,10 @@ export type Evaluator = () => Evaluation | Promise<Evaluation>;
 
 export type Evaluation = readonly Mutation[] | DependentWrite | DerivedWrite;
 
-/** A write that depends on a catalog. If the catalog changes before the write is proposed, the write is evaluated again. */
+/**
+ * A write that depends on a catalog row, such as the list of a collection's indexes. If that row
+ * changes before the write is proposed, the write is evaluated again.
+ */
 export interface DependentWrite {
   readonly catalog: CatalogDependency;
   readonly mutations: readonly Mutation[];
@@ -71,7 +74,10 @@ export function secondaryLockKey(secondary: SecondaryWrites, key: Uint8Array): s
 
 /** The autocommit write that holds the locks. */
 export interface LockHolder {
-  /** Waits until the earlier writes from which this write took over a lock are published. */
+  /**
+   * Waits until every earlier write that passed a lock on to this write is durable and visible to
+   * readers.
+   */
   untilFollowed(): Promise<void>;
 }
 

@@ -75,9 +75,10 @@ export interface RowFilter extends RowTest {
   /** The key range that contains every row that may match. */
   readonly range: KeyInterval;
   /**
-   * Returns the value of a row that was added since the snapshot and then deleted. `undefined`
-   * counts as a match. Present only if every relevant write adds a row to the range that describes
-   * the write. In that case, only the rows added since the snapshot are tested.
+   * Returns the value of a row that was added since the snapshot and then deleted. If it returns
+   * `undefined`, the row is assumed to match. Provide it only if the range works like a log, in
+   * which every relevant write adds a row that describes that write. In that case, only the rows
+   * added since the snapshot are tested.
    */
   readonly deletedValue?: (key: Uint8Array) => Uint8Array | undefined;
 }
@@ -108,8 +109,8 @@ export class FilteredRead {
    */
   isOutdated = false;
   /**
-   * The `WindowEntry.sequence` up to which batches have been tested, and have changed no matching
-   * row.
+   * The `WindowEntry.sequence` of the last batch that was tested against the filter. No batch up to
+   * that one has changed a matching row.
    */
   testedSequence = 0;
 

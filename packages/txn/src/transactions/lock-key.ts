@@ -83,7 +83,10 @@ export interface LockKeySet {
 /** The lock keys of the rows that one batch writes. */
 export interface WrittenKeys {
   readonly lockKeys: readonly string[];
-  /** The same lock keys as a set, if there are more than `SEPARATE_LOCKS_MAX` of them. */
+  /**
+   * The batch's lock keys as a set. Present only if there are more than `SEPARATE_LOCKS_MAX` of
+   * them.
+   */
   readonly lockKeySet: LockKeySet | undefined;
 }
 

@@ -34,7 +34,10 @@ export interface LockParty {
   /** The id of a transaction, or a name for an autocommit write. */
   readonly id: string;
   readonly requester?: Requester | undefined;
-  /** The span of the request that this party is currently serving, if that request is traced. */
+  /**
+   * The tracing span of the request that this transaction or write is currently serving, if that
+   * request is traced.
+   */
   readonly span?: Span | undefined;
 }
 

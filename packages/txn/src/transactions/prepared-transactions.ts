@@ -24,7 +24,7 @@ import { FREE_BYTES } from "./write-set.ts";
 /** Prepared transactions at most: their locks and writes are held in memory. */
 const PREPARED_MAX = 10_000;
 
-/** A prepared transaction that waits for its decision. */
+/** A prepared transaction that is waiting for its coordinator to commit it or roll it back. */
 export interface InDoubt {
   readonly globalId: string;
   readonly coordinator: string;

@@ -79,9 +79,9 @@ export class ReadSet {
   /**
    * Returns a key in this read set that was written after the timestamp, if there is one.
    *
-   * @param countsUnread Whether the unread rest of each open scan counts as read. A scan keeps the
-   *   snapshot at which it began, so the transaction may move to a newer snapshot only if that rest
-   *   is the same in both.
+   * @param countsUnread Whether the part of each open scan's range that has not been read yet
+   *   counts as read. A scan keeps the snapshot at which it began, so the transaction may move to a
+   *   newer snapshot only if that part is the same in both snapshots.
    */
   firstChange(
     window: ConflictWindow,

@@ -39,9 +39,15 @@ const REMEMBERED_SIZE_MAX = 100_000;
 export interface Attempts {
   readonly age: number;
   readonly conflictCount: number;
-  /** The duration of the longest attempt that had no reservation, in milliseconds. */
+  /**
+   * The duration, in milliseconds, of the longest attempt that ran without reserving keys in
+   * advance.
+   */
   readonly durationMs: number;
-  /** The keys and ranges that the next attempt reserves. */
+  /**
+   * The keys and ranges on which earlier attempts conflicted. The next attempt reserves them in
+   * advance.
+   */
   readonly contended: Footprint;
 }
 

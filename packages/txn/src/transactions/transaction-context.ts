@@ -23,7 +23,10 @@ export interface TransactionContext {
   readonly pipeline: CommitPipeline;
   /** Returns whether others are waiting for this owner's locks. See `LockTable`. */
   isAwaited(owner: LockOwner): boolean;
-  /** The allocator for copies of keys and values, which callers may modify after a call. */
+  /**
+   * The allocator for the transaction's copies of keys and values. They are copied because callers
+   * may modify the originals after a call.
+   */
   readonly copies: ByteSlabs;
   /** The maximum memory for the writes of one transaction, in bytes. */
   readonly writeBytesMax: number;
@@ -34,8 +37,8 @@ export interface TransactionContext {
   nowMs(): number;
   publishedTs(): Timestamp;
   /**
-   * Returns whether an applied batch may not be durable, and its writer was told that the outcome
-   * is unknown.
+   * Returns whether there is a batch that was applied but may not be durable, and whose writer was
+   * told that the outcome is unknown.
    */
   isInDoubt(): boolean;
   /**

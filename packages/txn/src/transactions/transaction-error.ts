@@ -15,7 +15,7 @@ import { keyOfLockKey, treeOfLockKey } from "./lock-key.ts";
  * - `TXN_SNAPSHOT_TOO_OLD` (retryable): the transaction was open so long that the versions it reads were removed; retry
  *   it.
  * - `TXN_TOO_MANY` (retryable): too many transactions are open; retry later.
- * - `TXN_PREPARED_EXISTS`: the id of a prepared transaction was used before; choose another.
+ * - `TXN_PREPARED_EXISTS`: this id was already used for a prepared transaction; choose another id.
  * - `TXN_TOO_MANY_PREPARED` (retryable): too many transactions are prepared; commit or roll back some.
  * - `TXN_UNKNOWN_PREPARED`: no prepared transaction has this id. It was never prepared here, or it has ended and been
  *   forgotten. Ask its coordinator for the outcome.
@@ -67,8 +67,8 @@ export function conflictError(
 
 export function tooOldToValidate(id: string): KvsError<TransactionErrorCode> {
   const message =
-    `transaction ${id} has been open during so many other writes ` +
-    "that conflicts can no longer be detected; retry the transaction";
+    `too many other writes were made while transaction ${id} was open, ` +
+    "so conflicts can no longer be detected; retry the transaction";
   return transactionError("TXN_CONFLICT", message, { transaction: id });
 }
 

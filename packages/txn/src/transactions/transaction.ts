@@ -121,8 +121,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    */
   span: Span | undefined = undefined;
   /**
-   * The state carried over from this attempt and earlier ones, such as their conflicts. Only
-   * `Retries` changes it.
+   * The state that is passed from one attempt to the next, such as the keys on which earlier
+   * attempts conflicted. Only `Retries` changes it.
    */
   attempts: Attempts | undefined;
   /** Whether the caller has rolled the transaction back. */
@@ -133,8 +133,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    */
   hasWritesDue = false;
   /**
-   * The number of calls of `rollbackTo`. While it is unchanged, savepoints with equal marks stand
-   * for the same writes.
+   * The number of calls of `rollbackTo`. As long as this count is unchanged, two savepoints with
+   * the same `mark` cover the same writes.
    */
   rollbackCount = 0;
   /** Why it was ended by somebody else. */
@@ -204,7 +204,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     return this.#context.isAwaited(this);
   }
 
-  /** The error with which the transaction was ended from outside, if it was. */
+  /**
+   * The error that calls throw because the transaction was aborted (by a timeout, for example) or
+   * was prepared. `undefined` in all other cases.
+   */
   get abortReason(): KvsError | undefined {
     return this.#endedBy;
   }
@@ -544,8 +547,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
-   * Makes all writes take effect at once. The transaction ends even if the commit fails.
-   * commit-pipeline.ts has the steps.
+   * Makes all writes take effect at once. The transaction ends even if the commit fails. The steps
+   * are described in commit-pipeline.ts.
    *
    * @param via The number of this commit, as in `Transactions.write`.
    * @returns The commit's timestamp as `version`, once the writes are durable.

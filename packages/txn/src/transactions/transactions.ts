@@ -114,8 +114,8 @@ export interface TransactionsConfig {
    */
   readonly windowKeysMax?: number;
   /**
-   * Tells which database a key belongs to, so that one database that fills the conflict window does
-   * not fail the transactions of others.
+   * Maps each key to its database, so that heavy writes in one database do not cause transactions
+   * in other databases to fail.
    */
   readonly keySpaces?: KeySpaces;
   /** The maximum number of concurrent lock waits. */
@@ -379,9 +379,8 @@ export class Transactions extends ManyFields {
   }
 
   /**
-   * Internal to KVS.
-   * Tries to commit a put that has read nothing on the fast path of blind-writes.ts. To other
-   * callers, the effect is the same as that of `write`.
+   * Internal to KVS. Tries to commit a blind write (a put that depends on no read) through the fast
+   * path in blind-writes.ts. To other callers, the effect is the same as that of `write`.
    *
    * @param key A key in the main tree. It must stay unchanged until the promise settles.
    * @param batch Must write only that key.
@@ -465,9 +464,9 @@ export class Transactions extends ManyFields {
    *
    * @param body Receives `isUnwritten`, which tests whether a range is certainly unchanged since
    *   this call: none of its keys has been written, is being written, or is in a prepared
-   *   transaction. The result is valid for the current turn of the event loop. Work that can skip
-   *   changed keys gets them from the `WriteWatch` instead. `isUnwritten` then ignores the writes
-   *   that the watch has reported.
+   *   transaction. The result is valid for the current turn of the event loop. Work that is able to
+   *   skip changed keys can get those keys from the `WriteWatch` instead. `isUnwritten` then
+   *   ignores the writes that the watch has reported.
    */
   async watching<T>(
     body: (isUnwritten: (range: KeyRange) => boolean, watch: WriteWatch) => Promise<T>,

@@ -56,7 +56,10 @@ export interface TwoPhaseCommitDependencies {
   readonly hooks?: TestHooks;
   /** The coordinator's name, which tells an operator who decides an in-doubt transaction. */
   readonly name: string;
-  /** The store from which the coordinator reads its decisions. They are kept in `tree`. */
+  /**
+   * The store from which the coordinator reads its commit decisions, which are stored in the tree
+   * `tree`.
+   */
   readonly source: TransactionSource;
   readonly log: CommitLog;
   readonly tree: number;

@@ -63,11 +63,14 @@ class Queue {
 
 /** The position of one write in the queue of all writes. */
 export interface QueuePosition {
-  /** The write's turn to request its locks. It is held until the write has requested them. */
+  /**
+   * The write's place in the queue for requesting locks. The write keeps this place until it has
+   * requested its locks.
+   */
   locking: Turn | undefined;
   /**
-   * The write's turn to be proposed. It is held until the write is proposed or ends, but not while
-   * the write waits for a transaction.
+   * The write's place in the queue for the commit log. The write keeps this place until it is
+   * proposed to the log or ends, but gives it up while waiting for a transaction.
    */
   proposing: Turn | undefined;
 }
