@@ -152,7 +152,10 @@ declare const lsnBrand: unique symbol;
  */
 export type Lsn = number & { readonly [lsnBrand]: true };
 
-/** Gives a number the type `Lsn`. Internal: every call of `Wal` accepts plain numbers. */
+/**
+ * Converts a number to the type `Lsn`. Internal: you do not need it, because every method of `Wal`
+ * accepts plain numbers.
+ */
 export function toLsn(value: number): Lsn {
   requireInteger("value", value, 0);
   return value as Lsn;

@@ -1,14 +1,15 @@
 import { KvsError, type ErrorDetails, isKvsError, withoutCode } from "@kvs/env";
 
 /**
- * Codes of the log.
+ * The error codes of the write-ahead log.
  *
  * - `WAL_BUSY` (retryable): the call conflicts with an unfinished `truncateAfter`, or with another call of the same
  *   reader; await that call first.
  * - `WAL_CLOSED`: the log is closed.
  * - `WAL_DAMAGED`: durable parts of the log are corrupt or missing, and were left unchanged; restore a backup, or
  *   replace the node.
- * - `WAL_DISCARDED`: `truncateAfter` has removed a record that the call waited for, or that the reader had passed.
+ * - `WAL_DISCARDED`: `truncateAfter` has removed a record that the call was waiting for, or that
+ *   the reader had already read past.
  * - `WAL_DISK_FULL` (retryable): there is no space for the next segment, so `write` fails and appended records stay in
  *   memory; free some space and try again.
  * - `WAL_KEY_UNKNOWN`: a record's encryption key is missing or destroyed; open the log with its keys.
@@ -74,7 +75,7 @@ export function syncFailed(cause: unknown, outcome: "none" | "unknown"): KvsErro
 
 /** Bytes that were durable are not what was written. Never repaired in silence. */
 export function damaged(what: string, details: ErrorDetails): KvsError<WalErrorCode> {
-  const message = `${what}; restore the log from a backup or a replica, and do not delete it`;
+  const message = `${what}; do not delete the log, but restore it from a backup or a replica`;
   return new KvsError("WAL_DAMAGED", message, { outcome: "none", details });
 }
 

@@ -42,8 +42,8 @@ export const RECORD_BYTES_MAX: number = 256 << 20;
  */
 export const SPARE_SEGMENTS_DEFAULT = 2;
 /**
- * The upper limit for `spareSegments`. More would only fill the disk, and be searched on every
- * open.
+ * The upper limit for `spareSegments`. More spare segments would only waste disk space and slow
+ * down opening the log.
  */
 export const SPARE_SEGMENTS_MAX = 64;
 /**
@@ -66,7 +66,7 @@ export const COMPRESS_FROM_BYTES_DEFAULT = 512;
 /** The name of a compressor in `Environment.compressors`. */
 export type CompressionMethod = "zstd" | "fast";
 
-/** The option `compression` of a log. */
+/** The compression settings of a log, for `WalOptions.compression`. */
 export interface WalCompression {
   /** The compression method. */
   readonly compressor: CompressionMethod;
@@ -77,7 +77,7 @@ export interface WalCompression {
 /** The maximum for `reserveBytes`, the space reserved for urgent records: 1 GiB. */
 export const RESERVE_BYTES_MAX: number = 1 << 30;
 
-/** The options of `Wal.open`. Most logs need none but `path`. */
+/** The options of `Wal.open`. Most logs need only `path`. */
 export interface WalOptions {
   /** The log's directory, which is created if necessary. */
   readonly path: string;
@@ -94,7 +94,7 @@ export interface WalOptions {
   readonly smallestSegmentBytes?: number;
   /** The maximum size of a payload, up to 256 MiB. Default: 65 MiB. */
   readonly maxRecordBytes?: number;
-  /** Internal. Where a new log begins: for tests of large positions. Default 0. */
+  /** Internal. The position at which a new log begins, for tests of large positions. Default: 0. */
   readonly startPosition?: number;
   /**
    * A position that you know to have been durable, at the start or the end of a record. Opening
@@ -134,9 +134,9 @@ export interface WalOptions {
    */
   readonly sealedFrom?: number;
   /**
-   * Reserves this many bytes of log for urgent records when the disk is full, up to 1 GiB. See
-   * `ensureSpace`. For undo, a checkpoint and some deletes, 4 MiB is enough, or one segment if
-   * segments are smaller. Default: 0.
+   * Reserves this many bytes of log space, up to 1 GiB, so that urgent records can still be written
+   * when the disk is full. See `ensureSpace`. For undo, a checkpoint and some deletes, 4 MiB is
+   * enough, or one segment if segments are smaller. Default: 0.
    */
   readonly reserveBytes?: number;
   /**
@@ -147,8 +147,8 @@ export interface WalOptions {
   /** Receives each full segment. No segment is removed until it is archived. Default: none. */
   readonly archive?: WalArchive;
   /**
-   * Compresses the records that become shorter that way. Compressed records can be read without
-   * this option. Default: none.
+   * Compresses each record, if that makes the record shorter. Compressed records can be read
+   * without this option. Default: none.
    */
   readonly compression?: WalCompression;
 }

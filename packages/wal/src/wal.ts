@@ -138,8 +138,8 @@ export class Wal implements AsyncDisposable {
    *
    * @throws {KvsError} While iterating: `BAD_ARGUMENT` if no record begins or ends at `from`;
    *   `WAL_TRUNCATED` if `truncateBefore` has removed the next record; `WAL_DISCARDED` if
-   *   `truncateAfter` has removed a record before the reader's position; `WAL_CLOSED`, unless it
-   *   follows; `WAL_SYNC_FAILED`; and the errors of `read`.
+   *   `truncateAfter` has removed a record before the reader's position; `WAL_CLOSED`, unless
+   *   `follow` is set; `WAL_SYNC_FAILED`; and the errors of `read`.
    *
    * @example
    * ```ts
@@ -318,15 +318,16 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Internal. Announces the end of the caller's turn. Records that a caller is waiting for are
-   * written now, instead of after other pending callbacks have run.
+   * Internal. Announces that the caller has finished its work for this turn of the event loop.
+   * Records that a caller is waiting for are written now, instead of after other pending callbacks
+   * have run.
    */
   turnOver(mayBlock: boolean = false): void {
     aBoolean("mayBlock", mayBlock);
     this.#commit.turnOver(mayBlock);
   }
 
-  /** @deprecated Call `willSync`, and at the end of the turn `turnOver`. */
+  /** @deprecated Call `willSync`, and then call `turnOver` at the end of the event loop's turn. */
   syncEarly(isTurnOver: boolean = false, mayBlock: boolean = false): void {
     aBoolean("isTurnOver", isTurnOver);
     if (isTurnOver) this.turnOver(mayBlock);
@@ -433,8 +434,8 @@ export class Wal implements AsyncDisposable {
   /**
    * Reads the record at a position, whether or not the record is durable yet. The payload is a copy.
    *
-   * @param start A position from `write`, `lastStart` or a record. The end of a record, which is what
-   *   `append` returns, reads the record after it.
+   * @param start A position from `write`, `lastStart` or a record. If you pass the end of a record,
+   *   which is what `append` returns, the call reads the following record.
    * @throws {KvsError} `BAD_ARGUMENT` if there is no record at this position; `WAL_TRUNCATED` if
    *   `truncateBefore` has removed it; `WAL_DAMAGED`; `WAL_KEY_UNKNOWN`,
    *   `WAL_NOT_AUTHENTIC`; errors of the disk.
@@ -541,10 +542,10 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Internal. Gives all new segments the length of the one that is being written, until the returned function is called. Spare
-   * segments of another length are removed.
+   * Internal. Makes all new segments the same length as the current segment, until the returned
+   * function is called. Spare segments of another length are removed.
    *
-   * @throws {KvsError} as `truncateBefore`.
+   * @throws {KvsError} The errors of `truncateBefore`.
    */
   holdSegmentLength(): Promise<() => void> {
     this.#assertOpen();
@@ -556,7 +557,7 @@ export class Wal implements AsyncDisposable {
     return Math.max(this.headPosition, this.#segments.geometry.stepBefore(this.endLsn - 1));
   }
 
-  /** Internal. Where the segment that holds the byte at `position` ends. */
+  /** Internal. Returns the end position of the segment that contains `position`. */
   segmentEndOf(position: number): number {
     requireInteger("position", position, 0);
     return this.#segments.geometry.endOf(position);
@@ -581,7 +582,7 @@ export class Wal implements AsyncDisposable {
    *
    * @param name A name that no other claim has.
    * @param position Default: `headPosition`, which protects all records.
-   * @throws {KvsError} `WAL_TRUNCATED` if the log begins after it.
+   * @throws {KvsError} `WAL_TRUNCATED` if the log begins after `position`.
    */
   retain(name: string, position: number = this.headPosition): WalRetention {
     this.#assertOpen();
@@ -675,7 +676,7 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
-   * Completes the pending writes, ends the readers that follow the log, and closes the files. A
+   * Completes the pending writes, ends any iterators that use `follow`, and closes the files. A
    * second call waits for the first.
    *
    * @throws {KvsError} The errors of `sync`. The files are closed even then.
