@@ -11,7 +11,7 @@ import { type PageView } from "./page-view.ts";
  * Format: docs/formats/page.md.
  */
 export const FIRST_BITMAP_PAGE = 2;
-/** The number of pages that one bitmap page covers, which amount to 126 MiB. */
+/** The number of pages that one bitmap page tracks (126 MiB of the file). */
 export const BITMAP_BITS: number = (PAGE_BYTES - PAGE_HEADER_BYTES) * 8;
 
 /**

@@ -55,7 +55,7 @@ export interface PageFileHeader {
   readonly nextTreeId: number;
   readonly isClean: boolean;
   /**
-   * Describes the old versions that the trees hold. Versions of KVS that do not know this field
+   * Describes the old row versions that the trees hold. Releases of KVS that do not know this field
    * omit it from the headers that they write.
    */
   readonly history?: HeaderHistory | undefined;

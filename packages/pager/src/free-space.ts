@@ -18,13 +18,16 @@ export interface FreeSpaceDependencies {
   /** Returns the file's current length in pages. */
   pageCount(): number;
   /**
-   * Throws a `PageMiss` that grows the file by `pages` pages, or an error if the file cannot grow.
+   * Throws a `PageMiss` that asks the pager to grow the file by `pages` pages. If the file cannot
+   * grow, it throws an error instead.
    */
   needPages(pages: number): never;
   /** Loads a bitmap page, and passes it to `look`. The view is valid only during that call. */
   lookAt(id: PageId, look: (view: PageView) => void): Promise<void>;
   corrupt(id: PageId, fault: PageFault): Error;
-  /** Called after all bitmap pages have been read. No page from `end` on is in use. */
+  /**
+   * Called after all bitmap pages have been read. All pages with an id of `end` or higher are free.
+   */
   onLoaded?(end: number): void;
 }
 
@@ -105,8 +108,8 @@ export class FreeSpace {
   }
 
   /**
-   * Returns the first free extent of `count` pages below page `end`, or else the longest one found,
-   * which may be empty.
+   * Returns the first extent of `count` free pages before page `end`. If there is none, it returns
+   * the longest shorter extent found, which may be empty.
    */
   findBelow(count: number, end: number): Extent {
     return this.#find(Math.min(count, BITMAP_BITS), Math.min(end, this.#deps.pageCount()));
@@ -132,7 +135,7 @@ export class FreeSpace {
     this.#isDiskFull = false;
   }
 
-  /** Whether the page is neither in use nor taken. */
+  /** Returns whether the page is free: not in use, and not allocated by `take`. */
   isFree(id: PageId): boolean {
     const region = regionOf(id);
     const bits = this.#regions[region];
@@ -193,7 +196,7 @@ export class FreeSpace {
   }
 
   /**
-   * Internal to KVS. Records whether the file could grow. After a failure, `take` settles for the
+   * Internal to KVS. Records whether the file could grow. After a failure, `take` uses only the
    * free pages that the file already has.
    */
   noteGrowth(hasGrown: boolean): void {

@@ -8,8 +8,8 @@ import { type PageWalkDependencies, walkPages } from "./page-walk.ts";
 /** The pages in one range of the file that are not encrypted with the current key. */
 export interface OldKeyPages {
   /**
-   * The used pages whose only complete copy is unencrypted or encrypted with another key. Rewrite
-   * each of them, as described at `Pager.pagesUnderOldKeys`.
+   * The used pages that are stored unencrypted or encrypted with an old key, and have no pending
+   * write. Rewrite each of them, as described at `Pager.pagesUnderOldKeys`.
    */
   readonly pages: readonly PageId[];
   /**

@@ -1,6 +1,6 @@
 import { NO_PAGE, type PageId } from "./page-id.ts";
 
-/** The number of a slot of the buffer pool: an integer >= 0. */
+/** The index of a slot in the page cache: an integer >= 0. */
 export type Frame = number;
 
 /**
@@ -10,7 +10,7 @@ export type Frame = number;
  * disk read that follows.
  */
 export class PageMiss {
-  /** The page to load, or `NO_PAGE` if frames or pages are missing. */
+  /** The page to load, or `NO_PAGE` if the code needs free frames or a longer file instead. */
   pageId: PageId = NO_PAGE;
   /** The number of consecutive pages that will be needed, starting with `pageId`. */
   runPages = 1;
@@ -19,6 +19,6 @@ export class PageMiss {
    * means that too many frames are dirty.
    */
   frames = 0;
-  /** By how many pages the file has to grow, if `pageId` is `NO_PAGE`. */
+  /** The number of pages by which the file must grow, if `pageId` is `NO_PAGE`. */
   pages = 0;
 }

@@ -6,9 +6,12 @@
  * event loop, and point it again after each such call.
  */
 export class PageView {
-  /** The chunk that holds the page, as bytes. */
+  /** The block of memory that contains the page, as bytes. The page starts at offset `base`. */
   u8: Uint8Array = NOTHING_U8;
-  /** The same memory as 16-bit and 32-bit words in the machine's order (little-endian). */
+  /**
+   * The memory of `u8`, viewed as 16-bit words (`u16`) and 32-bit words (`u32`), in the machine's
+   * byte order (little-endian).
+   */
   u16: Uint16Array = NOTHING_U16;
   u32: Uint32Array = NOTHING_U32;
   /** Offset of the page in `u8`; a multiple of the page size. */

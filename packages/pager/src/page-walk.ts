@@ -52,9 +52,9 @@ export interface PageWalkDependencies {
 
 /** The callbacks through which the pager's owner coordinates a scan of the file with other work. */
 export interface WalkControl {
-  /** Runs `body` while no attempt that changes pages is under way. */
+  /** Runs `body`, and ensures that no pages are changed while it runs. */
   whileUnchanged(body: () => Promise<void>): Promise<void>;
-  /** Called before each long read. It may throw to end the walk. */
+  /** Called before each long read. It may throw to stop the scan. */
   pause(): Promise<void> | undefined;
 }
 

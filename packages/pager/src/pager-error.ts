@@ -2,7 +2,7 @@ import { type ErrorDetails, KvsError, isKvsError } from "@kvs/env";
 import { PAGE_BYTES } from "./page-header.ts";
 
 /**
- * Codes of the pager.
+ * The error codes of the pager.
  *
  * - `PAGER_CORRUPT_PAGE`: a page is corrupt on disk; restore a backup.
  * - `PAGER_NOT_AUTHENTIC`: an encrypted page has a valid checksum but fails authentication; treat it as forged.

@@ -31,11 +31,11 @@ export interface PagerOptions {
    * Default: false.
    */
   readonly onlySealed?: boolean;
-  /** Refuses changes. Default: false. */
+  /** Opens the file for reading only, and rejects changes. Default: false. */
   readonly readOnly?: boolean;
   /**
-   * Receives the cause, once, when a failure has stopped all writes. It is not called on `close`,
-   * and must not throw.
+   * Called once, with the error, when a failure has stopped all writes. It is not called on
+   * `close`, and must not throw.
    */
   readonly onFailure?: (error: KvsError) => void;
 }

@@ -27,7 +27,8 @@ import { type FlushOptions, type WriteBack } from "./write-back.ts";
  *
  * Access to pages is synchronous. If a function needs a page or a frame that is not available, a
  * `PageMiss` stops it. `attempt` then provides what was missing, and runs the function again.
- * Nothing may miss or await between the first change to a page and the last `dirtied`.
+ * Between its first change to a page and its last call of `dirtied`, the function must not cause a
+ * `PageMiss` or await anything.
  *
  * The pager guarantees:
  *
@@ -230,9 +231,10 @@ export class Pager {
    * missing page or frames, and runs the function again from the start. Each run takes one turn of
    * the event loop.
    *
-   * The last four pages that were loaded for the function stay cached for its next run. With only
-   * four frames, a function can need four pages and new frames in total. Earlier attempts have
-   * priority.
+   * The last four pages that were loaded for the function stay cached for its next run. Even in the
+   * smallest cache, which has four frames, the function can therefore use four pages at once,
+   * counting both those that it fetches and those that it creates. When attempts compete for
+   * frames, the earliest has priority.
    *
    * @returns The result of `body`.
    * @throws Whatever `body` throws. {KvsError} `PAGER_CORRUPT_PAGE` or `DISK_IO` from loading a
@@ -269,8 +271,8 @@ export class Pager {
   }
 
   /**
-   * Gives a page a frame full of zeros, without reading the page from disk. Reserve the frame with
-   * `requireFrames` first. Then call `formatPage` and `dirtied` in the same turn.
+   * Assigns a zero-filled cache frame to a page, without reading the page from disk. Reserve the
+   * frame with `requireFrames` first. Then call `formatPage` and `dirtied` in the same turn.
    *
    * @param bodyBytes How many bytes after the page's header to leave uncleared, because you will
    *   fill them.
@@ -307,9 +309,10 @@ export class Pager {
   }
 
   /**
-   * Internal to KVS. Leaves up to `count` frames unused that have taken no memory yet, so that recovery can use as much memory
-   * itself. At least half of all frames, and four, stay in use. Each call replaces the previous one, so 0 ends the loan; make
-   * it while no attempt runs.
+   * Internal to KVS. Temporarily shrinks the cache by up to `count` frames, so that recovery can
+   * use their memory. Only frames that have never been used are lent, and the cache keeps at least
+   * half of its frames, and no fewer than four. Each call replaces the previous count, so pass 0 to
+   * end the loan. Do not call it while an attempt is running.
    *
    * @returns How many frames are lent.
    */
@@ -381,9 +384,9 @@ export class Pager {
 
   /**
    * Truncates free pages from the end of the file, in steps, while other work may continue. Call it
-   * only after the header of the last `markTail`'s checkpoint is durable, and before the next
-   * `markTail`. It does nothing if `markTail` has not been called. `TailTrimmer` explains why this
-   * is safe.
+   * only after the checkpoint that last called `markTail` has made its header durable, and before
+   * the next `markTail`. It does nothing if `markTail` has not been called. `TailTrimmer` explains
+   * why this is safe.
    *
    * @returns The number of pages removed.
    * @throws {KvsError} `PAGER_WRITE_FAILED`.
@@ -411,7 +414,7 @@ export class Pager {
   }
 
   /**
-   * Makes all page writes durable that completed before this call.
+   * Syncs the file, so that all page writes that completed before this call are durable.
    *
    * @throws {KvsError} `PAGER_WRITE_FAILED`, after which the pager writes nothing more.
    */

@@ -16,8 +16,8 @@ const KEEP_PAGES_MAX = 4096;
 
 export interface TrimOptions {
   /**
-   * The number of free pages to keep at the end of the file. Default: a sixteenth of the pages
-   * before them, but at least 16 and at most 4,096.
+   * The number of free pages to keep at the end of the file. Default: a sixteenth of the number of
+   * pages that precede the free ones, but at least 16 and at most 4,096.
    */
   readonly keepPages?: number;
   /** The number of pages to truncate in each step. Default: 4,096. */

@@ -64,11 +64,14 @@ export interface FlushOptions {
   /** How many frames to examine in one turn of the event loop. Default: 4,096. */
   readonly sliceFrames?: number;
   /**
-   * Syncs the file each time this many pages have been written. One sync of all pages would block
-   * the log's writes for as long as it takes. Default: never.
+   * Syncs the file each time this many pages have been written. This avoids one long sync at the
+   * end, which would block writes to the log. Default: no intermediate syncs.
    */
   readonly syncPages?: number;
-  /** Allows the flush to skip the pages after this one. Default: no page is skipped. */
+  /**
+   * Allows the flush to skip pages whose id is greater than this number. Default: no page is
+   * skipped.
+   */
   readonly lastPage?: number;
 }
 

@@ -10,8 +10,8 @@ import { Pager } from "../src/pager.ts";
 import { checkOpenOptions, checkPager, checkedGate } from "../src/pager-checks.ts";
 
 /**
- * The options of `openPager`. By default, page writes wait for no log, and `fileId` and `epoch` are
- * 1.
+ * The options of `openPager`. By default, page writes do not wait for a log, and `fileId` and
+ * `epoch` are 1.
  */
 export type OpenPagerOptions = Partial<Omit<PagerOptions, "path" | "readOnly">>;
 
