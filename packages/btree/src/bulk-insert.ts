@@ -83,8 +83,8 @@ export class BulkInsert extends ManyFields {
   /**
    * Selects the rows and pages for the next `write`.
    *
-   * @param rows Consumed while the keys ascend and belong to the first row's leaf, and possibly
-   *   further.
+   * @param rows The rows to insert. The call reads them for as long as their keys ascend and belong
+   *   to the first row's leaf, and may advance the iterator past those rows.
    * @param horizon The lowest version at which any current or future reader reads, or -1 to keep
    *   all versions.
    * @returns The number of leading rows that `write` will insert. If it is 0, insert the next row

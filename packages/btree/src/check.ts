@@ -60,8 +60,8 @@ export interface TreeReport {
   /** The number of levels in the tree, which is 1 if the root is a leaf. */
   readonly levels: number;
   /**
-   * The number of bytes used by entries and cells in all leaves. Divide it by the size of `leaves`
-   * pages to get the fill factor.
+   * The number of bytes used by entries and cells in all leaves. Divide it by the total size of the
+   * leaf pages to get the fill factor.
    */
   readonly leafBytes: number;
 }

@@ -24,12 +24,14 @@ import { type TreeState } from "./tree-state.ts";
 export class Descent {
   readonly probe: Probe = new Probe();
   /**
-   * The lower bound of the page reached; `high` is the upper bound. Only `reachWithFences` and
-   * `reachBefore` update them.
+   * The lower bound of the keys in the page that the search reached; `high` is the upper bound.
+   * Only `reachWithFences` and `reachBefore` update them.
    */
   readonly low: Fence = new Fence();
   readonly high: Fence = new Fence();
-  /** The page reached. Valid only in the current turn of the event loop. */
+  /**
+   * A view of the page that the search reached. Valid only in the current turn of the event loop.
+   */
   readonly view: PageView = new PageView();
   readonly tree: TreeState;
   readonly #pages: PageReader;

@@ -10,8 +10,8 @@ export class Fence {
   readonly bytes: Uint8Array = new Uint8Array(TREE_KEY_BYTES_MAX);
   length = 0;
   /**
-   * The separator's version. A separator without one has `NEWEST_VERSION`, and so sorts before all
-   * versions of its key.
+   * The separator's version. A separator without a version has `NEWEST_VERSION`, and so sorts
+   * before all versions of its key.
    */
   version: number = NEWEST_VERSION;
   isFinite = false;

@@ -150,8 +150,8 @@ function valueText(page: PageView, slot: number): string {
     const { length, plainLength, runs, listedRuns, tail } = readOverflow(page.u8, from, to);
     const places = runs.map(({ first, count }) => `${first}+${count}`).join(" ");
     const state = (info & INFO_TOMBSTONE) === 0 ? "" : ", being freed";
-    const list = listedRuns === 0 ? "" : `, a list of ${listedRuns} runs`;
-    const value = plainLength === 0 ? "" : `, compressed from ${plainLength}`;
+    const list = listedRuns === 0 ? "" : `, which list the value's ${listedRuns} extents`;
+    const value = plainLength === 0 ? "" : ` (${plainLength} uncompressed)`;
     const parts = runs.length === 0 ? [] : [`pages ${places}`];
     if (tail !== undefined) parts.push(`the cell (${tail.inline.length} bytes)`);
     if (tail !== undefined && tail.page !== 0)

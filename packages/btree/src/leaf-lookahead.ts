@@ -3,7 +3,7 @@ import { type Pager } from "@kvs/pager";
 import { type Descent } from "./descent.ts";
 import { type TreeState } from "./tree-state.ts";
 
-/** @deprecated The number of rows in one group of a `LeafLookahead`, which has no effect. */
+/** @deprecated Has no effect. It was the number of rows that a `LeafLookahead` handled at once. */
 export const LOOKAHEAD_ROWS = 16;
 
 /** @deprecated It has no effect: each insert finds its own leaf. */

@@ -25,7 +25,8 @@ export interface LoadRowsOptions {
 }
 
 /**
- * Runs a whole bulk load, including its root, from entries in ascending key order.
+ * Runs a whole bulk load from entries in ascending key order, including the final step that writes
+ * the root.
  *
  * @returns The number of entries.
  * @throws {KvsError} `BTREE_NOT_SORTED`, `BTREE_KEY_TOO_LARGE`, `BTREE_VALUE_TOO_LARGE`; the errors

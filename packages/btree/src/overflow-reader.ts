@@ -104,7 +104,10 @@ export class OverflowReader {
   }
 }
 
-/** Internal to KVS. Finds the extents of a long value, which may be listed in pages of their own. */
+/**
+ * Internal to KVS. Finds the extents of a long value, reading them from separate pages if the list
+ * is too long for the row's cell.
+ */
 export class RunList {
   readonly #value: OverflowValue;
   readonly #bytes: ExtentBytes | undefined;

@@ -55,14 +55,15 @@ export interface OverflowValue {
   readonly plainLength: number;
   readonly checksum: number;
   /**
-   * The value's extents. If `listedRuns` is not 0, the extents of the pages that list them instead.
+   * The extents (ranges of pages) that hold the value. If `listedRuns` is not 0, the list of those
+   * extents is stored in separate pages, and this field locates those pages instead.
    */
   readonly runs: readonly Extent<PageId>[];
   readonly listedRuns: number;
   readonly freedRuns: number;
   /**
-   * The location of the bytes after the last full page. Absent if they have their own overflow
-   * page.
+   * Where the value's remaining bytes, after its last full page, are stored. Absent if they have
+   * their own overflow page.
    */
   readonly tail?: ValueTail | undefined;
 }

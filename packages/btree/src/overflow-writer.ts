@@ -82,8 +82,8 @@ export class OverflowWriter {
   }
 
   /**
-   * The number of bytes compressed so far, across all values. It measures work that the log's size
-   * does not show.
+   * The number of bytes compressed so far, across all values. Use it to account for compression
+   * work, which the growth of the log does not reflect.
    */
   get packedBytes(): number {
     return this.#packedBytes;

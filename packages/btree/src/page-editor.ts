@@ -84,8 +84,8 @@ export class PageEditor {
   readonly #lastKey: Uint8Array = new Uint8Array(PAGE_BYTES);
 
   /**
-   * Inserts an entry before `slot`. The page must have room: `freeBytes` of at least the cell's
-   * length and `ENTRY_BYTES`.
+   * Inserts an entry before `slot`. The page must have room: `freeBytes` must be at least the
+   * cell's length plus `ENTRY_BYTES`.
    *
    * @param cell Holds the cell's bytes, laid out as in tree-page.ts; copied.
    */
@@ -266,7 +266,7 @@ export class PageEditor {
     }
   }
 
-  /** Whether `keepFirst` with these arguments is possible. */
+  /** Returns whether `keepFirst` can be called with these arguments. */
   canKeepFirst(page: PageView, count: number, prefix: number): boolean {
     if (prefix < prefixLength(page)) return false; // fences only come nearer
     const last = copyKey(page, count - 1, this.#lastKey);

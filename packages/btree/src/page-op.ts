@@ -217,7 +217,7 @@ export class PageOps {
     const count = readU16(bytes, body);
     const prefix = readU16(bytes, body + 2);
     if (count < 1 || count > entryCount(page))
-      throw damagedOp(body, "it keeps an invalid number of entries");
+      throw damagedOp(body, "it truncates the page to an invalid number of entries");
     if (!this.#editor.canKeepFirst(page, count, prefix)) {
       throw damagedOp(body, "it sets a prefix that the keys do not share");
     }

@@ -23,7 +23,7 @@ export interface PageWriter {
   readonly runPagesMax: number;
 
   /**
-   * Points `view` at a resident page that will be changed or read in this mini-transaction.
+   * Points `view` at a cached page that will be changed or read in this mini-transaction.
    *
    * @throws {PageMiss}
    */
@@ -50,8 +50,9 @@ export interface PageWriter {
   /** Applies the operation just written to `ops` to the page in this frame. */
   apply(frame: Frame): void;
   /**
-   * Gives an allocated page a frame, which the caller fills directly. This implies `image`. The
-   * page is zeroed, except for `bodyBytes` bytes after its header, which the caller must overwrite.
+   * Assigns a cache frame to a newly allocated page, which the caller then fills directly. The page
+   * is logged as a full image, as if `image` had been called. The page is zeroed, except for
+   * `bodyBytes` bytes after its header, which the caller must overwrite.
    */
   create(id: PageId, view: PageView, bodyBytes?: number): Frame;
   /**

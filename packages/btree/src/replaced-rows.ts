@@ -19,7 +19,7 @@ import {
 import { hasSameKey } from "./vacuum.ts";
 
 /**
- * Called for each row that only readers of older versions need.
+ * Called for each row that is needed only by readers of older versions.
  *
  * @param untilVersion Readers at this version or later do not need the row.
  * @param bytes The space that the row occupies in its leaf and in overflow pages.

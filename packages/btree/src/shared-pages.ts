@@ -170,7 +170,7 @@ export class RoomyPages {
   /** Which of the two lists has a page. */
   readonly #lists = new Map<PageId, PageId[]>();
 
-  /** Records how many bytes a page has free. */
+  /** Records the number of free bytes in a page. */
   note(page: PageId, free: number): void {
     this.forget(page);
     if (!hasRoomFor(free, THIRD_PIECE_BYTES)) return;

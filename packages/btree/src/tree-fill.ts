@@ -69,7 +69,7 @@ export class TreeFill {
     this.#descent = new Descent(tree, pages);
   }
 
-  /** Begins at the leaf that this probe belongs to. */
+  /** Starts compaction at the leaf that contains the probe's position. */
   begin(probe: Probe): void {
     this.#aim(probe.bytes, probe.length, probe.version);
   }

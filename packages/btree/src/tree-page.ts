@@ -56,8 +56,8 @@ export const ENTRY_BYTES = 8;
 export const HEAD_BYTES = 4;
 export const VERSION_BYTES = 7;
 /**
- * Internal to KVS. The offset of the rest of the key in a leaf's cell, after the version and the
- * value's length.
+ * Internal to KVS. The offset within a leaf's cell at which the remaining key bytes start. They
+ * follow the version and the value's length.
  */
 export const LEAF_REST_OFFSET: number = VERSION_BYTES + 2;
 /** Where the rest of the key begins in an interior page's cell: behind the child. */
@@ -79,8 +79,8 @@ export const BODY_BYTES: number = PAGE_BYTES - PREFIX_OFFSET;
 /** The longest leaf cell of all: a full page holds three at least, so that it can be split. */
 export const LEAF_CELL_BYTES_MAX: number = Math.floor(BODY_BYTES / 3) - ENTRY_BYTES;
 /**
- * The maximum size of a leaf cell that holds its value inline. An overflow page is used whole,
- * however short its value is.
+ * The maximum size of a leaf cell that holds its value inline. The limit is high, because even a
+ * short value would occupy a whole overflow page.
  *
  * @alias
  */

@@ -31,7 +31,7 @@ export interface TreeState {
    * descriptors. Default: 0.
    */
   valueMoveCount?: number;
-  /** Internal to KVS. The shared pages that are known to have room. */
+  /** Internal to KVS. The pages that are shared by long values and are known to have free space. */
   roomyPages?: RoomyPages | undefined;
 }
 

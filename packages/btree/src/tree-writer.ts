@@ -99,7 +99,10 @@ export class TreeWriter extends ManyFields {
     return this.#leaf.frame;
   }
 
-  /** Begins an operation at this position. The probe's bytes must stay unchanged until it is done. */
+  /**
+   * Begins an operation at the probe's position. The probe's bytes must stay unchanged until the
+   * operation is done.
+   */
   begin(probe: Probe): void {
     this.beginAt(probe.bytes, 0, probe.length, probe.version);
   }
@@ -187,7 +190,8 @@ export class TreeWriter extends ManyFields {
   }
 
   /**
-   * Removes the rows that no reader needs at `horizon` from the leaf that the probe belongs to.
+   * Removes obsolete rows from the leaf that contains the probe's position. A row is obsolete if no
+   * reader at version `horizon` or later needs it.
    *
    * @returns True when done. False after an intermediate step; call again.
    */

@@ -122,9 +122,8 @@ export function hasSameKey(page: PageView, a: number, b: number): boolean {
 }
 
 /**
- * Internal to KVS.
- * Counts the keys in the slots [from, to) of a leaf that have a value at `version`. It assumes that
- * no row of the first key before `from` is visible at that version.
+ * Internal to KVS. Counts the keys in the slots [from, to) of a leaf that have a value at
+ * `version`. It assumes that the key at slot `from` has no visible row in an earlier slot.
  */
 export function countValues(page: PageView, from: number, to: number, version: number): number {
   const { u8, u16, u32, base } = page;

@@ -41,9 +41,10 @@ export class ValueFilter {
   }
 
   /**
-   * Returns the first slot in [from, to) whose value passes the predicate or is long, or `to` if
-   * there is none. The caller must test long values itself. It assumes that no row of the first key
-   * before `from` is visible.
+   * Returns the first slot in [from, to) whose value either passes the predicate or is a long
+   * value, stored outside the leaf. Returns `to` if there is no such slot. The caller must test
+   * long values itself. The method assumes that the key at slot `from` has no visible row in an
+   * earlier slot.
    */
   firstKept(page: PageView, from: number, to: number): number {
     const { u8, u16, u32, base } = page;

@@ -37,8 +37,8 @@ const STEP_PAGES = 4;
 /** A writer that lets its caller choose free pages. */
 export interface PlacingWriter extends PageWriter {
   /**
-   * Returns the first free extent of `count` pages below page `end`, or else the longest one, which
-   * may be empty. It does not allocate the pages.
+   * Returns the first extent of `count` free pages before page `end`. If there is none, it returns
+   * the longest shorter extent, which may be empty. It does not allocate the pages.
    */
   findFree(count: number, end: number): Extent;
   isFree(id: PageId): boolean;
@@ -77,7 +77,10 @@ export class ValueMove {
   readonly #key: Uint8Array = new Uint8Array(TREE_KEY_BYTES_MAX);
   readonly #descriptor = new ByteWriter();
 
-  /** Begins at the tree's first row. The tree may be read and changed between two steps. */
+  /**
+   * Creates a move that starts at the tree's first row. The tree may be read and changed between
+   * two steps.
+   */
   constructor(tree: TreeState, pages: PageReader, writer: PlacingWriter) {
     this.#tree = tree;
     this.#writer = writer;
@@ -212,7 +215,7 @@ export function valueMovesOf(tree: TreeState): number {
   return tree.valueMoveCount ?? 0;
 }
 
-/** A row with a long value, in the state in which a reader found it. */
+/** Describes a row with a long value, as it was when a reader looked it up. */
 export interface FoundLongValue {
   readonly tree: TreeState;
   /** The row's key, which must stay unchanged until the value has been read. */
