@@ -104,7 +104,7 @@ test("members that come, change, fall silent and go are events, and a short sile
   const node = makeNode();
   const [self] = node.status.members;
   const show = (ms: number, other?: Partial<ClusterMember>): void => {
-    const others = other === undefined ? [] : [{ ...self!, name: "n2", ...other }];
+    const others = other === undefined ? [] : [{ ...self!, id: 2, name: "n2", ...other }];
     node.status = { ...node.status, members: [self!, ...others] };
     node.pass(ms);
   };
@@ -133,6 +133,45 @@ test("members that come, change, fall silent and go are events, and a short sile
     "a node is responding again",
     "a node has left the cluster",
   ]);
+});
+
+test("a lost member and its replacement of the same name have separate events", () => {
+  const node = makeNode();
+  const [self] = node.status.members;
+  const lost: ClusterMember = { ...self!, id: 2, name: "n2", isActive: false };
+  const fresh: ClusterMember = { ...self!, id: 3, name: "n2", isActive: true };
+  const show = (...others: ClusterMember[]): void => {
+    node.status = { ...node.status, members: [self!, ...others] };
+    node.pass(2000);
+  };
+
+  show(lost);
+  show(lost, { ...fresh, role: "joining" });
+  show({ ...fresh, role: "learner" }, lost);
+  show(fresh, { ...lost, role: "joining" });
+  show(fresh);
+
+  const events = node.monitor.history().events.filter(({ member }) => member === "n2");
+  expect(events.map(({ type, role }) => [type, role])).toEqual([
+    ["memberSilent", undefined],
+    ["memberAdded", "joining"],
+    ["memberChanged", "learner"],
+    ["memberChanged", "voter"],
+    ["memberRemoved", undefined],
+  ]);
+});
+
+test("a new node logs no role changes when it first receives the roles of the members", () => {
+  const node = makeNode();
+  const [self] = node.status.members;
+  const members = [self!, { ...self!, id: 2, name: "n2" }];
+
+  for (const role of ["joining", "voter"] as const) {
+    node.status = { ...node.status, members: members.map((each) => ({ ...each, role })) };
+    node.pass(250);
+  }
+
+  expect(node.logged).toEqual([]);
 });
 
 test("a member logs the loss and election of other leaders, even if a failover is faster than a sweep", () => {

@@ -5,14 +5,15 @@ import { type ClusterStatus, type NodeEvent } from "@kvs/protocol";
 const SILENT_LOOKS = 4;
 
 type Change = Omit<NodeEvent, "atMs">;
+type Roles = Map<number | string, { readonly member: string; readonly role: string }>;
 
 /** Finds events by comparing each status of a node with the one before. What begins and ends between two looks is missed. */
 export class ClusterEvents {
   #before: ClusterStatus | undefined;
   /** Whether the node has stood for election since it last knew a leader. Without a quorum it does so again and again. */
   #hasStood = false;
-  /** For how many looks each member has not answered this leader. */
-  readonly #silences = new Map<string, number>();
+  /** For how many looks each member, by id, has not answered this leader. */
+  readonly #silences = new Map<number, number>();
 
   /** The leader in the last status. */
   get leaderName(): string | undefined {
@@ -53,17 +54,17 @@ export class ClusterEvents {
 
   #ofSilence({ members, term }: ClusterStatus): Change[] {
     const changes: Change[] = [];
-    for (const name of this.#silences.keys()) {
-      if (!members.some((each) => each.name === name)) this.#silences.delete(name);
+    for (const id of this.#silences.keys()) {
+      if (!members.some((each) => each.id === id)) this.#silences.delete(id);
     }
-    for (const { name: member, isActive, role } of members) {
-      const looks = this.#silences.get(member) ?? 0;
+    for (const { id, name: member, isActive, role } of members) {
+      const looks = this.#silences.get(id) ?? 0;
       if (isActive === false && role !== "joining") {
-        this.#silences.set(member, looks + 1);
+        this.#silences.set(id, looks + 1);
         if (looks + 1 === SILENT_LOOKS) changes.push({ type: "memberSilent", member, term });
         continue;
       }
-      this.#silences.delete(member);
+      this.#silences.delete(id);
       if (isActive === true && looks >= SILENT_LOOKS) {
         changes.push({ type: "memberAnswers", member, term });
       }
@@ -112,20 +113,30 @@ function ofMembers(before: ClusterStatus, status: ClusterStatus): Change[] {
   const [old, current] = [rolesOf(before), rolesOf(status)];
   const { term } = status;
   const changes: Change[] = [];
-  for (const [member, role] of current) {
-    if (old.get(member) === role) continue;
-    changes.push({ type: old.has(member) ? "memberChanged" : "memberAdded", member, term, role });
+  // A new node sees every member as "joining" until it receives the Raft configuration.
+  const knewRoles = before.members.some(({ role }) => role !== "joining");
+  for (const [key, { member, role }] of current) {
+    if (old.get(key)?.role === role) continue;
+    // A leaving member also appears as "joining", between leaving the configuration and the list.
+    if (old.has(key) && (!knewRoles || role === "joining")) continue;
+    changes.push({ type: old.has(key) ? "memberChanged" : "memberAdded", member, term, role });
   }
-  for (const member of old.keys()) {
-    if (!current.has(member)) changes.push({ type: "memberRemoved", member, term });
+  for (const [key, { member }] of old) {
+    if (!current.has(key)) changes.push({ type: "memberRemoved", member, term });
   }
   return changes;
 }
 
-function rolesOf({ members, replicas = [] }: ClusterStatus): Map<string, string> {
-  const roles = new Map<string, string>();
+/**
+ * Returns the role of each node. Members are keyed by id, because a lost member and its replacement
+ * have the same name. Read replicas have no id, and are keyed by name.
+ */
+function rolesOf({ members, replicas = [] }: ClusterStatus): Roles {
+  const roles: Roles = new Map();
   // A member without an address is known only by its id so far.
-  for (const { name, role, address } of members) if (address !== "") roles.set(name, role);
-  for (const { name } of replicas) roles.set(name, "replica");
+  for (const { id, name, role, address } of members) {
+    if (address !== "") roles.set(id, { member: name, role });
+  }
+  for (const { name } of replicas) roles.set(name, { member: name, role: "replica" });
   return roles;
 }
