@@ -315,7 +315,9 @@ const STANDBY = z
     force: z
       .boolean()
       .default(false)
-      .describe("Allows a promotion without the primary, whose last writes are then lost."),
+      .describe(
+        "Allows a promotion while the primary is unreachable. The primary's last writes are then lost.",
+      ),
   })
   .meta(
     rules([
@@ -352,7 +354,7 @@ export const CLUSTER_SPEC: z.ZodType = z
       .min(0)
       .max(250)
       .default(0)
-      .describe("The number of read replicas, which kubectl scale and autoscalers set."),
+      .describe("The number of read replicas. kubectl scale and autoscalers set this field."),
     storage: STORAGE,
     cpu: text("The CPU request of each pod.", 20)
       .default("500m")
@@ -467,7 +469,7 @@ export const CLUSTER_STATE: z.ZodType = z
       .describe("True once the cluster has been initialized. No pod initializes it again."),
     promotion: count("The last spec.standby.promotion that was carried out."),
     login: LOGIN,
-    role: z.string().describe("primary, fenced or standby."),
+    role: z.string().describe("The role of this site: primary, fenced or standby."),
     leader: z.string(),
     readyNodes: count("The number of members that are up and have caught up."),
     replicas: count("The number of read replica pods."),

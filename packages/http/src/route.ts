@@ -76,7 +76,7 @@ const AT = described(
 export const AS: Fields = {
   as: described(
     TEXT,
-    'Applies document rules as for a user with these claims, in JSON: {"sub":"ada"}.',
+    'Applies document rules as if the caller had these claims, given as JSON: {"sub":"ada"}.',
   ),
 };
 

@@ -106,7 +106,7 @@ export const BACKUP_SETTINGS: BackupSettings = {
     variable: "KVS_BACKUP_HOLD_SIZE",
     flag: "--backup-hold-size <size>",
     description:
-      "maximum size of the log to keep while the target is down; exceeding it leaves a gap in the backup",
+      "maximum size of the log to keep while the backup target is down; exceeding it leaves a gap in the backup",
     schema: size(1 << 20, 2 ** 40),
     fallback: 1 << 30,
   },
@@ -115,7 +115,7 @@ export const BACKUP_SETTINGS: BackupSettings = {
     variable: "KVS_BACKUP_TAKE_OVER",
     flag: "--backup-take-over <timeline>",
     description:
-      "take over the backup target of a lost server by ending this timeline; 0: do not take over",
+      "number of a lost server's backup timeline to end, so that this server can take over the target; 0: none",
     schema: whole(0, 2 ** 31),
     fallback: 0,
   },

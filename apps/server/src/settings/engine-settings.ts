@@ -18,7 +18,7 @@ export const ENGINE_SETTINGS: {
     variable: "KVS_HOT_KEYS",
     flag: "--hot-keys <when>",
     description:
-      "make a transaction that writes a hot key wait for the key's readers to commit first: on or off",
+      "make a transaction that writes a heavily contended key wait for the key's readers to commit: on or off",
     schema: withSynonyms(choice("on", "off"), { true: "on", false: "off" }),
     fallback: "on",
   },

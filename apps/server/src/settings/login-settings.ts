@@ -176,7 +176,7 @@ export function checkLogin(
   if (config.login === "optional" && config.visitorDatabase) {
     refuse(
       ["login", "visitorDatabase"],
-      "with optional login, visitors would have full access; set the login mode to required",
+      "with optional login, anonymous visitors would have full access; set the login mode to required",
     );
   }
   if (countOf("firstAdmin", "firstAdminPasswordFile") === 1) {

@@ -76,7 +76,8 @@ export const MONGODB_SETTINGS: {
     path: "mongodb.commit_delay",
     variable: "KVS_MONGODB_COMMIT_DELAY",
     flag: "--mongodb-commit-delay <time>",
-    description: "how long a write from a MongoDB driver may wait to share a commit; 0: never wait",
+    description:
+      "how long a write from a MongoDB driver may wait to be committed together with other writes; 0: never wait",
     schema: duration(0, 100),
     fallback: 2,
   },

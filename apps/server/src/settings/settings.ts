@@ -281,7 +281,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     variable: "KVS_HISTORY_SIZE",
     flag: "--history-size <size>",
     description:
-      "maximum disk space for past versions, such as 10GB; 0: no more than the space that remains free",
+      "maximum disk space for past versions, such as 10GB; 0: at most as much as the remaining free space",
     schema: size(0, 2 ** 50),
     fallback: 0,
   },

@@ -76,7 +76,7 @@ spec:
                   maximum: 9
                 replicas:
                   default: 0
-                  description: The number of read replicas, which kubectl scale and autoscalers set.
+                  description: The number of read replicas. kubectl scale and autoscalers set this field.
                   type: integer
                   minimum: 0
                   maximum: 250
@@ -242,7 +242,7 @@ spec:
                       description: Increase this number to promote the standby to primary.
                     force:
                       default: false
-                      description: Allows a promotion without the primary, whose last writes are then lost.
+                      description: Allows a promotion while the primary is unreachable. The primary's last writes are then lost.
                       type: boolean
                   required:
                     - of
@@ -421,7 +421,7 @@ spec:
                   description: Identifies the password that was last set.
                 role:
                   type: string
-                  description: primary, fenced or standby.
+                  description: "The role of this site: primary, fenced or standby."
                 leader:
                   type: string
                 readyNodes:

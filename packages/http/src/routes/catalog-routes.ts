@@ -65,7 +65,7 @@ const DESCRIPTION: Schema = {
 const SIZES: Fields = {
   sizes: described(
     choice("counted", "estimated"),
-    "Includes the sizes that the caller may see. Above 1,000 documents, an estimate is usually within 10 %.",
+    "Includes the sizes that the caller may see. Above 1,000 documents, sizes are estimates, usually within 10 %.",
   ),
 };
 const INDEX_KEY = described(

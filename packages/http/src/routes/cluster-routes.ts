@@ -139,7 +139,7 @@ export const CLUSTER_ROUTES: readonly Route[] = [
       {
         force: described(
           FLAG,
-          "Promotes even if the primary cannot be fenced, which may lose its last commits.",
+          "Promotes even if the primary cannot be fenced, which may lose the primary's last commits.",
         ),
         back: described(FLAG, "Lets a fenced cluster accept writes again."),
       },

@@ -59,7 +59,10 @@ const ONE: Fields = { ...MATCHING, sort: SORT, ifVersion: COUNT };
 const CHANGING: Fields = { upsert: FLAG, arrayFilters: listOf(OBJECT) };
 const BYPASS: Fields = { bypassValidation: FLAG };
 const ATOMIC: Fields = {
-  atomic: described(FLAG, "If false, a change that is too large for one commit may use several."),
+  atomic: described(
+    FLAG,
+    "If false, a change that is too large for one commit may be split into several commits.",
+  ),
 };
 const PROJECTION: Fields = { projection: OBJECT };
 const RETURNING: Fields = { ...BYPASS, ...PROJECTION, returnDocument: choice("before", "after") };

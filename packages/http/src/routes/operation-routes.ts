@@ -78,7 +78,8 @@ export const OPERATION_ROUTES: readonly Route[] = [
   {
     name: "listOperations",
     at: "GET /operations",
-    summary: "Lists the requests, cursors and transactions of a node that the caller may see.",
+    summary:
+      "Lists a node's requests, cursors and transactions, limited to those that the caller may see.",
     requests: ["operations"],
     answers: { 200: output({ node: TEXT, operations: listOf(OPERATION), omittedCount: COUNT }) },
     takesNode: true,
@@ -106,7 +107,7 @@ export const OPERATION_ROUTES: readonly Route[] = [
   {
     name: "listConnections",
     at: "GET /connections",
-    summary: "Lists the connections to a node that the caller may see.",
+    summary: "Lists a node's connections, limited to those that the caller may see.",
     requests: ["connections"],
     answers: {
       200: output({
@@ -161,7 +162,7 @@ export const OPERATION_ROUTES: readonly Route[] = [
     name: "getSlowQueryExample",
     at: `POST ${COLLECTION}/slowQueryExample`,
     summary:
-      "Returns the latest slow query of a shape with its values, as a request body for explain.",
+      "Returns the latest slow query of a given shape, including its values, as a request body for explain.",
     requests: ["slowQueryExample"],
     body: input({ shape: TEXT }),
     answers: { 200: OBJECT },

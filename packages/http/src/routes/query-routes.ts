@@ -41,7 +41,7 @@ import { TailEvents } from "../tail-events.ts";
 export const DOCUMENT: Schema = {
   title: "Document",
   type: "object",
-  description: "An object in Extended JSON. Its _id identifies it.",
+  description: "A document in Extended JSON, identified by its _id field.",
 };
 export const FILTER: Schema = {
   title: "Filter",

@@ -62,7 +62,7 @@ export const RULES_ROUTES: readonly Route[] = [
     name: "dropRules",
     at: `DELETE ${COLLECTION}/rules`,
     summary:
-      "Removes the rules of a collection, which closes it to callers that are subject to rules.",
+      "Removes the rules of a collection, so callers that are subject to rules can no longer access it.",
     requests: ["setRules"],
     answers: { 204: undefined },
     run: (call) => removed(call.collection.dropRules(), "collection or its rules"),

@@ -74,7 +74,15 @@ export const VERIFY_ROUTES: readonly Route[] = [
     summary:
       "Starts a verification of all copies, or joins the running one. Does not wait for the result.",
     requests: ["verify"],
-    body: input({}, { runId: described(TEXT, "Reports this run instead, if it is still known.") }),
+    body: input(
+      {},
+      {
+        runId: described(
+          TEXT,
+          "The id of an earlier verification to report instead, if the server still has it.",
+        ),
+      },
+    ),
     answers: { 200: REPORT, 202: REPORT },
     isOfLeader: true,
     async run(call) {

@@ -22,7 +22,7 @@ function claimsOf({ type, name, claims }: Principal): Claims {
   if (type !== "jwt") return { sub: name };
   if (claims !== undefined) return claims;
   const message =
-    'this JWT logged in before its role was given "ruled" access, or through a ' +
+    'this JWT was used to log in before its role was given "ruled" access, or through a ' +
     "node of an older version; reconnect, or upgrade all nodes";
   throw protocolError("FORBIDDEN", message);
 }

@@ -215,7 +215,7 @@ class ChainCheck {
     const { head } = this.#options;
     if (head?.seq !== this.#head.seq || head.hash === this.#head.hash) return;
     const message =
-      `the hash of record ${head.seq} does not match the saved head: ` +
+      `the hash of record ${head.seq} does not match the head hash that you saved: ` +
       "the log was rewritten at or before that record, or the head belongs to another log";
     this.#problem ??= { type: "rewritten", ...place, seq: head.seq, message };
   }
@@ -272,8 +272,8 @@ class ChainCheck {
     const { firstSeq } = this.#files[0]!;
     if (head !== undefined && head.seq < firstSeq - 1) {
       const message =
-        `the saved head refers to record ${head.seq}, but the log starts at record ${firstSeq}; ` +
-        "use a newer head";
+        `the saved head hash refers to record ${head.seq}, but the log starts at record ${firstSeq}; ` +
+        "use a more recent head hash";
       throw auditError("AUDIT_NO_POSITION", message);
     }
     if (head === undefined || head.seq <= this.#head.seq) return undefined;

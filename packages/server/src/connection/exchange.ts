@@ -828,8 +828,8 @@ function unwritable(kind: RequestKind, cause: unknown): KvsError {
 export function overloaded({ requests, bytes, fullOwner }: Admission): Error {
   const [who, most] =
     fullOwner === undefined
-      ? ["the server", "the most that it accepts"]
-      : [fullOwner, "the most that it is allowed"];
+      ? ["the server", "which is its limit"]
+      : [fullOwner, "which is all of its share"];
   return protocolError(
     "OVERLOADED",
     `${who} has ${requests} requests (${bytes} bytes) in progress, ${most}; try again later`,

@@ -439,7 +439,7 @@ function diverged(position: Position, { history }: Pick<SourceHead, "history">):
   let cause = "the source's data belongs to another cluster; check the source's address";
   if (forkVersion > 0) {
     const seconds = (timestampToMs(position.timestamp) - timestampToMs(forkVersion)) / 1000;
-    cause = `the source's history forks at version ${forkVersion}, and this node has ${seconds} s of later commits`;
+    cause = `the source's history diverges from this node's at version ${forkVersion}, and this node has ${seconds} s of later commits`;
   } else if (fork !== undefined) {
     cause =
       "the source lacks this node's newest commit; its files may have been replaced by older ones";

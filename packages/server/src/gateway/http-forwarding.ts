@@ -78,7 +78,7 @@ export async function forwardRequest(
     if (!isKvsError(error)) throw error;
     if (error.outcome === "none" || NOT_SENT.includes(error.code)) return undefined;
     const message =
-      `the connection to ${member} was lost before it responded; ` +
+      `the connection to ${member} was lost before that node responded; ` +
       "retry the request if it is read-only or has an Idempotency-Key";
     const retryable = method === "GET" || headers.has("idempotency-key");
     throw protocolError("NOT_LEADER", message, { outcome: "unknown", retryable, cause: error });

@@ -353,18 +353,18 @@ function countPoll(held: Held, keys: readonly unknown[], change: 1 | -1): void {
 
 function tooSlow(limitMs: number): KvsError {
   const message =
-    `the request exceeded the time limit of ${limitMs} ms for ruled callers; ` +
+    `the request exceeded the time limit of ${limitMs} ms for callers subject to rules; ` +
     "add an index, request less data, or raise limits.ruled.query_time";
   return protocolError("OPERATION_KILLED", message);
 }
 
 function tooOld(what: string, limitMs: number): string {
   return (
-    `the ${what} exceeded the maximum lifetime of ${limitMs} ms for ruled callers; ` +
+    `the ${what} exceeded the maximum lifetime of ${limitMs} ms for callers subject to rules; ` +
     "start a new one, or raise limits.ruled.lifetime"
   );
 }
 
 function tooMany(max: number, what: string, setting: string): string {
-  return `a ruled caller can have at most ${max} ${what}; close some, or raise limits.ruled.${setting}`;
+  return `a caller subject to rules can have at most ${max} ${what}; close some, or raise limits.ruled.${setting}`;
 }

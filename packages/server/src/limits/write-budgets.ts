@@ -104,7 +104,7 @@ function dailyLimitError(
   day: number,
 ): KvsError {
   const message =
-    `a ruled caller can write at most ${max} bytes per day, but this caller has written ${storedBytes} and this ` +
+    `a caller subject to rules can write at most ${max} bytes per day, but this caller has written ${storedBytes} and this ` +
     `write adds ${bytes}; try again after midnight UTC, or raise limits.ruled.write_per_day`;
   const details = { storedBytes, max, resetAtMs: (day + 1) * DAY_MS };
   return protocolError("QUOTA_EXCEEDED", message, { outcome: "none", details });

@@ -62,7 +62,7 @@ const WRONG_KEY = "the API key is wrong, or was revoked";
 const ENDED_TOKEN = "the login has expired or was ended, or its account has changed; log in again";
 const NO_CREDENTIALS =
   "the server requires a login: provide a user name and password, an API key, a JWT or " +
-  "a certificate; upgrade the client if it does not have these options";
+  "a certificate (if your client is too old to support logins, upgrade the client)";
 const NO_ACCOUNTS = "the server has no accounts";
 const SETUP_ADVICE = "run `kvsctl setup` with the setup code from the leader's log";
 

@@ -149,7 +149,7 @@ export function addClusterMetrics(registry: Metrics, cluster: NodeRole): void {
   );
   registry.gauge(
     "kvs_cluster_lag_entries",
-    "Log entries by which the slowest member lags behind the leader; 0 on nodes other than the leader.",
+    "Number of log entries by which the slowest member lags behind the leader; 0 on nodes other than the leader.",
     () => lagOf(cluster.status()),
   );
   addMemberMetrics(registry, () => cluster.status());
@@ -227,7 +227,7 @@ export function lagOf({ members, commitIndex }: ClusterStatus): number {
 /** Adds the metric of search and vector indexes. */
 function addIndexMetrics(registry: Metrics, pendingDocuments: () => number): void {
   const help =
-    "Written documents waiting to be packed into search and vector indexes; 0 unless this node is the leader.";
+    "Recently written documents waiting to be merged into search and vector indexes; 0 unless this node is the leader.";
   registry.gauge("kvs_index_pending_documents", help, pendingDocuments);
 }
 

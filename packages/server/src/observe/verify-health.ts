@@ -67,7 +67,7 @@ function healthOf(verifier: Verifier): VerifyHealth {
 function addVerifyMetrics(registry: Metrics, verifier: Verifier): void {
   registry.gauges(
     "kvs_verify_verdict",
-    "1 for the verdict of the last verification, otherwise 0.",
+    "Whether the last verification ended with this verdict: 1 or 0.",
     () =>
       ["ok", "failed", "incomplete"].map((verdict) => [
         { verdict },

@@ -134,7 +134,7 @@ export class FormatGate {
     if (unready.length > 0) return;
     await this.#raise(format);
     if (this.#membersBelow(format, roster.members, ({ current }) => current).length > 0) return;
-    await this.#record({ name: "the features of a new cluster", format });
+    await this.#record({ name: "the default data format for new clusters", format });
   }
 
   /** Lets a compaction of a new single server convert the values that it wrote before its next periodic check. */

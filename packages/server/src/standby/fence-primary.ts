@@ -109,7 +109,10 @@ async function catchUp(order: FenceOrder, other: OtherSiteClient): Promise<strin
     if (!mayLose) throw tooFarBehind(order, "this node");
   }
   if (other.isTarget)
-    return "the log in the backup target does not contain a fence; specify the primary with --primary URL";
+    return (
+      "the log in the backup target does not contain a fence (a record that the primary stopped accepting writes); " +
+      "specify the primary with --primary URL"
+    );
   if (primary.role === "primary" && !mayLose) await requireMajorityAt(order, primary);
   return undefined;
 }

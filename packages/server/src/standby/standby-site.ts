@@ -197,7 +197,7 @@ export class StandbySite implements SiteRole {
     if (wrong !== undefined && !isForced)
       throw refused(
         `the data on ${wrong} differs from the primary's; run "kvsctl cluster repair ${wrong}" on the primary. ` +
-          "--force promotes the wrong data, and also accepts the loss of commits that the standby lacks",
+          "--force promotes the incorrect data anyway, and also accepts the loss of commits that the standby lacks",
       );
     const blocked = blockedFork(up, members.length);
     if (blocked !== undefined) throw twoBranches(up, blocked);
@@ -724,8 +724,8 @@ export class StandbySite implements SiteRole {
 function beyondFork(position: Position, fork: Position): Condition {
   const forkVersion = sharedVersion(position, fork);
   const cause =
-    "the promotion needs this node's vote, but this node has commits after the promotion's " +
-    `fork; start the nodes that are down, or ${discardAdvice(forkVersion)}`;
+    "the promotion needs this node's vote, but this node has commits that the data being " +
+    `promoted lacks; start the nodes that are down, or ${discardAdvice(forkVersion)}`;
   return { state: "diverged", cause, forkVersion };
 }
 

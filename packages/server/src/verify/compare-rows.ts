@@ -123,7 +123,7 @@ function giveUp(pass: Pass, odd: readonly RunCopy[]): void {
   const unjudged = odd.filter(({ state }) => state === undefined);
   for (const copy of unjudged.length > 0 ? unjudged : soundCopies(pass)) {
     copy.state = "not-compared";
-    copy.reason = "the copies differ, but writes kept the row from being named";
+    copy.reason = "the copies differ, but concurrent writes made it impossible to identify the row";
   }
   pass.oddStepCount = 0;
   pass.narrowBytes = undefined;

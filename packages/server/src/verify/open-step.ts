@@ -13,10 +13,16 @@ export const STANDBY_FACTOR = 4;
 export const FORGOTTEN: Failure = { type: "failed", reason: "its standby was removed" };
 const SILENT: Failure = {
   type: "failed",
-  reason: "it does not report: it is down, cut off, or of a release that cannot verify",
+  reason: "it did not respond: it is down, is unreachable, or runs a version without verification",
 };
-const STUCK: Failure = { type: "failed", reason: "it lags too far behind, or makes no progress" };
-const TOO_LARGE: Failure = { type: "failed", reason: "its report is larger than the step allows" };
+const STUCK: Failure = {
+  type: "failed",
+  reason: "it is lagging too far behind, or is making no progress",
+};
+const TOO_LARGE: Failure = {
+  type: "failed",
+  reason: "its verification report is larger than the limit",
+};
 /** The texts of outcomes are stored with the run, which must fit into one row with those of all standby nodes. */
 const STANDBY_TEXTS_MAX = 32_768;
 
@@ -65,7 +71,7 @@ export class OpenStep {
     if (report.isStalled && !isAction(task)) {
       this.#settle(id, {
         type: "damaged",
-        reason: `damage keeps it from applying commits (${report.damage})`,
+        reason: `it cannot apply commits because its store is damaged (${report.damage})`,
       });
     } else if (report.stepId !== this.step.id || report.outcome === undefined) {
       if (this.#notesProgress(report, before)) this.#aliveMs.set(id, this.#ageMs);

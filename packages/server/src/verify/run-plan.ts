@@ -42,7 +42,7 @@ const SOURCES_MAX = 5;
 const STANDBY_STEPS = 1024;
 const TOO_LONG: Failure = {
   type: "failed",
-  reason: "it has far more to read than the primary's nodes; stop it, and verify its folder",
+  reason: "it has far more data to verify than the primary's nodes; stop it, and verify its folder",
 };
 
 export interface Order {
@@ -179,10 +179,9 @@ function repairOrder(
     .flatMap(({ id }) => known.find((each) => each.id === id)?.address ?? [])
     .slice(0, SOURCES_MAX);
   const stopped = votersAmong(stoppedCopies(pass, known));
-  if (copy === undefined || copy.isAbsent)
-    repair.failure = "it does not take part; bring it back, and repeat the repair";
+  if (copy === undefined || copy.isAbsent) repair.failure = absentFailure(copy);
   else if (pass.lacksMajority || sources.length === 0)
-    repair.failure = "no majority of the voters agrees on the data that it should get";
+    repair.failure = "no majority of the voters agrees on the correct data";
   // One of two voters is no minority, but it could never be repaired otherwise.
   else if (
     copy.kind === "voter" &&
@@ -278,6 +277,12 @@ function noteReport(
   return isDone ? objectionTo(pass, copy, report, task) : undefined;
 }
 
+function absentFailure(copy: RunCopy | undefined): string {
+  const failure = "it is unavailable; restart it, and retry the repair";
+  if (copy === undefined || copy.kind === "standby" || copy.kind === "read-replica") return failure;
+  return `${failure}. If its data is lost, run "kvsctl cluster add --name ${copy.name}" to replace it`;
+}
+
 function objectionTo(
   pass: Pass,
   copy: RunCopy,
@@ -290,11 +295,11 @@ function objectionTo(
   }
   if ((copy.store ??= report.store) !== report.store) {
     pass.isSpoiled = true;
-    return { type: "failed", reason: "it replaced its store during the run" };
+    return { type: "failed", reason: "it replaced its store during the verification" };
   }
   // The pages are read to their end first, so that the report can name the damaged ones.
   if (report.damage === undefined || task.type === "pages") return undefined;
-  return { type: "damaged", reason: `it has met damage in its store (${report.damage})` };
+  return { type: "damaged", reason: `it has detected damage in its store (${report.damage})` };
 }
 
 function dropOut(copy: RunCopy, { type, reason }: Failure): void {
@@ -319,7 +324,7 @@ function takeOutcomes(
     for (const copy of soundCopies(pass).filter(({ doubt }) => doubt !== undefined)) {
       pass.isSpoiled = true;
       copy.state = "not-compared";
-      copy.reason = "it differed in rows that were overwritten before they could be named";
+      copy.reason = "it differed in rows that were overwritten before they could be identified";
     }
     confirmSoundCopies(pass);
     enter(pass, isRepairDue(run) ? "end" : "indexes");

@@ -59,7 +59,10 @@ export function finalReport(
   const all = facts.known.map((known) => {
     const copy = pass.copies.find(({ id }) => id === known.id);
     if (copy === undefined)
-      return uncompared({ ...known, rowsRead: 0, pagesRead: 0 }, "it joined during the run");
+      return uncompared(
+        { ...known, rowsRead: 0, pagesRead: 0 },
+        "it joined during the verification",
+      );
     return isLone ? uncompared(copy, "no other copy could be compared with it") : copy;
   });
   // An administrator has removed the other kinds of copies, but a read replica leaves the list by itself, and may return.
@@ -151,7 +154,7 @@ function adviceOn(
 
 function wrongLeaderAdvice(name: string): string {
   return (
-    `${name} was the leader while its data was wrong. The writes that it evaluated are on every node, and ` +
+    `${name} was the leader while its data was wrong. Writes based on that data are on every node, and ` +
     "a repair does not undo them. Check the data that depends on the row that differed."
   );
 }
@@ -180,7 +183,7 @@ function adviceOnCopy(copy: RunCopy, pass: Pass): string | undefined {
       "Check the disks, and restore a backup with kvsctl backup restore, or promote a healthy standby."
     );
   if (state === "damaged") return damageAdvice(name, pass);
-  return `${name} ${copy.isQuarantined ? "is quarantined" : "still serves its wrong data"}. Run: kvsctl cluster repair ${name}`;
+  return `${name} ${copy.isQuarantined ? "is quarantined" : "is still serving incorrect data"}. Run: kvsctl cluster repair ${name}`;
 }
 
 function undecidedAdvice({ copies }: Pass): string {
@@ -190,9 +193,9 @@ function undecidedAdvice({ copies }: Pass): string {
       ? "No majority agrees, so no node can be repaired."
       : `No majority agrees without the fresh copies (${fresh.join(", ")}), which may have inherited a wrong row from their source. The minority may be right, so no node can be repaired.`;
   const read = votersAmong(copies).some(({ state }) => state === "not-compared")
-    ? "Bring back the voters that were not compared. Otherwise read"
+    ? "Bring back the voters that were not compared. If you cannot, read"
     : "Read";
-  return `${cause} ${read} the named row on each node before you change anything. If most voters are right, replace the wrong nodes (kvsctl cluster remove, kvsctl cluster add). If not, make a correct node a new cluster (kvsctl cluster recover), or restore a backup.`;
+  return `${cause} ${read} the reported row on each node before you change anything. If most voters are right, replace the wrong nodes (kvsctl cluster remove, kvsctl cluster add). If not, create a new cluster from a correct node (kvsctl cluster recover), or restore a backup.`;
 }
 
 /** The rows of a damaged node are not compared, so it may have the only correct copy of one. */

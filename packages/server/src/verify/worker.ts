@@ -33,7 +33,7 @@ const REFUSED_MS = 10_000;
 const ORPHANED_MS = 60_000;
 const MISSED: Outcome = {
   type: "missed",
-  reason: "it restarted or replaced its store during a step, or cannot apply commits",
+  reason: "it restarted or replaced its store during the verification, or cannot apply commits",
 };
 
 export class Worker extends ManyFields {
@@ -179,7 +179,7 @@ export class Worker extends ManyFields {
     const { integrity } = this.#node;
     try {
       if (action.type === "quarantine")
-        await integrity.quarantine("its data differ from those of the majority");
+        await integrity.quarantine("its data differs from the majority's");
       if (action.type === "release") await integrity.release();
       if (action.type !== "repair") return { type: action.type };
       const onProgress = ({ copiedBytes }: { readonly copiedBytes: number }): void => {

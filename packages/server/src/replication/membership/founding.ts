@@ -289,8 +289,8 @@ function areEqual(left: readonly Founder[], right: readonly Founder[]): boolean 
 
 function lostData(path: string): Error {
   const message =
-    `${path} has no data, but this node is one of the cluster's initial nodes, and cannot resume as that ` +
-    "member without its data. If its disk is not mounted, mount it. If the data is lost, join it as a new " +
+    `the data directory ${path} has no data, but this node is one of the cluster's initial nodes, and cannot ` +
+    "restart without its data. If its disk is not mounted, mount it. If the data is lost, join it as a new " +
     "node, with an empty directory, --join and a token from kvsctl cluster add";
   return serverError("SERVER_LOST_DATA", message, { details: { path } });
 }
