@@ -37,12 +37,12 @@ recogniseAcrossCopies({
 });
 
 /**
- * Opens a database in this process. All opens of a folder share its store, until the last of them
- * is closed.
+ * Opens a database in this process. If you open the same folder several times, the handles share
+ * one store, which stays open until the last handle is closed.
  *
- * @param path A folder for the database alone, which is created if necessary. It may begin with
- *   `~/` or be a `file:` URL. Pass `":memory:"` to keep all data in memory, where it is lost at the
- *   end.
+ * @param path A folder dedicated to the database. It is created if necessary. It may begin with
+ *   `~/` or be a `file:` URL. Pass `":memory:"` to keep all data in memory, without saving it to
+ *   disk.
  * @throws {KvsError} `DISK_LOCKED` if another process or thread has the folder open, unless both
  *   set `shared` or `readOnly`; `BAD_OPTION` if this process has it open with different settings;
  *   `TXN_KEYS_REQUIRED` if it is encrypted and you passed no key provider; `PAGER_UNKNOWN_VERSION`
@@ -173,9 +173,9 @@ export async function migrationStatus(
 }
 
 /**
- * Removes the declarations that `migrate` has put on collections, and returns the names of those
- * collections. `migrate` then accepts the last completed revision again, even if its definition has
- * changed.
+ * Removes the marks by which `migrate` protects collections from other schema changes, and returns
+ * the names of those collections. `migrate` then accepts the last completed revision again, even if
+ * its definition has changed.
  */
 export async function undeclare(database: Protocol.AnyDatabase): Promise<string[]> {
   return (await loadProtocol()).undeclare(database);
@@ -203,8 +203,8 @@ export function fileKeyProvider(path: string): KeyProvider {
  * AWS KMS. Pass it to `open` as `encryption.provider`. An invalid source fails only when the
  * database is opened.
  *
- * @param other A second source, for a move from one source to another. It opens the data keys that
- *   `source` cannot, and never wraps new ones.
+ * @param other A second source, for switching from one source to another. It decrypts the data keys
+ *   that `source` cannot decrypt, and is never used to encrypt new ones.
  */
 export function keyProvider(source: KeySource, other?: KeySource): KeyProvider {
   return lazily("the key source", (query) => query.keyProvider(source, other));

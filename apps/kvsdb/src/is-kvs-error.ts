@@ -15,7 +15,10 @@ import { type KvsErrorCode } from "./error-code.ts";
  * ```
  */
 export function isKvsError(error: unknown, ...codes: readonly KvsErrorCode[]): error is KvsError;
-/** Tests for a `KvsError` with one of the given codes, which are only known to be strings. */
+/**
+ * Tests for a `KvsError` with one of the given codes. This overload is for codes of the general
+ * type `string`.
+ */
 export function isKvsError<Code extends string>(
   error: unknown,
   ...codes: readonly (string extends Code ? Code : never)[]

@@ -142,7 +142,7 @@ async function* boundedCopy(
     if (store.stats().wal.endLsn - wal.endLsn > limitBytes) {
       const message =
         "the full backup was aborted because the write-ahead log retained for it grew too large; " +
-        "use a faster backup target, free some disk space, or raise holdBytes";
+        "use a faster backup target, free some disk space, or raise holdBytes (backup.hold_size on a server)";
       throw archiveError("ARCHIVE_TOO_SLOW", message, { retryable: true });
     }
     yield chunk;

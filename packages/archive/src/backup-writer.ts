@@ -83,8 +83,8 @@ export interface ScheduledVerification {
 }
 
 /**
- * The status of a continuous backup, as its writer knows it without contacting the target. Points
- * in time are in milliseconds since 1970.
+ * The status of a continuous backup, as last known to the process that writes it. The backup target
+ * is not contacted. Points in time are in milliseconds since 1970.
  */
 export interface BackupStatus {
   /**
@@ -92,7 +92,10 @@ export interface BackupStatus {
    * commits cannot be restored until that is complete. If it is `failing`, see `error`.
    */
   readonly state: "starting" | "ok" | "failing" | "stopped";
-  /** The number of the timeline that is being written, or `undefined` if it is not known yet. */
+  /**
+   * The number of the timeline (an unbroken series of backups) that is being written, or
+   * `undefined` if it is not known yet.
+   */
   readonly timeline: number | undefined;
   /** The version of the newest commit in the target. */
   readonly archivedVersion: Timestamp | undefined;

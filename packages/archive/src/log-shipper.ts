@@ -618,7 +618,7 @@ function targetInUse(timeline: number): KvsError {
   const message =
     "the backup target contains backups of another database, " +
     "possibly the one from which this one was copied or restored; " +
-    `choose another target, or, if that database is gone for good, take over its timeline ${timeline}`;
+    `choose another target, or, if that database no longer exists, take over its timeline ${timeline}`;
   return archiveError("ARCHIVE_TARGET_IN_USE", message, { details: { timeline } });
 }
 

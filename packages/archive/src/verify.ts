@@ -64,7 +64,7 @@ export async function verifyBackup(
   if (backup === undefined) {
     const message =
       "the backup can be restored, but its source has not yet recorded a hash to compare it with; " +
-      "a database records one right after each full backup, so let it run with this target, and verify again later";
+      "the hash is recorded after each full backup, so keep the database running with this target and verify again later";
     throw archiveError("ARCHIVE_OUTSIDE_WINDOW", message, { retryable: true });
   }
   const path = `${options.scratchPath}/${WORK_FOLDER}`;

@@ -152,7 +152,7 @@ export class AzureService implements Service {
     }
     if (status === 401 || status === 403) {
       const advice =
-        "check them and this machine's clock, and restart the process after changing an environment variable; " +
+        "check the credentials and this machine's clock (a changed environment variable requires a restart); " +
         "an identity needs the role Storage Blob Data Contributor";
       return refusal("TARGET_DENIED", `rejected the credentials (${reason}); ${advice}`);
     }

@@ -183,8 +183,7 @@ export function connectionLost(
 
 /** The reason for abandoning a silent connection whose node answers over a new one. */
 export function deadConnection(): KvsError<ClientErrorCode> {
-  const message =
-    "the connection stopped responding, although the server responds on a new connection";
+  const message = "the connection stalled, although the server still responds on a new connection";
   return new KvsError("CONNECTION_LOST", message, { outcome: "none" });
 }
 

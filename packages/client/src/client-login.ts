@@ -56,8 +56,8 @@ export interface CredentialOptions {
    */
   readonly jwt?: string | (() => GivenJwt | Promise<GivenJwt>) | undefined;
   /**
-   * Creates `user` as the first administrator of a cluster without accounts. Take the code from the
-   * leader's log, or pass an empty string if the server needs no login yet.
+   * Creates `user` as the first administrator of a cluster without accounts. Pass the setup code
+   * from the leader's log, or an empty string if the server does not require a login yet.
    */
   readonly setupCode?: string | undefined;
   /**

@@ -25,7 +25,10 @@ export interface ClientOptions extends ReadOptions, CredentialOptions {
   readonly onEvent?: (event: ClientEvent) => void;
   /** The timeout of a request, including connecting and retries: 1 to 2^31 - 1 milliseconds. Default: 10,000. */
   readonly timeoutMs?: number;
-  /** How long `connect` waits for any host to respond, and the timeout of a later attempt, in milliseconds. Default: 5000. */
+  /**
+   * How long `connect` waits for any host to respond, in milliseconds. It is also the timeout of
+   * each later connection attempt. Default: 5000.
+   */
   readonly connectTimeoutMs?: number;
   /**
    * The number of connections per node, from 1 to 16. Concurrent requests keep their order only
@@ -50,7 +53,7 @@ export interface ClientOptions extends ReadOptions, CredentialOptions {
   readonly region?: string | undefined;
   /** The zone where the client runs, as in the nodes' `--zone`. Default: the URL's `zone`. */
   readonly zone?: string | undefined;
-  /** A name for the server's log, up to 128 characters. Default: `kvs-client`. */
+  /** The name of this client in the server's log, up to 128 characters. Default: `kvs-client`. */
   readonly name?: string;
   /**
    * The maximum number of pending requests. Further ones fail with `OVERLOADED`. Default: 65,536.

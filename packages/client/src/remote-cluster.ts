@@ -46,8 +46,8 @@ const ADD_OPTIONS: KnownOptions<AddNodeOptions> = new KnownOptions("addNode", {
 /** Options for promoting a standby. */
 export interface PromoteOptions {
   /**
-   * Promotes the standby even if the primary cannot be fenced. Writes that the standby has not
-   * received are then lost. Default: false.
+   * Promotes the standby even if the primary cannot be fenced (stopped from accepting writes).
+   * Writes that the standby has not received are then lost. Default: false.
    */
   readonly force?: boolean;
 }
@@ -77,7 +77,7 @@ export interface Cluster {
    *
    * @param to The name of the node. Default: the node with the newest log.
    * @returns The name of the new leader.
-   * @throws {KvsError} `BAD_OPTION` if there is no such node that can lead.
+   * @throws {KvsError} `BAD_OPTION` if the node does not exist or cannot become the leader.
    */
   transferLeadership(to?: string): Promise<string>;
   /**
@@ -93,7 +93,7 @@ export interface Cluster {
    *
    * @throws {KvsError} `BAD_JOIN_TOKEN`, `JOIN_TOKEN_EXPIRED`, `JOIN_TOKEN_USED`, `CLUSTER_FULL`,
    *   `CLUSTER_VERSION`, `NODE_EXISTS`, `BAD_OPTION`. If the outcome is `unknown`, retry with the
-   *   same attempt.
+   *   same value of `attempt`.
    */
   joinCluster(request: JoinRequest): Promise<Invitation>;
   /**
@@ -135,10 +135,10 @@ export interface Cluster {
    */
   promote(options?: PromoteOptions): Promise<PromotionResult>;
   /**
-   * Stops the connected primary's writes, for a standby that cannot reach the primary. Other
-   * standbys do this themselves in `promote`.
+   * Stops the connected primary from accepting writes, so that a standby can be promoted. You need
+   * this call only if the standby cannot reach the primary. Otherwise, `promote` does it for you.
    *
-   * @returns The version of the fence, which the standby must reach.
+   * @returns The version at which the primary stopped. The standby must catch up to it.
    * @throws {KvsError} `PROMOTION_REFUSED`.
    */
   fence(standby: FenceRequest): Promise<number>;

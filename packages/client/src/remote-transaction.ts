@@ -182,7 +182,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     throw transactionLost(
       this.id,
       undefined,
-      `transaction ${this.id} has moved to an older server`,
+      `transaction ${this.id} was moved to an older server that does not support atCommit`,
     );
   }
 

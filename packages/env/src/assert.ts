@@ -10,7 +10,7 @@ export class AssertionFailure extends Error {
  * Stops the engine when `condition` is false. Never catch what it throws: the state can no longer
  * be trusted.
  *
- * @param invariant What must hold, in the positive: "the term never goes back".
+ * @param invariant What must hold, phrased as a true statement, such as "the term never goes back".
  * @throws {AssertionFailure} if `condition` is false.
  */
 export function assert(condition: boolean, invariant: string): asserts condition {

@@ -35,14 +35,17 @@ export class BoundedQueue<T> {
     return this.#items.count >= this.#capacity;
   }
 
-  /** Adds at the tail, or returns false if the queue is full. */
+  /** Adds an item to the end of the queue, or returns false if the queue is full. */
   offer(item: T): boolean {
     if (this.isFull) return false;
     this.#items.push(item);
     return true;
   }
 
-  /** Adds at the tail as soon as there is room. Waiting producers are served in their order. */
+  /**
+   * Adds an item to the end of the queue as soon as there is room. Waiting producers are served in
+   * order of arrival.
+   */
   put(item: T): Promise<void> {
     if (this.offer(item)) return Promise.resolve();
     return new Promise((added) => {
@@ -50,7 +53,7 @@ export class BoundedQueue<T> {
     });
   }
 
-  /** Removes the head, or returns `undefined` if the queue is empty. */
+  /** Removes and returns the first item, or returns `undefined` if the queue is empty. */
   take(): T | undefined {
     if (this.#items.count === 0) return undefined;
     const item = this.#items.shift();

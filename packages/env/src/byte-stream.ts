@@ -22,10 +22,12 @@ export interface ByteStream {
   readonly certificateProblem: string | undefined;
   /** The number of bytes passed to `write` that the operating system has not yet accepted. */
   readonly bufferedBytes: number;
-  /** Starts delivering data. Call it once, in the turn in which you received the stream. */
+  /**
+   * Starts delivering data. Call it once, in the event loop turn in which you received the stream.
+   */
   start(handlers: StreamHandlers): void;
   /**
-   * Queues bytes. They are sent by the end of this turn at the latest, without waiting for more.
+   * Queues bytes. They are sent by the end of this event loop turn, without waiting for more data.
    *
    * @param bytes At least 1 byte. The stream takes ownership of the buffer.
    * @returns `false` once `bufferedBytes` exceeds `SEND_BUFFER_BYTES`; stop writing until `drained`
@@ -58,8 +60,8 @@ export interface StreamHandlers {
  * A stream cannot report why it was refused. The socket is simply closed if `connectionsMax` is
  * exceeded, or if the port requires TLS and the peer does not use it.
  *
- * With `tls`, a TLS stream is passed to `stream` after its handshake, and a plain stream when its
- * first bytes arrive at the latest. `handshakeTimeoutMs` limits that wait. Without `tls`, a stream
+ * With `tls`, a TLS stream is passed to `stream` after its handshake, and a plain stream no later
+ * than when its first bytes arrive. `handshakeTimeoutMs` limits that wait. Without `tls`, a stream
  * is passed on immediately, and its protocol must time out silent peers.
  */
 export interface StreamListenOptions extends Pick<
@@ -86,14 +88,17 @@ export interface StreamConnectOptions {
 export interface LocalListener {
   /** The address to pass to `Network.connectLocal`. No later listener gets the same address. */
   readonly address: string;
-  /** Stops accepting, closes its streams at once, and waits until they are closed. */
+  /**
+   * Stops accepting connections, closes all accepted streams at once, and waits until they are
+   * closed.
+   */
   close(): Promise<void>;
 }
 
 export interface LocalListenOptions extends Pick<StreamListenOptions, "stream"> {
   /**
-   * The address of an earlier listener. If that listener's process has died, its leftovers are
-   * removed.
+   * The address of an earlier listener. If that listener's process has died, the files that it left
+   * behind are removed.
    */
   readonly replaces?: string | undefined;
   /**

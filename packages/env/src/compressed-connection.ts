@@ -32,15 +32,15 @@ import { TurnBudget } from "./turn-budget.ts";
 
 export interface CompressionOptions {
   /**
-   * Returns the ranges that may be compressed, in order, of a frame that is passed to `send`. A
+   * Returns the byte ranges of an outgoing frame that may be compressed, in ascending order. A
    * single range must not contain both a secret and data that someone else has chosen.
    */
   readonly rangesOf: (frame: Uint8Array) => readonly CompressibleRange[];
   /** Called when the peer has sent invalid data. The owner must close the connection. */
   readonly failed: (error: KvsError) => void;
   /**
-   * Whether to split every large frame into pieces, which a peer that reserves memory requires.
-   * Default: false.
+   * Whether to split every large frame into pieces. This is required if the peer reserves memory
+   * for incoming frames. Default: false.
    */
   readonly cutsLongFrames?: boolean;
   /** The maximum size of a decompressed frame. Default: `FRAME_MAX_BYTES`. */
@@ -125,7 +125,10 @@ export class CompressedConnection extends ManyFields implements Connection {
     return this.#inner.receivedBytes ?? 0;
   }
 
-  /** Starts compressing outgoing frames with this method, and accepting pieces of any method. */
+  /**
+   * Starts compressing outgoing frames with this method, and accepting incoming frames that are
+   * compressed with any method.
+   */
   begin(method: CompressionMethod): void {
     this.#method = method;
   }

@@ -19,7 +19,7 @@ export interface Compressor {
   decompress(packed: Uint8Array, plainBytes: number): Uint8Array;
 }
 
-/** A method of `Environment.compressors`. */
+/** The name of a compression method in `Environment.compressors`. */
 export type CompressionMethod = "zstd" | "fast";
 
 export interface Compressors {
@@ -36,7 +36,10 @@ export interface Compressors {
   readonly thread?: CompressionThread;
 }
 
-/** A background thread that compresses. The caller must do any work that the thread does not. */
+/**
+ * A background thread for compression. If the thread declines or fails a job, the caller must
+ * compress the data itself.
+ */
 export interface CompressionThread {
   /**
    * Compresses the inputs on the thread.

@@ -95,8 +95,8 @@ export class CopyOnWriteDisk implements Disk {
   }
 
   /**
-   * Locks the real disk. No lock is taken if the lock file is missing, because nobody can hold it
-   * then, or if the volume is mounted read-only and so cannot be locked.
+   * Takes the lock on the underlying disk. No lock is taken if the lock file is missing (so nobody
+   * can be holding it), or if the volume is mounted read-only.
    */
   async lock(path: string): Promise<FileLock> {
     try {

@@ -92,14 +92,14 @@ export interface Disk {
   overwritingTakesSpace?(path: string): boolean;
   /**
    * Returns a read-only view of this disk, so that several processes can read the same files at
-   * once. If the method is absent, they must take turns by using `lock`.
+   * once. If the method is absent, the processes must take turns by using `lock`.
    */
   forReading?(): DiskReader;
 }
 
 /**
- * A disk for a process that changes nothing, not even a file's timestamps. For a reader returned by
- * `Disk.forReading`:
+ * A read-only view of a disk, which changes nothing, not even a file's timestamps. For a reader
+ * returned by `Disk.forReading`:
  *
  * 1. Readers hold a shared lock, whose file must exist. The shared lock and the exclusive lock
  *    exclude each other, where the operating system supports that.
@@ -210,7 +210,7 @@ export interface File {
 }
 
 /**
- * Codes of the disk.
+ * Error codes of disk operations.
  *
  * - `DISK_NOT_FOUND`: no file or directory has this name.
  * - `DISK_EXISTS`: a file with this name already exists.

@@ -35,8 +35,8 @@ export interface Environment {
   /** The shortcuts (fast paths) that are turned off; see `SHORTCUTS`. Default: none. */
   readonly shortcutsOff?: readonly ShortcutName[] | undefined;
   /**
-   * Whether transactions use the rules for hot keys, which let the readers of such a key commit
-   * before its writers. Default: true.
+   * Whether hot (heavily contended) keys get special handling, which lets transactions that read
+   * such a key commit before those that write it. Default: true.
    */
   readonly hasHotKeys?: boolean | undefined;
   /** Samples the requests of a client or a server for tracing. If absent, no request is traced. */
@@ -79,8 +79,8 @@ export interface Environment {
    */
   readonly whenLost?: (owner: object, release: () => void) => void;
   /**
-   * Returns the same path for all paths that lead to one folder. If absent, each folder is assumed
-   * to have only one path.
+   * Returns a folder's canonical path, which is the same for all paths that lead to that folder. If
+   * absent, each folder is assumed to have only one path.
    */
   readonly canonicalPath?: (path: string) => string;
 }

@@ -93,8 +93,8 @@ export class FairCache {
 }
 
 /**
- * Returns the highest cap on each amount at which the amounts add up to `total`, or `Infinity` if
- * their sum is already less.
+ * Returns the limit at which each amount must be capped so that the capped amounts add up to
+ * `total`. Returns `Infinity` if their sum does not exceed `total` without a cap.
  */
 export function fairLevel(amounts: Iterable<number>, total: number): number {
   const rising = Float64Array.from(amounts).toSorted();

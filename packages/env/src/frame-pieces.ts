@@ -19,7 +19,7 @@ import { assert } from "./assert.ts";
 import { type CompressionMethod, type Compressor, type Compressors } from "./compressors.ts";
 import { KvsError } from "./kvs-error.ts";
 
-/** Bytes [from, to) of a frame that may be compressed together. */
+/** A byte range [from, to) within a frame. The bytes in one range may be compressed together. */
 export type CompressibleRange = readonly [from: number, to: number];
 
 /**

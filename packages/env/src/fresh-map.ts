@@ -7,8 +7,8 @@ const DELETIONS_PER_MAP = 1024;
  * A `Map` whose entries change replaces its hash table from time to time, and each old table refers
  * to the next one, for the sake of iterators. Once one table is promoted to the old generation, V8
  * treats all later tables, and every entry that was ever in them, as reachable until its next full
- * collection. Repeatedly copying long-finished transactions took a third of all CPU time. Switching
- * to a new `Map` breaks that chain.
+ * collection. With a plain `Map`, the garbage collector spent a third of all CPU time copying
+ * finished transactions. Switching to a new `Map` breaks that chain.
  *
  * A loop that adds entries while it iterates may see entries that have been deleted in the
  * meantime, and may miss the new entries.

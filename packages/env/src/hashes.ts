@@ -32,6 +32,6 @@ export interface Hashes {
 export function hashesOf(environment: { readonly hashes?: Hashes }): Hashes {
   if (environment.hashes !== undefined) return environment.hashes;
   const message =
-    "logins and the audit log need `hashes` in the environment; take them from createNodeEnvironment()";
+    "logins and the audit log require an environment with `hashes`; use the hash functions from createNodeEnvironment()";
   throw new KvsError("BAD_OPTION", message, { outcome: "none" });
 }

@@ -42,7 +42,7 @@ export interface WrappedKey {
 }
 
 /**
- * Codes of key providers.
+ * Error codes of key providers.
  *
  * - `KEY_UNAVAILABLE` (retryable): the master key cannot be read; check its file, variable or service.
  * - `KEY_UNKNOWN_MASTER`: the provider does not have the master key that this data needs; add that key.

@@ -36,8 +36,8 @@ export interface KvsErrorOptions {
 export class KvsError<Code extends string = string> extends Error {
   override readonly name = "KvsError";
   /**
-   * Says what happened. A code has a layer's prefix and a reason, as in `WAL_SYNC_FAILED`, or is a
-   * general one such as `OVERLOADED`. docs/errors.md lists them all.
+   * The error code, which identifies what happened. A code has a layer's prefix and a reason, as in
+   * `WAL_SYNC_FAILED`, or is a general one such as `OVERLOADED`. docs/errors.md lists them all.
    */
   readonly code: Code;
   /** Whether the same call may succeed later. */

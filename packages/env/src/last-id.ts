@@ -5,7 +5,7 @@
 export interface LastId {
   /** The id's time, in milliseconds since 1970. It never decreases. */
   timeMs: number;
-  /** Orders the ids within that millisecond. */
+  /** A counter that orders the ids generated within the same millisecond. */
   counter: number;
 }
 

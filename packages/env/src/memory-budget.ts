@@ -17,14 +17,17 @@ interface Waiting {
 /** The queues of one owner and of its subjects, in the order of their turns. No queue is empty. */
 type GroupQueues = Map<QueueName, Set<Waiting>>;
 
-/** Identifies a queue of waiters: an owner, or the `TurnBudget.owner` of their work. */
+/**
+ * Identifies a queue of tasks that are waiting for memory. It is either the name of a tenant or
+ * account, or the tasks' `TurnBudget.owner`.
+ */
 export type QueueName = string | object | undefined;
 
 interface Patience {
   readonly clock: Clock;
   readonly lookMs: number;
   readonly isVain: () => boolean;
-  /** As of `takeInTurn`. */
+  /** The queue to wait in; see `takeInTurn`. */
   readonly queue?: QueueName;
 }
 
@@ -32,10 +35,10 @@ interface Patience {
 const SHARE = 1 / 2;
 
 /**
- * A pool that callers share. It limits either the total memory of requests, responses, transactions
- * and sorts, or a number of items, each of which then counts as one byte. Per-request limits alone
- * do not protect the process: a thousand connections can exhaust its memory while each stays within
- * its limit.
+ * A shared pool that limits the total memory of requests, responses, transactions and sorts. It can
+ * also limit a number of items, by counting each item as one byte. Per-request limits alone do not
+ * protect the process: a thousand connections can exhaust its memory while each stays within its
+ * limit.
  *
  * 1. An *owner* is a tenant or an account, named as it appears in messages. An owner may hold only
  *    a fraction of what the others leave free, its *share*, so some capacity remains for any number
@@ -50,9 +53,10 @@ const SHARE = 1 / 2;
  *    No state is kept for an owner that holds nothing and is not waiting.
  * 5. Use `charge` for memory that is already allocated, or for work that frees memory. It may
  *    exceed the limit and the share, and others then wait longer.
- * 6. Memory that is held for only one step of work needs turns, but no share; see `takeInTurn`.
- * 7. Rules 1 and 2 also apply among the subjects of an owner, within that owner's share and turns.
- *    What a subject holds also counts for its group. See subjects.ts.
+ * 6. Memory that is held for only one step of work is granted in turns, but does not count against
+ *    a share; see `takeInTurn`.
+ * 7. Rules 1 and 2 also apply among the subjects (end users) of an owner, within that owner's share
+ *    and turns. What a subject holds also counts for its group. See subjects.ts.
  *
  * Refusing requests while resident memory is high would not work, because resident memory falls
  * only after garbage collection, and does not show what admitted requests will still need. Callers
@@ -78,7 +82,7 @@ export class MemoryBudget {
   #usedBytes = 0;
   #givenBytes = 0;
 
-  /** @param share The fraction that determines an owner's share; see rule 1. */
+  /** @param share The fraction of the capacity left by other owners that one owner may hold. */
   constructor(limitBytes: number, share: number = SHARE) {
     assert(Number.isSafeInteger(limitBytes) && limitBytes > 0, "a budget has room for something");
     assert(share > 0 && share <= 1, "a share is a part of the budget");
@@ -140,8 +144,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Returns the limit that prevented one more item: the owner's share if the pool still has room,
-   * and otherwise the pool's limit.
+   * Returns the limit that caused a reservation of one item to be refused. This is the owner's
+   * share if the pool still has room, and otherwise the pool's limit.
    */
   reachedLimit(owner: string | undefined): { readonly isShare: boolean; readonly limit: number } {
     const isShare = owner !== undefined && this.fits(1);
@@ -156,7 +160,10 @@ export class MemoryBudget {
     return queues !== undefined && (queues.has(owner) || this.#nextOfGroup(queues) !== undefined);
   }
 
-  /** Reserves `bytes` if they fit and nobody is waiting for them, and returns whether it did. */
+  /**
+   * Reserves `bytes` if they fit and no other caller is waiting ahead of this one. Returns whether
+   * the reservation was made.
+   */
   tryTake(bytes: number, owner?: string): boolean {
     assert(isSize(bytes), "a size is a safe integer of at least 0");
     if (this.hasWaiters(owner) || !this.fits(bytes, owner)) return false;
@@ -184,8 +191,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Reserves `bytes` like `take` without an owner, but waits in the given queue. The queues take
-   * turns. Release the bytes without an owner.
+   * Reserves `bytes` like `take`, but waits in the given queue. Queues are served in round-robin
+   * order. The reservation has no owner, so do not pass one when you release it.
    */
   takeInTurn(bytes: number, queue: QueueName): Promise<void> {
     return this.#take(bytes, undefined, undefined, queue);

@@ -91,11 +91,13 @@ export interface Listener {
    */
   renewTls?(tls: ServerTls): void;
   /**
-   * Closes the sockets that are receiving a large HTTP body from this owner, or sending a stream
-   * with this `streamOwner`.
+   * Closes the sockets that are receiving a large HTTP request body from this owner (a tenant or
+   * account), or sending a response stream whose `streamOwner` is this owner.
    */
   cutHttpOf?(owner: string): void;
-  /** Stops accepting, closes all accepted connections, and waits until they are closed. */
+  /**
+   * Stops accepting connections, closes all accepted connections, and waits until they are closed.
+   */
   close(): Promise<void>;
 }
 
@@ -145,9 +147,9 @@ export interface ListenOptions {
    */
   readonly acceptsHeaders?: (headers: ReadonlyMap<string, string>, path: string) => boolean;
   /**
-   * Returns the client on whose behalf a proxy makes an accepted handshake, or `false` to reject
-   * the handshake with status 403. A simulated network has no headers, and never calls this.
-   * Default: each peer is the client itself.
+   * Identifies the real client behind a proxy. It is called for each accepted handshake, and
+   * returns the client, or `false` to reject the handshake with status 403. A simulated network has
+   * no headers, and never calls this. Default: each peer is the client itself.
    */
   readonly clientOf?: (
     arrival: Arrival,
@@ -253,8 +255,8 @@ export interface TlsCredentials {
 }
 
 /**
- * The facts on which a verified certificate's validity depends, so that it can be checked again
- * later.
+ * The keys, serial numbers and expiry time of a verified certificate chain, which are kept so that
+ * the chain can be checked again later.
  */
 export interface CertificateChain {
   /**
@@ -263,7 +265,7 @@ export interface CertificateChain {
   readonly keys: readonly string[];
   /** A string that identifies the issuer and serial number of each certificate. */
   readonly serials: readonly string[];
-  /** The wall-clock time at which the first of the certificates expires. */
+  /** The earliest expiry time of any certificate in the chain, in milliseconds since 1970. */
   readonly expiresAtMs: number;
 }
 
@@ -293,8 +295,8 @@ export interface Connection {
    */
   readonly isProxied?: boolean;
   /**
-   * Whether frames can still be sent. Unlike `closed`, it may report the end of a paused
-   * connection. Absent means true.
+   * Whether frames can still be sent. It can become false while the connection is paused, before
+   * the `closed` handler is called. Absent means true.
    */
   readonly isOpen?: boolean;
   /** The number of bytes passed to `send` that the operating system has not yet accepted. */
@@ -304,10 +306,13 @@ export interface Connection {
    * transit shows that the peer is alive. Absent if the network does not count them.
    */
   readonly receivedBytes?: number;
-  /** Starts delivering frames. Call it once, in the turn in which you received the connection. */
+  /**
+   * Starts delivering frames. Call it once, in the event loop turn in which you received the
+   * connection.
+   */
   start(handlers: ConnectionHandlers): void;
   /**
-   * Queues one frame, which is sent by the end of this turn at the latest.
+   * Queues one frame, which is sent by the end of this event loop turn.
    *
    * @param frame At least 1 byte. The connection takes ownership of the buffer.
    * @returns `false` once `bufferedBytes` exceeds `SEND_BUFFER_BYTES`; stop sending until `drained`
@@ -361,8 +366,8 @@ export type CloseReason =
   | "protocol";
 
 /**
- * The number of queued bytes above which `send` returns `false`. It covers a few round trips at 1
- * GB/s.
+ * The number of queued bytes above which `send` returns `false`. This is enough data for a few
+ * round trips at 1 GB/s.
  */
 export const SEND_BUFFER_BYTES: number = 1 << 20;
 /**
@@ -371,8 +376,8 @@ export const SEND_BUFFER_BYTES: number = 1 << 20;
  */
 export const SEND_BUFFER_MAX_BYTES: number = 80 << 20;
 /**
- * The size above which a frame is announced before it is read. Smaller frames fit into what a
- * socket reads anyway.
+ * The frame size, in bytes, above which the `announced` handler is called before the frame is read.
+ * Smaller frames fit into a single socket read.
  */
 export const LONG_FRAME_BYTES: number = 64 << 10;
 /** The default maximum size of a frame: a batch of 64 MiB and its envelope. */
@@ -441,9 +446,12 @@ export interface HttpResponse {
    * whole stream, and returns it as `body`.
    */
   readonly stream?: HttpBodyStream;
-  /** The owner that is charged for the stream. */
+  /** The tenant or account whose limits the stream counts against. */
   readonly streamOwner?: string | undefined;
-  /** Allows an `arriving` body to be read. The status must then be 100, and is not sent. */
+  /**
+   * Permits the server to read a large request body whose `unreadBody` is `arriving`. The
+   * response's `status` must then be 100, and is not sent to the client.
+   */
   readonly bodyAllowance?: BodyAllowance;
   /** The identity of the server, if the response came over TLS. */
   readonly identity?: PeerIdentity;
@@ -485,7 +493,7 @@ export interface HttpRequestOptions {
 export const HTTP_BODY_MAX_BYTES: number = 16 << 20;
 
 /**
- * Codes of the network.
+ * Error codes of network operations.
  *
  * - `NET_ADDRESS_IN_USE`: the port is in use; choose another.
  * - `NET_DENIED`: this process may not listen here, for example on a port below 1024.

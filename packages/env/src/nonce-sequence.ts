@@ -29,7 +29,7 @@ export class NonceSequence {
     random.fill(this.#prefix);
   }
 
-  /** Writes the next nonce into `target` at `offset`: `NONCE_BYTES` bytes. */
+  /** Writes the next nonce, which is `NONCE_BYTES` long, into `target` at `offset`. */
   writeNext(target: Uint8Array, offset = 0): void {
     assert(offset + NONCE_BYTES <= target.length, "a nonce has its place in the target");
     if (this.#counter === COUNTER_MAX) {

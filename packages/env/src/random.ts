@@ -33,9 +33,8 @@ export type Seed = number;
  * Makes a deterministic generator: the same seed gives the same numbers on every machine and
  * engine. Not for secrets.
  *
- * Cost: about 5 ns a draw; no allocation.
- * Source: Blackman & Vigna, "Scrambled Linear Pseudorandom Number Generators" (2021),
- * xoshiro128**; state from the seed by SplitMix32 steps.
+ * Cost: about 5 ns a draw; no allocation. Source: Blackman & Vigna, "Scrambled Linear Pseudorandom
+ * Number Generators" (2021), xoshiro128**; the state is derived from the seed with SplitMix32.
  */
 export function createRandom(seed: Seed): Random {
   assert(Number.isSafeInteger(seed) && seed >= 0, "a seed is an integer in [0, 2^53)");

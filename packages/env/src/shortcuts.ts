@@ -24,7 +24,7 @@ export const SHORTCUTS = {
     savedPercent: 83,
     does: "reads the first rows of a range without starting a scan",
   },
-  "leaf-count": { savedPercent: 91, does: "counts the rows of a leaf without reading them" },
+  "leaf-count": { savedPercent: 91, does: "counts the rows of a B-tree leaf without reading them" },
   "column-groups": { savedPercent: 95, does: "groups the points of a time series by column" },
   "write-by-id": {
     savedPercent: 24,
@@ -52,7 +52,7 @@ export const SHORTCUTS = {
   },
   "short-document": {
     savedPercent: 41,
-    does: "handles a document of up to 32 KiB without the code that can pause",
+    does: "processes a document of up to 32 KiB without yielding to the event loop",
   },
   "commit-at-once": {
     savedPercent: 36,
@@ -60,26 +60,29 @@ export const SHORTCUTS = {
   },
   "commit-following": {
     savedPercent: 81,
-    does: "lets the next write of a key begin before the last one is durable",
+    does: "lets the next write of a key begin before the previous write is durable",
   },
   "blind-put": { savedPercent: 28, does: "commits a plain put on a server without a lock" },
   "batch-run": {
     savedPercent: 49,
     does: "applies several short commits of a cluster with one log record",
   },
-  "bulk-insert": { savedPercent: 51, does: "writes ascending rows as whole leaves" },
+  "bulk-insert": {
+    savedPercent: 51,
+    does: "writes rows with ascending keys as whole B-tree leaves",
+  },
 } as const;
 
 /** Shortcuts that the general code has replaced. The options still accept their names, which have no effect. */
 const RETIRED_SHORTCUTS = ["byte-filter", "row-grouping", "update-in-place"] as const;
 
-/** The name of a shortcut that exists. */
+/** The name of a shortcut (an optional fast path) in this version of KVS. */
 type CurrentShortcutName = keyof typeof SHORTCUTS;
 
 /** The name of a shortcut, as accepted in options. */
 export type ShortcutName = CurrentShortcutName | (typeof RETIRED_SHORTCUTS)[number];
 
-/** The on/off switch of one shortcut. */
+/** The on/off switch of one shortcut (an optional fast path). */
 export interface Shortcut {
   readonly isOn: boolean;
   /** Records that the shortcut was used. Tests observe this as the probe `shortcut.NAME`. */

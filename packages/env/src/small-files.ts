@@ -19,11 +19,11 @@ export async function readFile(disk: Disk, path: string): Promise<Uint8Array | u
 const NEW_SUFFIX = ".new";
 
 /**
- * Gives a small file new content, durably: written under another name, synced, renamed. After a crash
- * the file is the old one or the new one, whole.
+ * Replaces the contents of a small file atomically and durably, by writing a temporary file,
+ * syncing it and renaming it. After a crash, the file has either its old or its new contents.
  *
  * @param directory The directory that holds `path`.
- * @throws {KvsError} of the disk: the file is then the old one or the new one.
+ * @throws {KvsError} Disk errors. The file then has either its old or its new contents.
  */
 export async function replaceFile(
   environment: Environment,

@@ -30,7 +30,10 @@ export function andThen<T, R>(value: Soon<T>, next: (value: T) => Soon<R>): Soon
  */
 export type Steps<T = void> = Generator<Promise<unknown> | undefined, T, unknown>;
 
-/** Already completed `Steps`, for a function that has done its work synchronously. */
+/**
+ * A `Steps` generator that has already finished. Return it from a function that has done its work
+ * synchronously.
+ */
 export const DONE: Steps = (function* () {})();
 
 /** Runs steps to completion, synchronously unless one of them waits. */
@@ -59,7 +62,7 @@ export function* awaited<T>(value: Soon<T>): Steps<T> {
 /** A computation that yields between slices of about a millisecond. Its caller decides whether to pause there. */
 export type Sliced<T> = Generator<undefined, T, undefined>;
 
-/** Runs sliced work to completion without pausing. */
+/** Runs a `Sliced` computation to completion without pausing. */
 export function atOnce<T>(work: Sliced<T>): T {
   for (;;) {
     const step = work.next();
@@ -68,8 +71,8 @@ export function atOnce<T>(work: Sliced<T>): T {
 }
 
 /**
- * Runs sliced work over as many turns of the event loop as it needs. If the work completes in this
- * turn, the result is returned without a promise.
+ * Runs a `Sliced` computation over as many turns of the event loop as it needs. If the work
+ * completes in this turn, the result is returned without a promise.
  */
 export function inTurns<T>(work: Sliced<T>, turns: Turns): Soon<T> {
   for (;;) {

@@ -17,15 +17,14 @@ export interface TestHooks {
   /** Records that a rare state was reached, so that tests can verify that they cover it. */
   probe(state: string): void;
   /**
-   * Returns whether the deliberate bug with this name is enabled, which tests must then detect. It
-   * is for components that have such bugs built in; KVS's own components do not, and never call it.
-   * Call it once, when the component is created.
+   * Returns whether the deliberate bug (mutant) with this name is enabled. Such bugs check that the
+   * tests detect faults. KVS's own components have none built in, and never call this method. Call
+   * it once, when the component is created.
    */
   hasMutant(mutant: string): boolean;
   /**
    * The number of extra data formats that this program claims to support, beyond those that it
-   * uses. Tests use them to check how a cluster upgrades to a feature that only the tests know.
-   * Default: 0.
+   * uses. Tests use them to simulate a cluster's upgrade to a future format. Default: 0.
    */
   readonly furtherFormats?: number;
   /**

@@ -32,7 +32,8 @@ const CALLBACKS_MAX = 128;
  *    owner that was set last in its turn, and keeps that owner while it waits here. After waiting
  *    for anything else, such as a page, it may have no owner or the wrong one, which affects only
  *    fairness.
- * 5. The subjects of a group share that group's turns in round-robin order. See subjects.ts.
+ * 5. The subjects (end users) of a group share that group's turns in round-robin order. See
+ *    subjects.ts.
  * 6. When a resumed task waits again, the current owner is cleared. Otherwise the work that runs
  *    next, such as a commit whose sync has finished, would inherit that owner, and wait behind all
  *    of its tasks.
@@ -85,10 +86,10 @@ export class TurnBudget extends ManyFields {
   }
 
   /**
-   * Returns whether this turn has used up its time.
+   * Returns whether the current turn of the event loop has used up its time budget.
    *
-   * @param limitMs A lower limit, for work that other tasks could also do. Those tasks get the rest
-   *   of the turn.
+   * @param limitMs A lower time limit. Pass it if other tasks could also do this work, so that they
+   *   get the rest of the turn.
    */
   isSpent(limitMs: number = this.#limitMs): boolean {
     const nowMs = this.#clock.monotonicMs();
@@ -122,16 +123,18 @@ export class TurnBudget extends ManyFields {
   }
 
   /**
-   * Pauses long work until a turn has time left. Returns `undefined` if this turn still has time.
+   * Pauses long-running work until a turn of the event loop has time left for it. Returns
+   * `undefined` if the current turn still has time.
    */
   wait(): Promise<void> | undefined {
     return this.isSpent() ? this.#queue(this.#goingOn, this.owner) : undefined;
   }
 
   /**
-   * Waits like `wait`, but for new work, or for work that other tasks are waiting for.
+   * Waits like `wait`, but with priority over resumed work. Use it before you start new work, or
+   * work that other tasks are waiting for.
    *
-   * @param queue The owner in whose queue of new work to wait. Without it, the call waits only
+   * @param queue The owner whose queue the call waits in. If it is omitted, the call waits only
    *   behind other work that has no queue.
    */
   begin(queue?: object): Promise<void> | undefined {
@@ -139,8 +142,9 @@ export class TurnBudget extends ManyFields {
   }
 
   /**
-   * Gives turns no time until the returned function is called. Rule 3 does not apply in the
-   * meantime, so a pause must end within a few turns.
+   * Holds back all interruptible work until the returned function is called. Waiting tasks are not
+   * protected from starvation in the meantime, so end the pause within a few turns of the event
+   * loop.
    */
   pause(): () => void {
     this.#pauseCount++;

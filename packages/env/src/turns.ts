@@ -2,13 +2,13 @@ import { type Shortcut } from "./shortcuts.ts";
 import { type TurnBudget } from "./turn-budget.ts";
 
 /**
- * Tells long work when to pause. `TurnBudget` is the simplest implementation, and a query adds its
- * time limit and cancellation.
+ * Tells long-running work when to yield to the event loop. `TurnBudget` is the simplest
+ * implementation. A query's implementation also checks for timeouts and cancellation.
  */
 export interface Turns {
   /**
-   * Returns a promise for the next turn that has time left, or `undefined` if this turn still has
-   * time.
+   * Returns a promise that resolves in the next event loop turn with time left, or `undefined` if
+   * the current turn still has time.
    */
   wait(): Promise<void> | undefined;
   /**
@@ -20,8 +20,8 @@ export interface Turns {
 }
 
 /**
- * Combines the turn budget that a process shares with the shortcut switch of one engine. Engines in
- * one process may have different switches.
+ * The `Turns` of one query engine. It uses the process-wide `TurnBudget`, but has its own
+ * `short-document` switch, which may differ between the engines of a process.
  */
 export class EngineTurns implements Turns {
   readonly shortDocument: Shortcut;
@@ -36,12 +36,15 @@ export class EngineTurns implements Turns {
     return this.#budget.wait();
   }
 
-  /** Waits for a turn in which new work may start; see `TurnBudget.begin`. */
+  /** Waits for an event loop turn in which new work may start; see `TurnBudget.begin`. */
   begin(queue?: object): Promise<void> | undefined {
     return this.#budget.begin(queue);
   }
 
-  /** Returns whether this turn has used up its time; see `TurnBudget.isSpent`. */
+  /**
+   * Returns whether the current event loop turn has used up its time budget; see
+   * `TurnBudget.isSpent`.
+   */
   isSpent(): boolean {
     return this.#budget.isSpent();
   }

@@ -9,8 +9,8 @@ export interface ValueSource {
   /** The generator for `$rand` and `$sample`. An engine reads this property once, when it opens. */
   readonly random: Random;
   /**
-   * Returns the milliseconds since 1970, for `$$NOW` in a read and for the expiry of documents by
-   * indexes.
+   * Returns the milliseconds since 1970, which are used for `$$NOW` in reads, and by TTL indexes to
+   * expire documents.
    */
   nowMs(): number;
   /** Returns the time of the next update, for its `$currentDate` and `$$NOW`. */

@@ -35,8 +35,8 @@ type ErrorListener = (error: unknown) => void;
  */
 export class KeyvStore<K, V> {
   /**
-   * The adapter's options, which Keyv reads. They name a `dialect` only because Keyv offers
-   * `iterator` for known dialects alone.
+   * The adapter's options, which Keyv reads. They include a `dialect` because Keyv enables
+   * `iterator` only for dialects that it knows.
    */
   readonly opts: Record<string, unknown> = { dialect: "sqlite", url: "" };
   readonly #database: StoreLevel<K, V>;

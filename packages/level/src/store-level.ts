@@ -46,7 +46,8 @@ type Operation =
  * 1. A write is durable when its promise resolves, regardless of the option `sync`.
  * 2. A batch, a `put` and a `del` are each atomic.
  * 3. An iterator, `getMany` and `clear` read a snapshot that is taken when they are called.
- * 4. `clear` deletes in batches of at most 512 entries, so a crash may leave part of its range.
+ * 4. `clear` deletes in batches of at most 512 entries, so after a crash, the range may be only
+ *    partly deleted.
  *
  * A key may have up to 1,056 bytes, and a value up to 16 MiB. Larger writes throw
  * `TXN_KEY_TOO_LARGE` or `TXN_VALUE_TOO_LARGE`.

@@ -22,8 +22,8 @@ export class Level<K = string, V = string> extends StoreLevel<K, V> {
   /**
    * Creates the database, and begins to open it.
    *
-   * @param location A folder for the database alone. Pass `":memory:"` to keep all data in memory,
-   *   where it is lost at the end.
+   * @param location A folder dedicated to the database. Pass `":memory:"` to keep all data in
+   *   memory, without saving it to disk.
    * @throws {TypeError} If `location` is empty or is a URL.
    */
   constructor(location: string, options: LevelOptions<K, V> = {}) {

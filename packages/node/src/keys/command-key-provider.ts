@@ -9,7 +9,9 @@ const OUTPUT_BYTES_MAX: number = 64 << 10;
 /** An agent that the command leaves behind may keep its output open for good. What is in the pipe is read by then. */
 const AFTER_EXIT_MS = 200;
 
-/** A program that prints the lines of a key file. */
+/**
+ * A key source that runs a program, which must print the master keys in the format of a key file.
+ */
 export interface CommandKeySource {
   readonly type: "command";
   /** The program and its arguments. They are not passed through a shell. */

@@ -28,7 +28,7 @@ import {
 } from "./key-service.ts";
 import { setTimeout } from "../real-timers.ts";
 
-/** A key of the transit engine of HashiCorp Vault. */
+/** A key in HashiCorp Vault's transit secrets engine. */
 export interface VaultKeySource {
   readonly type: "vault";
   /**
@@ -195,7 +195,7 @@ function unreached({ name, source }: Vault, error: KvsError): KvsError {
   if (error.code === "NET_TIMEOUT") {
     what = `did not respond within ${source.timeoutMs ?? KEY_TIMEOUT_MS} ms; try again`;
   } else if (error.code === "NET_TLS") {
-    what = `is not trusted (${reason}); check its address, and specify the authority that signed its certificate`;
+    what = `is not trusted (${reason}); check its address, and specify the CA that signed its certificate`;
   }
   return keyError("KEY_UNAVAILABLE", name, what, { reason });
 }

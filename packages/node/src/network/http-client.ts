@@ -66,7 +66,7 @@ class Exchange {
   begin(options: HttpRequestOptions): void {
     const target = URL.parse(this.#url);
     if (target?.protocol !== "http:" && target?.protocol !== "https:") {
-      this.#fail("NET_UNREACHABLE", new Error("not an http: or https: URL"));
+      this.#fail("NET_UNREACHABLE", new Error("the URL must start with http:// or https://"));
       return;
     }
     const isSecure = target.protocol === "https:";

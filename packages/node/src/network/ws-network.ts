@@ -172,5 +172,8 @@ function openWebSocket(
 function parseUrl(url: string): URL {
   const target = URL.parse(url);
   if (target !== null && (target.protocol === "ws:" || target.protocol === "wss:")) return target;
-  throw networkError("NET_UNREACHABLE", { target: url, cause: new Error("not a ws: or wss: URL") });
+  throw networkError("NET_UNREACHABLE", {
+    target: url,
+    cause: new Error("the URL must start with ws:// or wss://"),
+  });
 }

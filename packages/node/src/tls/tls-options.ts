@@ -24,7 +24,7 @@ export function serverTlsOptions(tls: ServerTls): TlsOptions {
   const mustIdentify = tls.requireClientCertificate ?? false;
   if (mustIdentify && tls.authority === undefined) {
     // Without an authority of its own the server would believe every public one.
-    throw new Error("requireClientCertificate needs an authority");
+    throw new Error('requireClientCertificate requires the option "authority"');
   }
   return {
     ...pemOptions(tls),

@@ -42,9 +42,9 @@ import { checkFlag } from "./collections/write-options.ts";
  */
 export interface ChangeFeed<C> extends AsyncIterable<Commit<C>>, AsyncDisposable {
   /**
-   * Returns the token that resumes after the commits delivered so far. The token also advances past
-   * commits that do not concern this feed. A feed without `from` starts at its first step or at
-   * this call, whichever comes first.
+   * Returns a token that you can pass as `from` to resume after the commits delivered so far. The
+   * token also advances past commits that do not concern this feed. A feed without `from` starts at
+   * its first iteration or at this call, whichever comes first.
    */
   token(): Promise<string>;
   /** Closes the feed, which ends its loop. */

@@ -79,8 +79,8 @@ import { type RuledDatabase, executorAs } from "./ruled-database.ts";
  */
 export interface Database extends AsyncDisposable, HasCollections {
   /**
-   * The name of the database, which its first write creates. A name has 1 to 64 bytes, without
-   * spaces, control characters or any of `/\."$`.
+   * The name of the database. The database is created by its first write. A name has 1 to 64 bytes,
+   * without spaces, control characters or any of `/\."$`.
    */
   readonly name: string;
   /**
@@ -157,8 +157,8 @@ export interface Database extends AsyncDisposable, HasCollections {
   /** Returns the sorted names of the store's non-empty databases that the caller may see. */
   databases(): Promise<string[]>;
   /**
-   * Returns a read-only view of the database as it was at a date, or after the commit with a
-   * version. It needs the option `history`. See docs/history.md.
+   * Returns a read-only view of the database as it was at the given date or commit version. It
+   * needs the option `history`. See docs/history.md.
    *
    * @throws {KvsError} `BAD_OPTION`. Each read checks that the moment is available, and throws
    *   `HISTORY_OFF`, `MOMENT_TOO_OLD` or `MOMENT_IN_FUTURE` if it is not.
@@ -264,12 +264,13 @@ export interface Database extends AsyncDisposable, HasCollections {
    */
   lease(name: string, options?: LeaseOptions): Promise<Lease>;
   /**
-   * Acquires the named lease, or returns `undefined` if a living holder has it. If the holder seems
-   * dead, the call waits until that is certain.
+   * Acquires the named lease, or returns `undefined` if another holder has it and is still renewing
+   * it. If that holder appears to have died, the call waits until this is certain.
    */
   tryLease(name: string, options?: LeaseOptions): Promise<Lease | undefined>;
   /**
-   * Returns a handle for a job queue, which its first job creates. See docs/queues.md.
+   * Returns a handle for a job queue. The queue is created when its first job is added. See
+   * docs/queues.md.
    *
    * @throws {KvsError} `BAD_OPTION`.
    *
@@ -305,7 +306,7 @@ export interface Database extends AsyncDisposable, HasCollections {
   /**
    * Releases unused disk space now, for all databases of the store, while reads and writes
    * continue. A store also does this automatically, some time after large deletions. In a cluster,
-   * the call waits for the leader to compact, and the other nodes follow.
+   * the call waits for the leader to compact, and the other nodes compact in the background.
    *
    * If the call fails, its progress is kept and you can retry it.
    *
@@ -330,7 +331,7 @@ export interface Database extends AsyncDisposable, HasCollections {
   verify(options?: VerifyOptions): Promise<VerifyReport>;
   /** Returns statistics about the database and its store. See docs/admin-api.md. */
   stats(): Promise<DatabaseStats>;
-  /** Returns the calls that copy the whole store, including its other databases. */
+  /** Returns the backup methods. They copy the whole store, including its other databases. */
   backup(): Backups;
   /**
    * Closes the database. It gives up its leases and jobs, waits for pending requests, and then

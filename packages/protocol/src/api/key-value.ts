@@ -60,8 +60,8 @@ export interface KeyValue {
    */
   delete(key: Key, options?: VersionCondition): Promise<boolean>;
   /**
-   * Iterates over the keys that begin with a string, in order, from a snapshot taken at the first
-   * step. Leave the loop to end early. On a server, the loop can fail with `CURSOR_EXPIRED` or
+   * Iterates over the keys that begin with a string, in order, from a snapshot taken when iteration
+   * starts. Leave the loop to end early. On a server, the loop can fail with `CURSOR_EXPIRED` or
    * `CONNECTION_LOST`, like a `Cursor`.
    *
    * @typeParam K The type of the keys, which are strings.
@@ -76,7 +76,8 @@ export interface KeyValue {
   ): KeyScan<V, NoInfer<K>>;
   /**
    * Iterates over the array keys that begin with the given elements, in order, from a snapshot
-   * taken at the first step. On a server, the loop can fail like that of a `Cursor`.
+   * taken when iteration starts. On a server, the loop can fail with `CURSOR_EXPIRED` or
+   * `CONNECTION_LOST`.
    *
    * @typeParam K The type of the keys, which are arrays.
    *
@@ -89,8 +90,9 @@ export interface KeyValue {
     range: KeyRangeOptions & { readonly prefix: readonly KeyPart[] },
   ): KeyScan<V, NoInfer<K>>;
   /**
-   * Iterates over a range of keys in order, from a snapshot taken at the first step. The default
-   * range is all keys. On a server, the loop can fail like that of a `Cursor`.
+   * Iterates over a range of keys in order, from a snapshot taken when iteration starts. The
+   * default range is all keys. On a server, the loop can fail with `CURSOR_EXPIRED` or
+   * `CONNECTION_LOST`.
    *
    * @example
    * ```ts
@@ -137,7 +139,7 @@ export interface KeyScan<V, K = Key> extends AsyncIterable<KeyEntry<V, K>> {
 }
 
 export interface VersionCondition {
-  /** Throws `VERSION_MISMATCH` unless the key has this version. 0 requires a missing key. */
+  /** Throws `VERSION_MISMATCH` unless the key has this version. With 0, the key must not exist. */
   readonly ifVersion?: number;
 }
 

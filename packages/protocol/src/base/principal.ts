@@ -25,8 +25,8 @@ export interface Principal {
   /** The id of the API key, if the caller logged in with one. */
   readonly keyId?: string;
   /**
-   * The account's stamp at the time of the login. The principal becomes invalid when the account's
-   * stamp changes.
+   * The account's security stamp at the time of the login. The stamp is replaced when the password
+   * changes, for example, which invalidates this principal.
    */
   readonly stamp?: string;
   /**
@@ -35,8 +35,8 @@ export interface Principal {
    */
   readonly roles?: readonly string[];
   /**
-   * The payload of a JWT that had `ruled` access when it was verified. Without this field, a JWT
-   * cannot use that access.
+   * The JWT's payload, which rules refer to as `$$user`. It is set only if the JWT had `ruled`
+   * access when it was verified, and is required to use that access.
    */
   readonly claims?: Readonly<DocumentObject>;
   /**
@@ -45,8 +45,8 @@ export interface Principal {
    */
   readonly ruledDatabase?: string;
   /**
-   * The database that a visitor may read. It is separate from `ruledDatabase`, in which a node of
-   * an earlier release would let the visitor write.
+   * The database that a visitor (a caller without credentials) may read. This is a separate field
+   * because a node of an earlier release would allow writes to the database in `ruledDatabase`.
    */
   readonly visitedDatabase?: string;
   /** When the caller's JWT, API key or HTTP token expires, in milliseconds since 1970. */

@@ -5,8 +5,8 @@ import { type KvsErrorOptions, KvsError, isKvsError } from "@kvs/env";
  *
  * Of the wire:
  *
- * - `PROTOCOL_MALFORMED`: a frame violates the protocol: not msgpack, truncated, too deep, too many messages. The
- *   connection closes.
+ * - `PROTOCOL_MALFORMED`: a frame violates the protocol: it is not MessagePack, is truncated, is
+ *   nested too deeply, or has too many messages. The connection closes.
  * - `PROTOCOL_HANDSHAKE`: a connection did not begin with a HELLO, or sent a second one. The connection closes.
  * - `PROTOCOL_VERSION`: client and server have no version of the protocol in common; upgrade the older one.
  * - `PROTOCOL_UNKNOWN_CODE`: the server does not support this kind of request; upgrade the server.
@@ -19,8 +19,9 @@ import { type KvsErrorOptions, KvsError, isKvsError } from "@kvs/env";
  *   happened. Retry after `details.retryAfterMs`.
  * - `SHUTTING_DOWN` (retryable): the server is shutting down, and nothing happened; retry.
  * - `NOT_LEADER` (retryable): this node is not the leader, and nothing happened; send the request to the leader.
- * - `SESSION_EXPIRED`: the cluster has forgotten this write or its session, so it cannot retry the write safely. If
- *   `outcome` is `none`, retry the write in a new session. Otherwise, read the data first.
+ * - `SESSION_EXPIRED`: the cluster no longer has a record of this write or its session, so it
+ *   cannot retry the write safely. If `outcome` is `none`, retry the write in a new session.
+ *   Otherwise, read the data first.
  * - `WRITE_OVERTAKEN`: a write was not retried, because it could have taken effect after later writes from the same client.
  *   Read the data, and retry the write if you still need it.
  * - `DEADLINE_EXCEEDED`: the request timed out; check `outcome` before you retry.
@@ -47,10 +48,10 @@ import { type KvsErrorOptions, KvsError, isKvsError } from "@kvs/env";
  * - `JOIN_TOKEN_USED`: another node has already joined with this token; create one for each node.
  * - `CLUSTER_CHANGING` (retryable): another membership change is in progress; retry when it is complete.
  * - `CLUSTER_FULL`: the cluster has its maximum number of nodes; remove one, or raise `cluster.max_cluster_size`.
- * - `CLUSTER_VERSION`: a node is too old for this feature or data format, or did not answer when asked for its version.
- *   Upgrade or start the node that the message names.
+ * - `CLUSTER_VERSION`: a node is too old for this feature or data format, or did not respond when
+ *   asked for its version. Upgrade or start the node that the message names.
  * - `NODE_EXISTS`: a working node has this name or address; choose another, or remove that node first.
- * - `NODE_NEEDED`: removing this node would leave too few; start or add others first.
+ * - `NODE_NEEDED`: removing this node would leave too few nodes; start or add other nodes first.
  *
  * Of accounts:
  *
@@ -70,8 +71,9 @@ import { type KvsErrorOptions, KvsError, isKvsError } from "@kvs/env";
  * - `TENANT_READ_ONLY`: the tenant is currently read-only, or is being dropped. Try again later, or ask the server's
  *   administrator.
  * - `TENANT_MOVED`: the tenant has moved to another cluster; connect to `details.address`.
- * - `QUOTA_EXCEEDED`: the tenant has reached its storage quota; delete data, or ask for a larger quota. Or a ruled caller has stored
- *   all that `limits.ruled.write_per_day` allows; try again the next UTC day.
+ * - `QUOTA_EXCEEDED`: a storage limit was reached. If it is the tenant's quota, delete data or ask
+ *   for a larger quota. If it is a ruled caller's daily limit, `limits.ruled.write_per_day`, try
+ *   again after midnight UTC.
  *
  * Of every `Database`:
  *
@@ -90,21 +92,23 @@ import { type KvsErrorOptions, KvsError, isKvsError } from "@kvs/env";
  * - `QUERY_BAD_NAME`: a collection name must be 1 to 255 bytes long, and cannot contain `$` or control characters.
  * - `QUERY_BAD_ID`: the `_id` is an array, a regular expression or longer than 1024 bytes, or a replacement tried to change
  *   it.
- * - `BULK_WRITE_FAILED`: some operations of a bulk write failed. The error's `writeErrors` lists them, and its `result`
- *   counts what was written. Do not repeat the operations that succeeded.
+ * - `BULK_WRITE_FAILED`: some operations of a bulk write failed. The error's `writeErrors` lists
+ *   them, and its `result` counts what was written. Do not retry the operations that succeeded.
  * - `HISTORY_LOST`: KVS cannot continue from your change token, tailable cursor or `at` version. Either the changes or
  *   documents after it were removed, or it comes from different data, as after a restore or forced promotion. Read the
  *   current data, and start again from there. For a change feed, `details.oldestToken` is the oldest usable token.
  * - `HISTORY_OFF`: you used `at`, but the database does not keep past versions. Open it with the `history` option, or start
  *   each node with `--history`.
- * - `MOMENT_TOO_OLD`: the history does not reach back to the time or version in `at`. `details.oldestMs` and
- *   `details.oldestVersion` give the oldest that you can read.
+ * - `MOMENT_TOO_OLD`: the history does not reach back to the time or version in `at`.
+ *   `details.oldestMs` and `details.oldestVersion` give the oldest time and version that you can
+ *   read.
  * - `MOMENT_IN_FUTURE`: the time in `at` is more than a second ahead of the database's clock; use an earlier time, or check
  *   both clocks.
- * - `CHANGES_OFF`: the change log is turned off; an administrator turns it on with `setChangeRetention`.
- * - `TXN_IN_DOUBT`: one of the databases in `transactionAcross` did not answer. If `outcome` is `applied`, do not repeat
- *   the transaction: it is committed, and that database applies it later. If it is `unknown`, read the data before you
- *   repeat it.
+ * - `CHANGES_OFF`: the change log is turned off; an administrator can turn it on with
+ *   `setChangeRetention`.
+ * - `TXN_IN_DOUBT`: one of the databases in `transactionAcross` did not respond. If `outcome` is
+ *   `applied`, do not retry the transaction: it is committed, and that database will apply it
+ *   later. If `outcome` is `unknown`, read the data before you retry.
  * - `LEASE_LOST`: you no longer hold the lease or job: it expired, was released, or passed to someone else. Nothing was
  *   written. Stop the work that depends on it.
  * - `MIGRATION_FAILED`: a migration threw an error, or a collection's schema or indexes could not be applied. Fix the error

@@ -57,8 +57,8 @@ export interface HistoryStatus {
   /** The time of the oldest retained version, in milliseconds since 1970. */
   readonly oldestMs: number;
   /**
-   * Whether the size limit has removed part of the window. Only `stats` returns `isShortened`,
-   * `bytes` and `maxBytes`, and it omits them for a tenant.
+   * Whether the history is shorter than `windowMs` because it has reached its size limit. Only
+   * `stats` returns `isShortened`, `bytes` and `maxBytes`, and it omits them for a tenant.
    */
   readonly isShortened?: boolean;
   /**

@@ -61,7 +61,9 @@ export interface RuleLookup {
 export type Claims = Readonly<DocumentObject>;
 
 export interface RulesAdvice {
-  /** The missing indexes without which a rule or a lookup reads a whole collection. */
+  /**
+   * The indexes that you should create. Without them, a rule or a lookup scans a whole collection.
+   */
   readonly suggestedIndexes: readonly {
     readonly collection: string;
     readonly key: Readonly<Record<string, 1 | -1>>;
@@ -90,7 +92,10 @@ export interface RulesExplanation {
   readonly update?: RuleVerdict;
   /** Whether the caller may delete the document. */
   readonly delete?: RuleVerdict;
-  /** Each claim and lookup that the rules name. A missing one has the value `null`. */
+  /**
+   * The name and value of each claim and lookup that the rules refer to. The value is `null` if it
+   * is missing.
+   */
   readonly variables: readonly { readonly name: string; readonly value: unknown }[];
 }
 

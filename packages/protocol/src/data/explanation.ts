@@ -14,7 +14,7 @@ export interface Explanation extends IndexAdvice {
   readonly documentsReturned: number;
   /**
    * How many buckets of a time series were read, and how many in the key range were skipped because
-   * their bounds ruled them out.
+   * their minimum and maximum values could not match the filter.
    */
   readonly buckets?: { readonly read: number; readonly skipped: number } | undefined;
   /** The time spent in the database, excluding the network. */
@@ -85,7 +85,8 @@ export interface PlanDescription {
   /** Whether the index entries hold every field that the query needs. */
   readonly isCovered: boolean;
   /**
-   * Whether the filter is tested on each document read, because the index bounds do not decide it.
+   * Whether the filter is tested on each document read, because the index bounds alone cannot
+   * determine whether a document matches.
    */
   readonly filtersDocuments: boolean;
   /** Whether documents are sorted after they are read. */

@@ -44,7 +44,10 @@ export interface OperationDescription extends CallerDescription {
   readonly collection?: string | undefined;
   /** The time since the operation started. */
   readonly ageMs: number;
-  /** Whether the operation is running. A cursor or transaction that waits for its client is not. */
+  /**
+   * Whether the operation is running. It is false for a cursor or transaction that is waiting for
+   * its client.
+   */
   readonly isActive: boolean;
   /** Whether the operation has been killed, but has not ended yet. */
   readonly isKilled: boolean;
@@ -57,7 +60,10 @@ export interface OperationDescription extends CallerDescription {
    * account, and to accounts that may read the collection.
    */
   readonly query?: string | undefined;
-  /** The short fields of the MongoDB command. They are shown to the same accounts as `query`. */
+  /**
+   * Selected fields of the MongoDB command, without large values. They are shown to the same
+   * accounts as `query`.
+   */
   readonly command?: object | undefined;
   /** The lock that the operation is waiting for, if any. */
   readonly waitsFor?: LockWaitDescription | undefined;
@@ -65,7 +71,10 @@ export interface OperationDescription extends CallerDescription {
 
 /** A lock that an operation is waiting for. */
 export interface LockWaitDescription {
-  /** The id of the transaction that holds the lock, or the name of a single write. */
+  /**
+   * The id of the transaction that holds the lock, or an identifier of the write if it is not part
+   * of a transaction.
+   */
   readonly holder: string;
   /**
    * The operation to kill in order to release the lock. Absent if a prepared transaction or the

@@ -19,7 +19,9 @@ export interface FindQuery {
   readonly after?: string | null | undefined;
   /** Skips this many results. */
   readonly skip?: number;
-  /** The maximum number of results. 0 means no limit, and -5 means 5. */
+  /**
+   * The maximum number of results. 0 means no limit, and the sign of a negative limit is ignored.
+   */
   readonly limit?: number;
   /** The fields to return, as in `{ name: 1 }`. Default: all fields. */
   readonly projection?: ProjectionSpec;
@@ -29,15 +31,18 @@ export interface FindQuery {
    */
   readonly collation?: CollationOptions;
   /**
-   * Variables for `$expr`, projections and update pipelines. Each value is an expression that reads
-   * no field.
+   * Variables for `$expr`, projections and update pipelines. Each value is an expression, which
+   * must not refer to document fields.
    */
   readonly let?: object;
   /** The index to use: its name or its fields. `{ $natural: 1 }` reads every document. */
   readonly hint?: Hint;
-  /** Fails with `QUERY_TIME_LIMIT` once the database has worked longer on the query. Default: 0, no limit. */
+  /**
+   * Makes the query fail with `QUERY_TIME_LIMIT` after this many milliseconds of work. Default: 0,
+   * no limit.
+   */
   readonly maxTimeMS?: number;
-  /** Names the query in the slow query log. */
+  /** A comment that identifies the query in the slow query log. */
   readonly comment?: unknown;
 }
 

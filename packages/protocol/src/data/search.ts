@@ -74,7 +74,7 @@ export interface SearchOptions extends Pick<
   readonly vectorField?: string;
   /**
    * How many nearest documents count as matches, and how many hits of each ranking are merged. A
-   * vector-only search that sorts or counts stops after these. Default: 100. It is raised to
+   * vector-only search sorts or counts only these documents. Default: 100. The value is raised to
    * `limit` if that is greater, but `skip` does not affect it.
    */
   readonly nearest?: number;
@@ -84,7 +84,10 @@ export interface SearchOptions extends Pick<
   readonly weights?: { readonly text?: number; readonly vector?: number };
 }
 
-/** The most frequent values of a field, or ranges of its numbers or dates. */
+/**
+ * Options for a facet, which counts matches by a field's most frequent values, or by ranges of
+ * numbers or dates.
+ */
 export interface FacetOptions {
   /** The maximum number of values to return, up to 1,000. Default: 10. */
   readonly limit?: number;
@@ -120,8 +123,8 @@ export interface SearchResult<
 export interface SearchHit<D> {
   readonly document: D;
   /**
-   * How well the document matches. Higher is better. The score is BM25 for words, from 0 to 1 for a
-   * vector, and the sum of reciprocal ranks for both.
+   * How well the document matches. Higher is better. A text search gives a BM25 score, a vector
+   * search a score from 0 to 1, and a combined search the sum of the reciprocal ranks.
    */
   readonly score: number;
   /**

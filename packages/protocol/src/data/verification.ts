@@ -18,7 +18,7 @@ export interface VerifyReport {
   readonly verdict?: "ok" | "failed" | "incomplete";
   /** How far the run has progressed. */
   readonly progress: VerifyProgress;
-  /** The findings for each copy of the data. */
+  /** The findings for each copy of the data, such as each node of a cluster. */
   readonly copies: readonly VerifiedCopy[];
   /** The first 100 indexes that disagree with their documents. */
   readonly indexFindings: readonly IndexFinding[];
@@ -66,11 +66,14 @@ export interface VerifiedCopy {
   readonly rowsRead: number;
   /** The number of pages that were read. */
   readonly pagesRead: number;
-  /** Whether the node has stopped serving reads and copies of its data. */
+  /**
+   * Whether the node is quarantined, which means that it serves no reads and does not send its data
+   * to other nodes.
+   */
   readonly isQuarantined: boolean;
   /**
-   * Set if the node was the leader while its data was wrong. The writes that it evaluated may then
-   * be wrong on every node.
+   * Set if the node was the leader while its data was incorrect. Writes that it computed from that
+   * data may then be incorrect on every node.
    */
   readonly hasLedWhileWrong?: true;
   /** The folder on that node in which a repair saved the old files. */
@@ -100,9 +103,9 @@ export interface RowDifference extends RowPlace {
 
 /** A disagreement between an index and the documents of its collection. */
 export interface IndexFinding {
-  /** The name of the database. Absent if no name refers to the collection. */
+  /** The name of the database. Absent if the collection no longer has a name in any database. */
   readonly database?: string;
-  /** The name of the collection. Absent if no name refers to it. */
+  /** The name of the collection. Absent if the collection no longer has a name. */
   readonly collection?: string;
   /** The name of the index. Absent if the finding is about the collection's own rows. */
   readonly index?: string;

@@ -32,7 +32,10 @@ export interface Aggregation extends Pick<
   "collation" | "hint" | "maxTimeMS" | "comment"
 > {
   readonly pipeline: readonly object[];
-  /** Variables for all stages. Their values are expressions that read no field. */
+  /**
+   * Variables for all stages. Their values are expressions, which must not refer to document
+   * fields.
+   */
   readonly let?: object;
   /**
    * Makes `$out` and `$merge` skip the schema and the validator of their target collection. It

@@ -128,7 +128,7 @@ export interface CollectionDescription {
   /** The options that were set. The collation omits settings that have their default value. */
   readonly options: Omit<CreateCollectionOptions, "collation"> &
     GatewayCollectionOptions & { readonly collation?: object };
-  /** The collection's declaration, if `migrate` has declared it. */
+  /** Set if `migrate` manages the collection's schema. It names the revision of the definition. */
   readonly declared?: Declaration;
   /** The collection's access rules, if it has any. */
   readonly rules?: DocumentRules;

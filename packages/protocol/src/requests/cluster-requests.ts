@@ -23,7 +23,7 @@ export type ClusterRequest =
   | { readonly type: "leaveCluster"; readonly name: string }
   | { readonly type: "takeBackup" };
 
-/** A full backup in the target of a continuous backup. */
+/** A full backup that was written to the continuous backup target. */
 export interface TakenBackup {
   readonly timeline: number;
   /**

@@ -89,7 +89,7 @@ export interface IndexOptions {
   readonly background?: boolean;
 }
 
-/** An index as plain data. */
+/** The definition of an index, as a plain object. */
 export interface IndexDefinition extends Omit<
   IndexOptions,
   "partialFilterExpression" | "background"

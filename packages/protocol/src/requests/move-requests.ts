@@ -113,7 +113,8 @@ export const MOVE_ROWS: RequestRows<{ dump: 75; moveTenant: 76 }> = {
     },
     read(reader) {
       const [part, collection, count] = [PARTS[reader.uint()], reader.textIfAny(), reader.array()];
-      if (part === undefined) throw reader.badField("unknown part of a database");
+      if (part === undefined)
+        throw reader.badField("the request names an unknown part of the database");
       if (count > DUMP_KEYS_MAX)
         throw reader.badField(
           `the request can have at most ${DUMP_KEYS_MAX} keys, but got ${count}`,

@@ -269,8 +269,9 @@ function isJobKey(key: unknown): boolean {
 function readResult(reader: FrameReader): JobResult {
   const [claim, outcome] = [reader.uint(), OUTCOMES[reader.uint()]];
   const [error, delayMs] = [reader.text(), reader.uintIfAny()];
-  if (outcome === undefined) throw reader.badField("a job has an unknown outcome");
-  if (error.length > ERROR_CHARACTERS_MAX) throw reader.badField("the error of a job is too long");
+  if (outcome === undefined) throw reader.badField("a job's outcome has an invalid value");
+  if (error.length > ERROR_CHARACTERS_MAX)
+    throw reader.badField("a job's error message is too long");
   checkInteger("delayMs", delayMs, 0, TTL_MS_MAX);
   return { claim, outcome, error: error || undefined, delayMs };
 }

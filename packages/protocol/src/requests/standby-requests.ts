@@ -46,7 +46,10 @@ export interface StandbyStatus {
   readonly history: readonly {
     readonly id: string;
     readonly forkTs: number;
-    /** The timelines on other branches whose primaries are superseded by this timeline. */
+    /**
+     * The timelines that this timeline supersedes, although they are not in its history. Their
+     * primaries have been replaced.
+     */
     readonly replaces?: readonly string[] | undefined;
   }[];
   /** The URL of `--standby-of`, without credentials. */
@@ -58,7 +61,8 @@ export interface StandbyStatus {
   /** What is wrong, and what to do. */
   readonly cause?: string | undefined;
   /**
-   * The ids of the data directories of a standby's nodes. A fence identifies the standby by them.
+   * The ids of the data directories of a standby's nodes. They identify the standby in a request to
+   * fence the primary.
    */
   readonly disks?: readonly string[] | undefined;
   /** The progress of a `promoting` node while it fetches the commits that it lacks. */
@@ -85,7 +89,7 @@ export interface PromotionResult {
   readonly isPlanned: boolean;
 }
 
-/** The standby for which a primary is fenced. */
+/** Identifies the standby to be promoted, in a request to fence the primary (stop its writes). */
 export interface FenceRequest {
   /**
    * The newest timeline in the standby's history. A primary on a different timeline refuses the

@@ -41,11 +41,14 @@ export const COMPACT_OPTIONS: KnownOptions<CompactOptions> = new KnownOptions("c
 
 /** What a compaction did. */
 export interface CompactionResult {
-  /** How many bytes the store's files shrank by. On a server, it counts only those of `node`. */
+  /** The disk space freed, in bytes. On a server, this covers only the node named in `node`. */
   readonly bytesFreed: number;
   /** The node that compacted its files, or `undefined` for an embedded database. */
   readonly node: string | undefined;
-  /** The cluster's other nodes that were asked to compact, which they do in the background. */
+  /**
+   * The other nodes of the cluster that were asked to compact their files. They do so in the
+   * background.
+   */
   readonly askedNodes: readonly string[];
 }
 

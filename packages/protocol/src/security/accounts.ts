@@ -14,8 +14,8 @@ export interface Grant {
   /** The database that the grant applies to. Default: all databases. */
   readonly database?: string | undefined;
   /**
-   * The collection that the grant applies to. A grant with a collection does not cover the keys of
-   * its database. Default: all collections.
+   * The collection that the grant applies to. A grant with a collection does not cover the
+   * database's key-value data. Default: all collections.
    */
   readonly collection?: string | undefined;
   /**

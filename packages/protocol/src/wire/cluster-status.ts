@@ -18,7 +18,7 @@ export type MemberRole = (typeof MEMBER_ROLES)[number];
 
 /** The cluster as one node sees it, which may be stale unless that node is the leader. */
 export interface ClusterStatus extends SiteState {
-  /** The unique id of the cluster; 0 for a server without one. */
+  /** The unique id of the cluster, or 0 if the server has no cluster id. */
   readonly clusterId: number;
   /** The name of the node that responded. */
   readonly nodeName: string;
@@ -52,11 +52,14 @@ export interface ClusterStatus extends SiteState {
   /** The delays that this node observes. Absent on older servers, read replicas and standby nodes. */
   readonly timing?: NodeTiming;
   /**
-   * Whether this node declines to lead for its region, because it is shutting down or its disk is
-   * full.
+   * Whether this node currently declines to take over leadership for its region, because it is
+   * shutting down or its disk is full.
    */
   readonly declinesLeadership?: boolean;
-  /** How the cluster was founded, or is being founded. Absent on nodes that joined later. */
+  /**
+   * The record of the cluster's creation by its initial nodes, which may still be in progress.
+   * Absent on nodes that joined later.
+   */
   readonly founding?: FoundingRecord;
   /**
    * The host and port of each of this node's gateways, by protocol. Only `GET /cluster` returns
@@ -78,8 +81,8 @@ export type NodeTiming = {
 };
 
 /**
- * The fields by which a client distinguishes a primary from its standby, and from a former primary
- * that a promotion has replaced.
+ * The status fields that let a client distinguish a primary from its standby, and from a former
+ * primary that a promotion has replaced.
  */
 export interface SiteState {
   /** Whether the node belongs to a standby or to a fenced primary. */
@@ -110,16 +113,19 @@ export interface ReadReplicaStatus extends Pick<NodeLocation, "region" | "zone">
 /** A failure domain: a part of a cluster that can fail as a whole. */
 export type LossUnit = (typeof LOSS_UNITS)[number];
 
-/** The failures after which a majority of the voters would still respond. */
+/**
+ * The failures that the cluster can survive, meaning that a majority of the voters would still be
+ * available.
+ */
 export type Survival = {
   /**
-   * The largest kind of failure domain, such as a zone, whose loss the cluster survives, no matter
-   * which one fails.
+   * The largest unit of failure that the cluster can survive. For example, `zone` means that it
+   * survives the loss of any one zone.
    */
   readonly largest: LossUnit;
   /** The value that `largest` would have with all members up and the best choice of voters. */
   readonly possible: LossUnit;
-  /** How many more nodes can fail, whichever they are. */
+  /** How many more nodes can fail, in any combination, without the cluster losing its majority. */
   readonly nodes: number;
   /**
    * The zones whose loss the cluster survives, one at a time. Each has the form `zone` or
@@ -131,18 +137,21 @@ export type Survival = {
 };
 
 /**
- * What a founding node knows about the other founders. The cluster starts once all of them are
- * known to hold no data.
+ * What one of a cluster's initial nodes knows about the others. The cluster starts once all initial
+ * nodes are known to hold no data.
  */
 export type FoundingRecord = {
   /** The id of the node's data directory. An empty replacement disk gets a different id. */
   readonly diskId: string;
   /**
-   * The founders that this node knows of, including itself. Once `isDone` is true, these are the
-   * founders with which the cluster started.
+   * The initial nodes that this node knows of, including itself. Once `isDone` is true, these are
+   * the nodes with which the cluster started.
    */
   readonly founders: readonly Founder[];
-  /** Whether the cluster has begun, as far as this node knows. The record never changes after that. */
+  /**
+   * Whether the cluster has been created, as far as this node knows. The record never changes after
+   * that.
+   */
   readonly isDone: boolean;
 };
 
@@ -152,7 +161,10 @@ export type Founder = {
   readonly diskId: string;
 };
 
-/** Where a node is, and where it wants the leader to be. A field is absent unless the node was started with it. */
+/**
+ * A node's region and zone, and its preferred region for the leader. A field is absent unless the
+ * node was started with that setting.
+ */
 export interface NodeLocation {
   readonly region?: string;
   /** The node's zone. Zones with the same name in different regions are different zones. */

@@ -50,8 +50,8 @@ export interface Invitation {
   /** All members, the new one among them. */
   readonly members: readonly NodeRecord[];
   /**
-   * The cluster's data format, which keeps older software from opening the new node's data. If it
-   * is absent, the cluster uses the first format.
+   * The cluster's data format version. Software that does not support it cannot open the new node's
+   * data. If it is absent, the cluster uses the first format.
    */
   readonly format?: number;
 }

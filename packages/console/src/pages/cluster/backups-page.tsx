@@ -111,7 +111,7 @@ function NoWindow({ backup: { window, state } }: { backup: BackupOverview }): VN
       {state === "following"
         ? "Only the leader can report it."
         : "The leader has not read the backup target yet."}{" "}
-      <code>kvsctl backup list</code> shows it without a server.
+      <code>kvsctl backup list</code> shows the restore window without a running server.
     </EmptyState>
   );
 }

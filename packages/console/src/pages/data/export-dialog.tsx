@@ -122,7 +122,7 @@ export function ExportDialog({ name, query, at, selectedCount, onClose }: Export
       {losses.count > 0 && (
         <Notice kind="warning">
           {losses.first}
-          {losses.count > 1 && `; ${formatCount(losses.count)} such cases in all`}.
+          {losses.count > 1 && `; ${formatCount(losses.count)} such cases in total`}.
         </Notice>
       )}
       <ErrorNotice error={run.error} />

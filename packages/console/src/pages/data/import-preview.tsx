@@ -228,7 +228,7 @@ export function ReadingOptions(
         <TextField
           type="number"
           label="Footer line"
-          hint="The first line after the records."
+          hint="The number of the first line after the records."
           value={String(wishes.footerLine ?? "")}
           onValue={(text) => wish({ footerLine: lineOf(text) })}
         />

@@ -77,7 +77,7 @@ export function PastBar({ database, at, onClose }: PastBarProps): VNode {
       <small>
         {at !== undefined && `This is the data as of ${describeMoment(at)}. `}
         {history !== undefined && `The history begins at ${formatOldest(history.oldestMs)}. `}
-        {history?.isShortened === true && "It has reached its size limit. "}
+        {history?.isShortened === true && "The history has reached its size limit. "}
         Times are local.
       </small>
     </form>

@@ -171,7 +171,7 @@ export function verdictOf(explanation: PipelineExplanation): string {
     return "The query uses an index, and reads few unnecessary documents.";
   return examinedBy(query) < FEW
     ? "The query uses no index, but reads only a few documents."
-    : "The query returns much of what it reads, so an index would not help much.";
+    : "The query returns a large share of the documents that it reads, so an index would not help much.";
 }
 
 export function summaryOfPlan({ type, reads, sortsDocuments }: PlanDescription): string {

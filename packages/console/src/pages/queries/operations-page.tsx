@@ -89,7 +89,7 @@ function Operations({ view }: { readonly view: "running" | "transactions" | "loc
     <>
       <div class="row">
         <p class="muted grow">
-          Oldest first. Seeing other accounts needs the <code>operations</code> permission.
+          Oldest first. To see other accounts, you need the <code>operations</code> permission.
         </p>
         <CheckField label="Refresh every 2 seconds" value={isLive} onValue={setLive} />
       </div>

@@ -191,7 +191,7 @@ function ThresholdDialog(props: {
     >
       <TextField
         label="Milliseconds"
-        hint="Enter 0 to record every query, or leave empty to record none. Applies to each node until it restarts."
+        hint="Enter 0 to record every query, or leave empty to record none. Each node keeps this setting until it restarts."
         value={text}
         onValue={setText}
       />

@@ -18,12 +18,12 @@ export const STAGE_KINDS: ReadonlyMap<string, readonly [summary: string, example
     ["$match", ["Keeps the documents that match a filter.", '{state: "paid"}']],
     [
       "$group",
-      ["Makes one document for each value of _id.", '{_id: "$city", total: {$sum: "$amount"}}'],
+      ["Groups the documents by the _id expression.", '{_id: "$city", total: {$sum: "$amount"}}'],
     ],
     ["$sort", ["Orders the documents.", "{total: -1}"]],
     ["$project", ["Keeps, drops or computes fields.", "{name: 1, _id: 0}"]],
-    ["$limit", ["Keeps the first documents.", "10"]],
-    ["$skip", ["Drops the first documents.", "10"]],
+    ["$limit", ["Keeps only the first N documents.", "10"]],
+    ["$skip", ["Skips the first N documents.", "10"]],
     ["$set", ["Adds or replaces fields.", '{gross: {$multiply: ["$net", 1.2]}}']],
     ["$unset", ["Removes fields.", '["notes"]']],
     ["$unwind", ["Makes one document for each element of an array.", '"$tags"']],
@@ -63,16 +63,19 @@ export const STAGE_KINDS: ReadonlyMap<string, readonly [summary: string, example
       ],
     ],
     ["$count", ["Counts the documents.", '"count"']],
-    ["$sortByCount", ["Counts each value, the most frequent first.", '"$city"']],
+    ["$sortByCount", ["Counts the documents for each value, most frequent first.", '"$city"']],
     ["$sample", ["Picks documents at random.", "{size: 10}"]],
-    ["$replaceWith", ["Replaces each document.", '"$address"']],
+    ["$replaceWith", ["Replaces each document with the value of an expression.", '"$address"']],
     [
       "$bucket",
-      ["Groups by ranges.", '{groupBy: "$age", boundaries: [0, 18, 65], default: "other"}'],
+      [
+        "Groups documents by value ranges.",
+        '{groupBy: "$age", boundaries: [0, 18, 65], default: "other"}',
+      ],
     ],
     ["$bucketAuto", ["Groups into ranges of equal size.", '{groupBy: "$age", buckets: 5}']],
     ["$facet", ["Runs several pipelines on the same input.", '{all: [{$count: "n"}]}']],
-    ["$unionWith", ["Appends another collection.", '"archive"']],
+    ["$unionWith", ["Appends the documents of another collection.", '"archive"']],
     [
       "$graphLookup",
       [
@@ -89,7 +92,10 @@ export const STAGE_KINDS: ReadonlyMap<string, readonly [summary: string, example
     ],
     [
       "$densify",
-      ["Adds the missing steps of a sequence.", '{field: "n", range: {step: 1, bounds: "full"}}'],
+      [
+        "Adds documents to fill the gaps in a sequence.",
+        '{field: "n", range: {step: 1, bounds: "full"}}',
+      ],
     ],
     ["$fill", ["Fills in missing values.", "{output: {total: {value: 0}}}"]],
     ["$redact", ["Prunes parts of each document.", '{$cond: ["$secret", "$$PRUNE", "$$DESCEND"]}']],

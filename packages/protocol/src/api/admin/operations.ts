@@ -36,7 +36,10 @@ export interface Operations {
    *   `killOperation` permission.
    */
   kill(id: number): Promise<boolean>;
-  /** Lists the logged-in connections of the accounts that `list` covers. */
+  /**
+   * Lists the caller's own logged-in connections, or those of all accounts if the caller has the
+   * `operations` permission.
+   */
   connections(): Promise<ConnectionList>;
   /** Returns the load on each collection since the node started. It needs the `top` permission. */
   top(): Promise<TopList>;

@@ -3,8 +3,8 @@ import type { DocumentRules, RulesAdvice, RulesExplanation } from "../../data/do
 /** The calls of a collection that manage its rules. */
 export interface CollectionRules<Id> {
   /**
-   * Sets the access rules, which decide the documents that ruled callers may read and write. It
-   * creates the collection if necessary. See docs/rules.md.
+   * Sets the access rules, which decide which documents ruled callers (such as handles from
+   * `db.as`) may read and write. The call creates the collection if necessary. See docs/rules.md.
    *
    * @returns The indexes that the rules need, and warnings about what they may allow by mistake.
    * @throws {KvsError} `BAD_OPTION` and `QUERY_…` for malformed rules; `CLUSTER_VERSION`,
@@ -26,8 +26,8 @@ export interface CollectionRules<Id> {
    */
   explainRules(id: Id, claims: object): Promise<RulesExplanation>;
   /**
-   * Removes the rules, which closes the collection to ruled callers. Returns whether the collection
-   * had rules.
+   * Removes the rules, so that ruled callers (such as handles from `db.as`) can no longer access
+   * the collection. Returns whether the collection had rules.
    */
   dropRules(): Promise<boolean>;
 }

@@ -124,8 +124,8 @@ export interface DocumentEnvelope<T, Id = string> {
  */
 export interface CollectionOptions<_T extends object, Id = string> extends ValidationOptions {
   /**
-   * A zod schema or a JSON Schema to enforce. It replaces the stored schema, unless `migrate` has
-   * declared that one. Default: the collection keeps its schema.
+   * A zod schema or a JSON Schema to enforce. It replaces the stored schema, unless that schema is
+   * managed by `migrate`. Default: the collection keeps its schema.
    */
   readonly schema?: JsonSchema;
   /**
@@ -175,7 +175,7 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
   ): Promise<{ readonly insertedId: Id }>;
   /**
    * Stores up to 100,000 documents or 64 MiB atomically, and returns their ids. If you pass
-   * `ordered`, it keeps the documents that succeed, like `bulkWrite`.
+   * `ordered`, the successful inserts are kept even if others fail, as in `bulkWrite`.
    *
    * @example
    * ```ts
@@ -426,7 +426,8 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
    * Updates the first matching document, and returns it as it was before the update. Pass
    * `returnDocument: "after"` to get the updated document instead.
    *
-   * @returns The document, or `undefined` if it did not exist in the requested state.
+   * @returns The document, or `undefined` if there is none to return. After an upsert that inserts,
+   *   only `"after"` returns a document.
    *
    * @example
    * ```ts
@@ -442,7 +443,8 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
    * Replaces the first matching document, and returns it as it was before. Pass
    * `returnDocument: "after"` to get the new document instead.
    *
-   * @returns The document, or `undefined` if it did not exist in the requested state.
+   * @returns The document, or `undefined` if there is none to return. After an upsert that inserts,
+   *   only `"after"` returns a document.
    */
   findOneAndReplace(
     filter: object,
@@ -456,7 +458,7 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
   ): Promise<Stored<T, Id> | undefined>;
   /**
    * Executes up to 100,000 writes in order, in one commit. Each write sees the earlier ones, and a
-   * failed write has no effect. For all or nothing, call it in a transaction.
+   * failed write has no effect. To apply either all writes or none, call it in a transaction.
    *
    * @throws {BulkWriteError} If any write failed. The successful writes are still committed.
    *
@@ -520,8 +522,8 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
 export interface DocumentReadOptions extends ReadOptions {
   /**
    * Preserves stored types, so that a value can be written back unchanged. It returns a `bigint`
-   * for every long, a `Double` for a whole double, and a `Map` where an object would reorder
-   * fields. Default: false.
+   * for every long, a `Double` for a double with an integer value, and a `Map` where an object
+   * would reorder fields. Default: false.
    */
   readonly exact?: boolean | undefined;
 }
@@ -533,8 +535,8 @@ export type FindOneOptions = Omit<FindQuery, "filter" | "limit"> & DocumentReadO
 
 export interface DocumentCondition {
   /**
-   * Throws `VERSION_MISMATCH` unless the document has this `_version`. 0 requires a missing
-   * document.
+   * Throws `VERSION_MISMATCH` unless the document has this `_version`. With 0, the document must
+   * not exist.
    */
   readonly ifVersion?: number;
 }

@@ -149,7 +149,7 @@ export interface Cursor<T> extends AsyncIterable<T> {
   hint(hint: Hint): this;
   /** Makes the query fail with `QUERY_TIME_LIMIT` after this many milliseconds of work. */
   maxTimeMS(maxTimeMS: number): this;
-  /** Names the query in the slow query log. */
+  /** Sets a comment that identifies the query in the slow query log. */
   comment(comment: unknown): this;
 }
 

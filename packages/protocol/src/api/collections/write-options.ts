@@ -53,8 +53,8 @@ export interface UpdateOneOptions extends ReplaceOneOptions {
 
 export interface DeleteManyOptions extends MatchOptions {
   /**
-   * Whether all changes are one commit. Pass `false` for a write that is too large for that: it
-   * then commits in parts of 1,000 documents or 4 MiB. Default: true.
+   * Whether all changes are made in one commit. Pass `false` if the write is too large for one
+   * commit: it then commits in parts of 1,000 documents or 4 MiB. Default: true.
    */
   readonly atomic?: boolean;
 }

@@ -29,7 +29,7 @@ export interface LiveResult<T> {
   readonly documents: readonly T[];
   /**
    * The changes that turn the previous result into `documents`, when applied in order. In the first
-   * result, every document has `entered`.
+   * result, every document is reported as `entered`.
    */
   readonly changes: readonly LiveChange<T>[];
   /** The version of the database that this result reflects. */

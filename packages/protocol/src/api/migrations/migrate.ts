@@ -477,8 +477,8 @@ async function requireUnchanged(
     if (digests !== undefined && change === undefined) continue;
     throw mismatch(
       `the collection ${quote(name)} ${change === undefined ? "is new" : `has changed: ${change}`}. ` +
-        "The definition has no new migration, so no process could tell which definition is newer; " +
-        `add one such as { name: ${quote(`change ${name}`)} }. If you have edited nothing, look for ` +
+        "The definition has no new migration, so KVS cannot tell which definition is newer; " +
+        `add one such as { name: ${quote(`change ${name}`)} }. If you did not change the definition, look for ` +
         "a value that is computed at each start, such as a limit from new Date()",
     );
   }

@@ -164,7 +164,7 @@ export class MigrationSteps {
       if (count > STEPS_MAX)
         throw badArgument(
           "run",
-          `a migration can have at most ${STEPS_MAX} steps; use step.walk for many documents`,
+          `a migration can have at most ${STEPS_MAX} steps; to process many documents, use step.walk`,
         );
       const { steps, walk } = this.#recorded;
       if (count > steps.length || (count === steps.length && walk !== undefined)) await work();

@@ -10,7 +10,8 @@ export interface Migration {
    */
   readonly name: string;
   /**
-   * Makes `migrate` fail in programs that lack this migration, once it has started. Default: false.
+   * If true, once this migration has started, `migrate` fails in versions of the application that
+   * do not have it. Default: false.
    */
   readonly breaking?: boolean;
   /**
@@ -70,8 +71,8 @@ export interface WalkOptions {
    */
   readonly batchSize?: number;
   /**
-   * Preserves stored types, as `exact` does in reads. Without it, a replacement keeps the stored
-   * type only of numbers that it leaves unchanged. Default: false.
+   * Preserves stored types, as `exact` does in reads. Without this option, a number in a
+   * replacement document keeps its stored type only if its value is unchanged. Default: false.
    */
   readonly exact?: boolean;
 }

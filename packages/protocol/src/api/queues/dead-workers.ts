@@ -134,5 +134,5 @@ export class DeadWorkers {
 }
 
 export function silenceOf(ttlMs: number): string {
-  return `${SILENCE_PREFIX} for ${silenceMs(ttlMs)} ms, as after a crash, a blocked event loop or an outage`;
+  return `${SILENCE_PREFIX} for ${silenceMs(ttlMs)} ms, possibly because of a crash, a blocked event loop or an outage`;
 }

@@ -56,7 +56,7 @@ export interface JobOptions {
   readonly delayMs?: number | undefined;
 }
 
-/** A queue of jobs, each of which workers run at least once. See docs/queues.md. */
+/** A job queue. Workers run each job at least once. See docs/queues.md. */
 export interface Queue<Data = DocumentValue, Tx = Transaction> extends QueueWriter<Data> {
   /**
    * Starts a worker that passes each job to `handler`. The job is finished when the handler
@@ -122,8 +122,8 @@ export interface JobListOptions {
 
 export interface JobSelection<State> {
   /**
-   * Selects the jobs in this state. Default: `failed`, or with `key`, every state that the call
-   * accepts.
+   * Selects the jobs in this state. Default: `failed`. If `key` is given, the default is every
+   * state that the call accepts.
    */
   readonly state?: State | undefined;
   /** Selects only the job with this key. An explicit `undefined` is refused. Default: all jobs. */

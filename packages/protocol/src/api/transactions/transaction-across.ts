@@ -347,7 +347,7 @@ class Attempt {
       typeof outcome === "object"
         ? `has not confirmed it: ${withoutCode(outcome)}. That database will commit when ` +
           "it can reach the transaction's home store, or when you call resolveAcross"
-        : "lost its part in a restore, a promotion or a manual rollback; repair the data there";
+        : "lost its part of the transaction in a restore, a promotion or a manual rollback; repair the data there";
     const message = `transaction ${globalId} is committed and must not be retried, but ${other.party.name} ${why}`;
     const cause = typeof outcome === "object" ? outcome : undefined;
     const options = { outcome: "applied", details: { globalId }, cause } as const;

@@ -52,8 +52,8 @@ export interface Transaction extends AsyncDisposable, HasCollections, Pick<KeyVa
    */
   readonly id: string;
   /**
-   * Offers the transaction's key calls with the interface of `db.kv`, for code that accepts either.
-   * Its writes return version 0.
+   * The transaction's key-value methods, with the same interface as `db.kv`, so that the same code
+   * can work inside or outside a transaction. Its writes return version 0.
    */
   readonly kv: KeyValue;
   /**

@@ -415,8 +415,8 @@ type Drop<V, At> = [At] extends [never]
       : { [Name in keyof V as Exclude<Name, At>]: Drop<V[Name], Below<At, Name>> };
 
 /**
- * The type of a document after a projection. If the compiler does not know the projection's flags,
- * any field may be missing.
+ * The type of a document after a projection. If the projection's values are not known at compile
+ * time, any field may be missing.
  */
 export type Projected<D, Given> = Given extends readonly (infer At extends string)[]
   ? Keep<D, At | "_id">
@@ -675,7 +675,7 @@ interface TypedCursor<Result, D, Index> extends Pick<
   hint(hint: Hint<D, Index>): this;
   /** Makes the query fail with `QUERY_TIME_LIMIT` after this many milliseconds of work. */
   maxTimeMS(maxTimeMS: number): this;
-  /** Names the query in the slow query log. */
+  /** Sets a comment that identifies the query in the slow query log. */
   comment(comment: unknown): this;
 }
 
@@ -708,8 +708,9 @@ type ValuesAt<D, At extends Path<D>> = {
 /** The method `collection` of databases and transactions. */
 export interface HasCollections {
   /**
-   * Returns a handle for a collection, which the first write creates. The zod schema provides the
-   * type of the documents, and the compiler checks filters and updates against that type.
+   * Returns a handle for a collection. The collection is created by its first write. The zod schema
+   * provides the type of the documents, and the compiler checks filters and updates against that
+   * type.
    *
    * @param name 1 to 255 bytes, without `$` or control characters.
    * @throws {KvsError} `QUERY_BAD_NAME`, `BAD_OPTION`.
@@ -732,8 +733,8 @@ export interface HasCollections {
     },
   ): Checked<T, IdOf<T>, IndexName<Indexes[number]>>;
   /**
-   * Returns a handle for a collection, which the first write creates. With `strictTypes`, the
-   * compiler checks filters and updates against `T`.
+   * Returns a handle for a collection. The collection is created by its first write. With
+   * `strictTypes`, the compiler checks filters and updates against `T`.
    *
    * @param name 1 to 255 bytes, without `$` or control characters.
    * @throws {KvsError} `QUERY_BAD_NAME`, `BAD_OPTION`.
@@ -746,8 +747,9 @@ export interface HasCollections {
     },
   ): Checked<T, Id, string>;
   /**
-   * Returns a handle for a collection, which the first write creates. `T` is the type of the
-   * documents, and `Id` the type of their `_id`. Filters and updates may be any objects.
+   * Returns a handle for a collection. The collection is created by its first write. `T` is the
+   * type of the documents, and `Id` the type of their `_id`. Filters and updates may be any
+   * objects.
    *
    * @param name 1 to 255 bytes, without `$` or control characters.
    * @throws {KvsError} `QUERY_BAD_NAME`, `BAD_OPTION`.
@@ -763,8 +765,8 @@ export interface HasCollections {
     options?: LooseOptions<T, Id>,
   ): Collection<T, Id>;
   /**
-   * Returns a handle for a collection. This overload accepts no call that the others refuse, and
-   * exists only to improve the compiler's error messages.
+   * Returns a handle for a collection. This overload exists only to improve the compiler's error
+   * messages, and accepts no additional arguments.
    */
   collection<T extends object, Id = string, Schema = unknown, const Indexes = unknown>(
     name: string,

@@ -74,7 +74,10 @@ interface TypedCalls<App extends DatabaseDefinition> {
   >;
   /** Waits until nobody else holds the named lease, and acquires it. See docs/leases.md. */
   lease(name: string, options?: LeaseOptions): Promise<Lease<TypedTransaction<App>>>;
-  /** Acquires the named lease, or returns `undefined` if a living holder has it. */
+  /**
+   * Acquires the named lease, or returns `undefined` if another holder has it and is still renewing
+   * it.
+   */
   tryLease(name: string, options?: LeaseOptions): Promise<Lease<TypedTransaction<App>> | undefined>;
 }
 
@@ -170,7 +173,7 @@ export interface DefinedCollection<
   ): Promise<{ readonly insertedId: IdOf<T> }>;
   /**
    * Parses new documents with the schema, stores them atomically, and returns their ids. If you
-   * pass `ordered`, it keeps the documents that succeed, like `bulkWrite`.
+   * pass `ordered`, the successful inserts are kept even if others fail, as in `bulkWrite`.
    */
   insertMany(
     documents: readonly Written<Input, IdOf<T>>[],
