@@ -44,8 +44,10 @@ export function addAccountCommands(
 
 function addUserCommands(user: Command, add: Add): void {
   add(user, "list", "list all users", (all) => all.listUsers);
+  const create =
+    "create a user; the first account must be an administrator (--role admin), and creating it turns login on for all clients";
   withPassword(
-    withTenant(withRights(add(user, "create <name>", "create a user", (all) => all.createUser))),
+    withTenant(withRights(add(user, "create <name>", create, (all) => all.createUser))),
   ).option("--certificate-only", "create the user without a password, for login by certificate");
   withPassword(
     add(
@@ -81,7 +83,12 @@ function addRoleCommands(role: Command, add: Add): void {
     "create or replace a role; a grant is ACCESS[@DATABASE[/COLLECTION]][:OPERATION,…], and * means any database",
     (all) => all.setRole,
   );
-  add(role, "delete <name>", "delete a role that no account has", (all) => all.removeRole);
+  add(
+    role,
+    "delete <name>",
+    "delete a role that is not granted to any account",
+    (all) => all.removeRole,
+  );
 }
 
 function addKeyCommands(key: Command, add: Add): void {

@@ -16,9 +16,17 @@ export function addAuditCommands(
     .description("read and verify a node's audit log, even while the server runs");
   audit
     .command("verify <folder>")
-    .description("verify the hash chain, and print its head; exit code 1 if the chain is broken")
-    .option("--key-file <file>", "read the audit log's keys from this file, if the log has keys")
-    .option("--head <seq:hash>", "require the chain to include this previously saved head")
+    .description(
+      "verify the log's hash chain, and print its head (the last record's number and hash); exit code 1 if the chain is broken",
+    )
+    .option(
+      "--key-file <file>",
+      "read the keys that authenticate the audit log from this file, if the server uses any",
+    )
+    .option(
+      "--head <seq:hash>",
+      "fail unless the log's hash chain contains this head, which an earlier `audit verify` printed",
+    )
     .option("--from <seq>", "start at the file that contains this record", count)
     .action(async (folder: string, flags: VerifyFlags, command: Command) =>
       (await import("./commands/audit.ts")).verify(invocationOf(command), folder, flags),

@@ -1,9 +1,10 @@
+import { statSync } from "node:fs";
 import { type Command, type CommandOptions, Option } from "commander";
 import { findCommand } from "./aliases.ts";
 import type { TargetFlags, VerifyFlags } from "./commands/backups.ts";
 import type { RestoreFlags } from "./commands/restore.ts";
 import { withHelpArgument } from "./help.ts";
-import type { Invocation } from "./invocation.ts";
+import { type Invocation, callersPath } from "./invocation.ts";
 import { count } from "./options.ts";
 import { moment } from "./time-argument.ts";
 
@@ -22,13 +23,24 @@ const MISTAKEN_VERBS: ReadonlySet<string> = new Set(
   "show info ls check delete drop remove rm prune stop".split(" "),
 );
 
+/** The subcommands of `backup`, by their heading in its help. */
+const HELP_GROUPS: Readonly<Record<string, readonly string[]>> = {
+  "Commands for a backup file:": ["create"],
+  "Commands for a continuous backup, which a server writes to its --backup-to:": [
+    "list",
+    "log",
+    "take",
+  ],
+  "Commands for both (pass a file, or --from for a continuous backup):": ["verify", "restore"],
+};
+
 /** Adds `backup` and its subcommands, and the released `backup FILE`, `backups` and `restore`. */
 export function addBackupCommands(program: Command, shared: Shared): void {
   const createBackup = async (file: string, _flags: object, command: Command): Promise<void> =>
     (await import("./commands/backup.ts")).backup(shared.invocationOf(command), file);
   const backup = withHelpArgument(program.command("backup [file]"))
     .usage("[options] [command]")
-    .description("create, list, verify and restore backups")
+    .description("create, verify and restore backup files and continuous backups")
     .action((file: string | undefined, flags: object, command: Command) => {
       if (file === undefined) return command.help({ error: true });
       if (MISTAKEN_VERBS.has(file))
@@ -42,41 +54,34 @@ export function addBackupCommands(program: Command, shared: Shared): void {
     .action(createBackup);
   addTargetCommands(backup, shared);
   findCommand(backup, "list").alias("status");
+  addVerifyCommand(backup, shared);
   addRestoreCommand(backup, shared);
+  for (const [heading, names] of Object.entries(HELP_GROUPS))
+    for (const name of names) findCommand(backup, name).helpGroup(heading);
 
   const backups = program.command("backups", { hidden: true });
   addTargetCommands(backups.description("manage continuous backups"), shared);
+  addReleasedVerifyCommand(backups, shared);
   addRestoreCommand(program, shared, { hidden: true });
 }
 
-/** Adds the commands for continuous backups: `list`, `log`, `verify` and `take`. */
+/** Adds the commands for continuous backups: `list`, `log` and `take`. */
 function addTargetCommands(parent: Command, { invocationOf, keyOptions }: Shared): void {
   const reading = (name: string): Command =>
     keyOptions(parent.command(name).requiredOption("--from <url>", FROM));
   reading("list")
     .description(
-      "print the restore window of a continuous backup; exit code 1 if there is none, or an object is missing",
+      "print the time range that a continuous backup can restore; exit code 1 if nothing can be restored, or part of the backup is missing",
     )
     .action(async (flags: TargetFlags, command: Command) =>
       (await import("./commands/backups.ts")).list(invocationOf(command), flags),
     );
   reading("log")
     .description(
-      "list the drops and large deletions in a continuous backup, each with the preceding version",
+      "list the drops and large deletions in a continuous backup, each with the --at value that undoes it",
     )
     .action(async (flags: TargetFlags, command: Command) =>
       (await import("./commands/backups.ts")).log(invocationOf(command), flags),
-    );
-  reading("verify")
-    .description(
-      "verify a continuous backup by restoring it into a scratch directory and comparing hashes; exit code 1 on failure. To verify a backup file, restore it and run `kvsctl check`",
-    )
-    .option(
-      "--scratch-dir <folder>",
-      "restore into this directory, which needs space for twice the data (default: the system's temporary directory)",
-    )
-    .action(async (flags: VerifyFlags, command: Command) =>
-      (await import("./commands/backups.ts")).verify(invocationOf(command), flags),
     );
   parent
     .command("take")
@@ -86,6 +91,59 @@ function addTargetCommands(parent: Command, { invocationOf, keyOptions }: Shared
     .action(async (_flags, command: Command) =>
       (await import("./commands/backups.ts")).take(invocationOf(command)),
     );
+}
+
+function addVerifyCommand(backup: Command, { invocationOf, keyOptions }: Shared): void {
+  keyOptions(backup.command("verify [file]").option("--from <url>", FROM))
+    .description(
+      "verify a backup file (- is standard input) or a continuous backup by restoring it into a scratch directory and checking the data; exit code 1 on failure",
+    )
+    .addOption(scratchOption())
+    .action(async (file: string | undefined, flags: Partial<VerifyFlags>, command: Command) => {
+      const mistake = verifyMistakeOf(file, flags.from);
+      if (mistake !== undefined) command.error(`error: ${mistake}`);
+      const invocation = invocationOf(command);
+      if (file !== undefined)
+        return (await import("./commands/verify-file.ts")).verifyFile(invocation, file, flags);
+      return (await import("./commands/backups.ts")).verify(invocation, flags as VerifyFlags);
+    });
+}
+
+/** Adds the released `backups verify`, which takes no file. */
+function addReleasedVerifyCommand(backups: Command, { invocationOf, keyOptions }: Shared): void {
+  keyOptions(backups.command("verify").requiredOption("--from <url>", FROM))
+    .description(
+      "verify a continuous backup by restoring it into a scratch directory and comparing hashes; exit code 1 on failure",
+    )
+    .addOption(scratchOption())
+    .action(async (flags: VerifyFlags, command: Command) =>
+      (await import("./commands/backups.ts")).verify(invocationOf(command), flags),
+    );
+}
+
+function scratchOption(): Option {
+  return new Option(
+    "--scratch-dir <folder>",
+    "restore into this directory, which needs space for twice the data (default: the system's temporary directory)",
+  );
+}
+
+/** Returns what is wrong with the arguments that name the backup to verify, if anything. */
+function verifyMistakeOf(file: string | undefined, from: string | undefined): string | undefined {
+  if (from === undefined) {
+    if (file === undefined) return "specify a backup file, or a backup target with --from";
+    return file.includes("://") ? "to verify a backup target, use --from" : undefined;
+  }
+  if (file !== undefined) return "specify either a file or --from, not both";
+  return isFile(from) ? `${from} is a file; to verify a backup file, omit --from` : undefined;
+}
+
+function isFile(path: string): boolean {
+  try {
+    return statSync(callersPath(path)).isFile();
+  } catch {
+    return false; // a URL, or a target that reports its own error when it is opened
+  }
 }
 
 function addRestoreCommand(

@@ -106,7 +106,7 @@ export function addSearchCommand(program: Command, invocationOf: InvocationOf): 
     .addOption(
       choice(
         "--match <words>",
-        "require a document to contain all or any of the words",
+        "choose whether a document must contain all of the words, or any of them",
         "all",
         "any",
       ),
@@ -207,9 +207,12 @@ function addCollectionCommands(program: Command, invocationOf: InvocationOf): vo
     .option("--capped", "evict the oldest documents beyond --size and --max")
     .option(
       "--time-field <field>",
-      "create a time series whose points have their date in this field",
+      "create a time series collection, with each point's time in this field",
     )
-    .option("--meta-field <field>", "identify a point's series by this field")
+    .option(
+      "--meta-field <field>",
+      "group the points into series by this field, such as a sensor id",
+    )
     .action(async (name: string, flags: CollectionFlags, command: Command) =>
       (await load.catalog()).createCollection(invocationOf(command), name, flags),
     );

@@ -58,7 +58,7 @@ export async function openFolder(flags: FolderFlags, access: FolderAccess): Prom
       const who = owner === undefined ? "a server or an application" : `process ${owner}`;
       const advice =
         `stop that process first, or if it is a server, ${access.wayToServer ?? "omit --data-dir to connect to it"}. ` +
-        "An application that opens the directory with {shared: true} can keep running";
+        "An application does not need to stop if it opens the directory with {shared: true}";
       throw new CommandFailure(`${flags.dataDir} is in use by ${who}; ${advice}`, { cause: error });
     }));
   if (access.isWritable === true) return folder;

@@ -70,6 +70,7 @@ cluster status
 cluster transfer n2
 cluster list
 cluster add --name n4 --expires 2h
+cluster add --name n3    # replace the member n3, whose data is lost
 cluster remove n3
 cluster verify
 cluster repair n2
@@ -83,9 +84,10 @@ certificate create-node n1 --host n1.example.org
 certificate create-client ada --days 90d
 certificate revoke certificates/client-ada.pem
 certificate show
-setup --user root
+setup --user root    # create the administrator root, and turn login on
 whoami --user ada
 user list
+user create root --role admin    # the first account; turns login on
 user create ada --role write@shop
 user set-password ada
 user grant ada read@reports
@@ -116,6 +118,7 @@ audit show audit-log --failed --since 2h
 backup create monday.copy
 backup list --from s3://backups/kvs
 backup log --from s3://backups/kvs
+backup verify monday.copy
 backup verify --from s3://backups/kvs
 backup take
 backup restore monday.copy --data-dir restored

@@ -20,7 +20,9 @@ export function addLoginCommands(
 ): void {
   program
     .command("setup")
-    .description("create the first administrator, prompting for a name and password")
+    .description(
+      "create the first account, which must be an administrator, and turn login on for all clients; prompts for a name and password",
+    )
     .option(
       "--code <code>",
       "pass the one-time code from the server's log, if the server already requires a login",

@@ -30,10 +30,12 @@ export function addOperationCommands(
   const slowQuery = program.command("slow-query").description("list a node's slow queries");
   for (const list of movedCommand(slowQuery, "list", "slow-queries")) {
     list
-      .description("list a node's slow queries by shape, and suggest indexes for them")
+      .description(
+        "list a node's slow queries, grouping those that differ only in their values, and suggest indexes",
+      )
       .option(
         "--threshold <time>",
-        "first set the slow query threshold until the node restarts, such as 20ms, or off",
+        "set the slow query threshold, such as 20ms, or off; it applies until the node restarts",
         threshold,
       )
       .action(async (flags: { threshold?: number | "off" }, command: Command) =>
@@ -68,7 +70,7 @@ function addListAndKill(
   for (const parent of [operation, findCommand(program, "operations")]) {
     parent
       .command("kill")
-      .description("stop an operation; a write that is already being committed completes")
+      .description("stop an operation; a write that is already committing will still complete")
       .argument("<id>", "the id that `operation list` prints", count)
       .action(async (id: number, _flags, command: Command) =>
         (await load()).killOperation(invocationOf(command), id),

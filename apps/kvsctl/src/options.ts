@@ -22,7 +22,7 @@ export function writing(command: Command): Command {
 }
 
 function sourceOptions(command: Command, verb: string): Command {
-  const help = `${verb} this data directory instead of a server; it must be closed, or open as shared`;
+  const help = `${verb} this data directory instead of a server; no other process may have it open, except with {shared: true}`;
   return keyOptions(
     command
       .addOption(new SourceOption("--data-dir <folder>", help))
@@ -52,7 +52,7 @@ export function keyOptions(command: Command): Command {
     )
     .option(
       "--other-key-source <source>",
-      "use this source for the data keys that the first source cannot decrypt",
+      "use this second source of master keys for any data keys that the first source cannot decrypt",
     );
 }
 

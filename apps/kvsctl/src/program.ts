@@ -236,7 +236,7 @@ function addKeyCommands(program: Command): void {
 
 function addStoreCommands(program: Command): void {
   reading(program.command("stats"))
-    .description("print the counts and sizes of the database")
+    .description("print database statistics, such as sizes and transaction counts")
     .action(async (_flags, command: Command) => (await load.stats()).stats(invocationOf(command)));
   program
     .command("compact")
@@ -258,7 +258,7 @@ function addDocumentCommands(program: Command): void {
     .description('find the documents that match a query, such as {"filter":{…},"sort":{…}}')
     .option("--limit <n>", "print at most this many results", count)
     .option("--page", "print the first page and the token for the next page")
-    .option("--after <token>", "print the page for this token")
+    .option("--after <token>", "print the next page, given the token from the previous page")
     .option("--live", "keep running, and print changes to the result")
     .option("--tail", "keep running, and print a capped collection's new documents")
     .addOption(extendedJson("print"))
@@ -298,7 +298,10 @@ function addChangeCommands(program: Command): void {
   program
     .command("delete <collection> [id...]")
     .description("delete documents by their ids, or by a filter")
-    .option("--filter <filter>", 'delete the documents that match: {"age":{"$lt":3}}')
+    .option(
+      "--filter <filter>",
+      'delete the documents that match this filter, such as {"age":{"$lt":3}}',
+    )
     .option("--yes", "do not ask for confirmation")
     .action(async (collection: string, ids: string[], flags: DeleteFlags, command: Command) =>
       (await load.changeDocuments()).deleteDocuments(invocationOf(command), collection, ids, flags),
@@ -331,7 +334,7 @@ function addFileCommands(program: Command): void {
     )
     .option(
       "--type <column=type>",
-      `set the type of a CSV column, or of a JSON field with strings or times: ${COLUMN_TYPES.join(", ")}`,
+      `set the type of a CSV column, or of a JSON field that holds strings or timestamps, to one of: ${COLUMN_TYPES.join(", ")}`,
       columnType,
     )
     .option("--rename <name=new>", "rename a column or field", newName)
@@ -486,7 +489,9 @@ function addMigrationCommands(program: Command): void {
     );
   migrations
     .command("undeclare")
-    .description("allow an earlier or modified definition to declare the collections")
+    .description(
+      "remove the collections' declarations, so that migrate() accepts an earlier or modified definition; documents are kept",
+    )
     .action(async (_flags, command: Command) =>
       (await load.migrations()).undeclareCollections(invocationOf(command)),
     );
@@ -510,14 +515,17 @@ function addClusterCommands(program: Command): void {
     );
   cluster
     .command("list")
-    .description("list the members with their numbers, names, addresses and roles")
+    .description("list the members with their ids, names, addresses and roles")
     .action(async (_flags, command: Command) =>
       (await load.cluster()).members(invocationOf(command)),
     );
   cluster
     .command("add")
-    .description("create a token that lets one new node join the cluster")
-    .option("--name <name>", "name the new node (default: the name in its settings)")
+    .description("create a token that lets one new node join, or replace a lost member")
+    .option(
+      "--name <name>",
+      "name the new node; use an existing member's name to replace that member after its data is lost (default: the name in the node's settings)",
+    )
     .addOption(
       new Option(
         "--expires <time>",
@@ -549,7 +557,9 @@ function addClusterCommands(program: Command): void {
     );
   cluster
     .command("repair <node>")
-    .description("replace a node's data with the majority's data, and verify again")
+    .description(
+      "replace a node's data with the majority's data, and verify again; the node must be running. To replace a lost node, use `kvsctl cluster add --name NODE`",
+    )
     .action(async (node: string, _flags, command: Command) =>
       (await load.verify()).repair(invocationOf(command), node),
     );
@@ -630,7 +640,7 @@ function addTransactionCommands(program: Command): void {
   }
   program
     .command("history")
-    .description("check recorded client histories")
+    .description("check recorded transaction histories for isolation anomalies")
     .command("check <file>")
     .description(
       "check a JSON Lines history for anomalies; - is standard input; exit code 1 on a violation",
@@ -683,7 +693,7 @@ function addKeysCommands(program: Command): void {
       (await load.keys()).rotateKeys(invocationOf(command), flags),
     );
   offline(keys.command("rewrap"))
-    .description("wrap a stopped server's data keys with the newest master key")
+    .description("re-encrypt a stopped server's data keys with the newest master key")
     .action(async (flags: OfflineFlags, command: Command) =>
       (await load.keys()).rewrapKeys(invocationOf(command), flags),
     );

@@ -20,13 +20,15 @@ export function addRulesCommands(
     );
   writing(rules.command("set <collection> <rules>"))
     .description(
-      "set a collection's rules from JSON, a file or standard input (-), and print advice",
+      "set a collection's rules from JSON, a file or standard input (-), and print warnings and suggested indexes",
     )
     .action(async (name: string, given: string, _flags: object, command: Command) =>
       (await load()).setRules(invocationOf(command), name, given),
     );
   writing(rules.command("delete <collection>"))
-    .description("delete a collection's rules, which closes it to ruled callers")
+    .description(
+      "delete a collection's rules, so that users who are subject to rules can no longer access it",
+    )
     .action(async (name: string, _flags: object, command: Command) =>
       (await load()).dropRules(invocationOf(command), name),
     );

@@ -31,12 +31,17 @@ function addSwitchCommands(standby: Command, { invocationOf }: Shared): void {
     );
   standby
     .command("promote")
-    .description("fence the primary and promote this standby, or unfence a fenced primary")
+    .description(
+      "fence the primary (stop its writes) and promote this standby, or let a fenced primary accept writes again",
+    )
     .option(
       "--force",
       "promote even if the primary cannot be fenced or a node's data is known to differ; writes that only the primary has are lost",
     )
-    .option("--primary <url>", "fence this primary first, if the standby follows a backup target")
+    .option(
+      "--primary <url>",
+      "stop writes on this primary first; use this if the standby follows a backup target",
+    )
     .action(async (flags: PromoteFlags, command: Command) =>
       (await import("./commands/standby.ts")).promote(invocationOf(command), flags),
     );
@@ -58,7 +63,7 @@ function addExportCommand(
 ): void {
   offline(withHelpArgument(standby.command("export <file>")))
     .description(
-      "export the commits that only a stopped former primary has to a new file; - is standard output",
+      "save a stopped former primary's unreplicated commits in a new file; - is standard output",
     )
     .addOption(
       new Option(

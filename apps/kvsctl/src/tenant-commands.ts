@@ -32,7 +32,7 @@ export function addTenantCommands(
     withQuotas(
       add("create <name>", "create a tenant, and print its credentials once", (all) => all.create),
     ),
-  ).option("--adopt", "give the tenant a database that already has data");
+  ).option("--adopt", "use the existing database of that name, with its data");
   add("list", "list all tenants with their usage", (all) => all.list);
   add(
     "show [name]",
@@ -44,7 +44,7 @@ export function addTenantCommands(
   );
   add(
     "suspend <name>",
-    "stop a tenant's operations, and reject its accounts",
+    "stop a tenant's operations, and reject requests from its accounts",
     (all) => all.suspend,
   );
   add("resume <name>", "reactivate a suspended tenant", (all) => all.resume);
@@ -83,7 +83,7 @@ function addRestore(tenant: Command, invocationOf: (command: Command) => Invocat
 }
 
 function addMove(tenant: Command, invocationOf: (command: Command) => Invocation): void {
-  const takeBack = "reactivate the old copy after the new cluster has been lost";
+  const takeBack = "reactivate the tenant's copy on the old cluster, if the new cluster is lost";
   tenant
     .command("move <name>")
     .description("move a tenant to another cluster while it stays online")

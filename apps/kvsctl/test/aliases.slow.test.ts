@@ -39,7 +39,6 @@ const SPELLINGS: readonly (readonly [released: string, current: string, rest: st
   ["tenant drop", "tenant delete", "a"],
   ["backups list", "backup list", "--from a"],
   ["backups log", "backup log", "--from a"],
-  ["backups verify", "backup verify", "--from a"],
   ["backups take", "backup take", ""],
   ["restore", "backup restore", "a"],
   ["keys new", "encryption-key create", ""],
@@ -67,6 +66,19 @@ test.each(SPELLINGS)("the released `%s` is a hidden alias of `%s`", (released, c
 
   expect(command).toBeUndefined();
   expect(describeCommand(`${released} ${rest}`)).toEqual(describeCommand(`${current} ${rest}`));
+});
+
+test("the released `backups verify` has the flags of `backup verify`, but requires --from and takes no file", () => {
+  const rest = "--from a --scratch-dir b --key-file c";
+  const flagsOf = (line: string): string[] =>
+    parseOnly(line).command!.options.map(({ flags }) => flags);
+
+  expect(flagsOf(`backups verify ${rest}`)).toEqual(flagsOf(`backup verify ${rest}`));
+  expect(parseOnly(`backups verify ${rest}`).options).toEqual(
+    parseOnly(`backup verify ${rest}`).options,
+  );
+  expect(() => parseOnly("backups verify")).toThrow("required option '--from <url>'");
+  expect(() => parseOnly("backups verify file --from a")).toThrow("too many arguments");
 });
 
 test.each(["authority", "certificate", "key", "revoked"])(

@@ -88,7 +88,7 @@ test("a server's folder is refused while the server runs, and stays the server's
   const first = await ServerProcess.start(options);
   onTestFinished(async () => void (await first.stop("SIGKILL")));
   await expect(startConsole("served", "--key-file", keyFile)).rejects.toThrow(
-    /served is in use by.*its own port/,
+    /served is in use by.*the server's own port/,
   );
   await first.stop();
   await expect(startConsole("served")).rejects.toThrow("--key-file");

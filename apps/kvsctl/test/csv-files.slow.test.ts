@@ -181,7 +181,7 @@ test("an export for spreadsheets has the mark, keeps codes, and comes back", asy
     `"'-1,+A1"`,
     "Zoë",
   ]);
-  expect(said.join("\n")).toContain("--unescape stores its text");
+  expect(said.join("\n")).toContain("--unescape stores only the text inside it");
   expect(await values("find", "recoded")).toEqual(documents);
   expect((await run("export", "codes", "codes.json", "--bom")).stderr).toContain(
     "apply only to CSV",

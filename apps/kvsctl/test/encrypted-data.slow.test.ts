@@ -70,6 +70,14 @@ test("encrypted data: served, checked, copied, restored, with the master key alo
     "copied ./kvs-data to",
   );
   expect(readFileSync(join(folder, "data.copy")).includes("yellow-bird")).toBe(false);
+  expect(await run("backup", "verify", "data.copy")).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringContaining("--key-file"),
+  });
+  expect(await run("backup", "verify", "data.copy", "--key-file", keys)).toMatchObject({
+    exitCode: 0,
+    stdout: "no problems found in data.copy\n",
+  });
   const restored = await run("restore", "data.copy", "--data-dir", "again");
   expect([restored.exitCode, restored.stdout]).toEqual([0, expect.stringContaining("encrypted")]);
   const twice = await run("restore", "data.copy", "--data-dir", "again");

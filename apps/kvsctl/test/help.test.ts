@@ -64,6 +64,22 @@ test.each([
   ]);
 });
 
+test.each([
+  [
+    "backup",
+    /for a backup file: create .* for a continuous backup.*: list.* take .* for both .*: verify .* restore /,
+  ],
+  [
+    "user create",
+    /must be an administrator .* turns login on .* Examples: kvsctl user create root --role admin /,
+  ],
+  ["setup", /must be an administrator, and turn login on/],
+  ["cluster add", /existing member's name to replace .* --name n3 # replace the member n3/],
+  ["cluster repair", /must be running\. To replace a lost node, use `kvsctl cluster add/],
+])("`%s --help` says when to use the command", (path, expected) => {
+  expect(parseOnly(`${path} --help`).output.replaceAll(/\s+/g, " ")).toMatch(expected);
+});
+
 test("--help shows default durations with their units", () => {
   expect(parseOnly("cluster add --help").output).toMatch(/\(default:\s+1h\)/);
   expect(parseOnly("tenant move --help").output).toMatch(/\(default:\s+1\.5s\)/);

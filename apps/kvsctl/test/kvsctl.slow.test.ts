@@ -290,7 +290,7 @@ test("--stop-on-error stops at the first bad record; what stood before it is sto
 
   expect(ending.exitCode).toBe(1);
   expect(ending.stderr).toMatch(
-    /^kvsctl: record 2, line 2: invalid JSON: .*\n {2}1 document from the file stored; to import the rest, run the same command/,
+    /^kvsctl: record 2, line 2: invalid JSON: .*\n {2}stored 1 document from the file; to import the rest, run the same command/,
   );
   expect(await values("export", "stopped")).toMatchObject([{ a: 1 }]);
 });
@@ -313,7 +313,7 @@ test("an import that Ctrl-C stopped says how to go on, and goes on", async () =>
 
   expect(stopped.exitCode).toBe(130);
   expect(stopped.stderr).toMatch(
-    /kvsctl: stopped; \d+ documents? from the file stored; to import the rest, run the same command/,
+    /kvsctl: stopped; stored \d+ documents? from the file; to import the rest, run the same command/,
   );
   const goingOn = await run("import", "long", file, "--json");
   const { inserted, existing } = JSON.parse(goingOn.stdout) as Record<string, number>;
@@ -538,7 +538,7 @@ test("dates that stay text are told, with the option that reads them", async () 
   const file = write("bank.csv", "day;amount\n31.01.2026;7,50\n");
 
   expect((await lines("import", "bank", file)).at(-1)).toMatch(
-    /^ {2}day is stored as text because line 2 has "31\.01\.2026"; --type day=dmy /,
+    /^ {2}the values of day look like dates with the day first \("31\.01\.2026" in line 2\), but are stored as strings; to convert them, use --type day=dmy$/,
   );
   await lines("import", "bank", file, "--type", "day=dmy", "--replace");
   expect(await values("find", "bank", '{"projection":{"_id":0}}')).toEqual([

@@ -28,6 +28,8 @@ test("migrations shows a failure with its error, and undeclare frees the schema"
     revision: 3,
   });
   expect((await run("schema", "drop", "orders")).stderr).toContain("kvsctl migration undeclare");
-  expect((await run("migrations", "undeclare")).stdout).toContain("undeclared 1 collection;");
+  expect((await run("migrations", "undeclare")).stdout).toContain(
+    "removed the declarations of 1 collection;",
+  );
   expect((await run("schema", "drop", "orders")).exitCode).toBe(0);
 }, 300_000);

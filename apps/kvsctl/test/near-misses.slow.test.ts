@@ -17,7 +17,7 @@ function hasFile(name: string): boolean {
   return existsSync(join(kvsctl.folder, name));
 }
 
-test.each(["list", "status", "log", "verify"])(
+test.each(["list", "status", "log"])(
   "`backup %s` without --from asks for the option and writes no file",
   async (verb) => {
     const ending = await run(`backup ${verb}`);
@@ -37,7 +37,7 @@ test.each(["list --from none", "log --from none", "verify --from none", "--json 
   },
 );
 
-test.each(["create", "show", "check", "delete"])(
+test.each(["create", "verify", "show", "check", "delete"])(
   "`backup %s` fails and writes no file",
   async (verb) => {
     expect(await run(`backup ${verb}`)).toMatchObject({ exitCode: 2 });

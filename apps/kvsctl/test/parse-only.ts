@@ -22,7 +22,7 @@ export function parseOnly(line: string): Parsed {
   const program = createProgram("0");
   disarm(program);
   try {
-    const words = line.match(/'[^']*'|\S+/g) ?? [];
+    const words = line.replace(/ +# .*/, "").match(/'[^']*'|\S+/g) ?? [];
     program.parse(
       words.map((word) => word.replaceAll("'", "")),
       { from: "user" },

@@ -68,7 +68,7 @@ test("a mistake changes nothing, and its cause is named", async () => {
     ['set posts {"read":{"owner":"4711user.sub"}}', "a shell has replaced $$"],
     ["set posts {read:{owner:4711user.sub}}", "a shell has replaced $$"],
     [`set posts {${banned},"read":{"n":{"$nin":["4711banned"]}}}`, "instead of $$banned"],
-    ['set posts {"read":{"owner":"$user.sub"}}', "a variable begins with $$"],
+    ['set posts {"read":{"owner":"$user.sub"}}', "a variable must begin with $$"],
     ['set posts {"read":{"end":{"$ne":"4711NOW"}}}', "instead of $$NOW"],
     ['set posts {"raed":{}}', "raed"],
     [`set posts ${write("empty.json", "")}`, "not nothing"],

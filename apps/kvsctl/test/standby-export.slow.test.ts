@@ -72,7 +72,7 @@ test("the commits of a killed, encrypted server are exported, and its files stay
 
   expect(running.stderr).toContain("./kvs-data is in use by a server; stop the server first");
   expect(withoutKey.stderr).toContain("the data is encrypted");
-  expect(withoutFork.stderr).toContain("has no record of a fork");
+  expect(withoutFork.stderr).toContain("has no record of where the sites diverged");
   expect(done.stdout).toMatch(
     new RegExp(
       `^exported 4 changes after version ${fork} .* to lost.jsonl\nWARNING: .* 1 prepared transaction with .*\n.*\n$`,
@@ -118,5 +118,5 @@ test("an embedded database that is backed up has its deletions; another one says
 
   expect(found.map(({ stdout }) => linesOf(stdout).length)).toEqual([2, 1]);
   expect(found[0]!.stderr).not.toContain("WARNING");
-  expect(found[1]!.stderr).toContain("It cannot tell what was deleted");
+  expect(found[1]!.stderr).toContain("it does not show which rows or accounts were deleted");
 });

@@ -25,6 +25,12 @@ test.each([
   ],
   ["people.csv", '[{"name": "Ada"}]', "under “Options”, choose the format json"],
   ["born.csv", "name,born\nAda,10.12.1815\nZoe,31.01.1990\n", "the type “dmy” for born"],
+  [
+    "joined.csv",
+    "name,joined\nAda,2020-01-02\n",
+    'the values of joined look like dates ("2020-01-02" in line 2), but are stored as strings; to convert them, use the type “date” for joined',
+  ],
+  ["due.csv", "name,due day\nAda,01/02/2026\n", "use the type “dmy” or “mdy” for due day"],
 ])(
   "the advice on %s names the fields of the import form, and no flag of kvsctl",
   async (path, text, expected) => {

@@ -288,14 +288,15 @@ function hasDecimals(type: ColumnType): boolean {
   return type === "number" || type === "excel" || isUnixType(type);
 }
 
-/** What a wish does, by the types that fit. */
-const TYPE_EFFECTS: Readonly<Record<string, string>> = {
-  boolean: "stores true and false",
-  json: "stores arrays and objects",
-  date: "stores dates",
-  dmy: "stores dates, day first",
-  mdy: "stores dates, month first",
-  "dmy,mdy": "stores dates, day or month first",
+/** What a column's values look like, by the types that fit all of them. */
+const LOOKS_LIKE: Readonly<Record<string, string>> = {
+  boolean: "booleans",
+  json: "JSON arrays or objects",
+  date: "dates",
+  dmy: "dates with the day first",
+  mdy: "dates with the month first",
+  "dmy,mdy": "dates with the day or month first",
+  number: "numbers",
 };
 
 /** What the fields of a column, or the texts of a member, have in common. */
@@ -405,7 +406,7 @@ export class ColumnNotes {
     if (this.#formula !== undefined) {
       const { line, field } = this.#formula;
       hints.push(
-        `${this.name} has a formula in line ${line}, ${JSON.stringify(field.slice(0, 40))}; --unescape stores its text`,
+        `${this.name} has a formula in line ${line}, ${JSON.stringify(field.slice(0, 40))}; --unescape stores only the text inside it`,
       );
     }
     if (isGuess && this.#exception !== undefined) {
@@ -416,11 +417,9 @@ export class ColumnNotes {
 
   #whyText({ field, line }: Sighting, totalLine: number | undefined): string[] {
     const { name } = this;
+    if (this.#otherTypes.length > 0)
+      return [this.#conversionHint({ field, line }, this.#otherTypes)];
     const what = `${name} is stored as text because line ${line} has ${JSON.stringify(field.slice(0, 40))}`;
-    if (this.#otherTypes.length > 0) {
-      const option = typeOption(name, ...this.#otherTypes);
-      return [`${what}; ${option} ${TYPE_EFFECTS[this.#otherTypes.join()]}`];
-    }
     // Codes such as 01234 are text for everybody.
     if (!this.#hasNumbers || /^\d+$/.test(field)) return [];
     if (line === totalLine) return [`${what}; without that line, it would be stored as numbers`];
@@ -438,9 +437,16 @@ export class ColumnNotes {
     if (this.#first === undefined) return [];
     if (this.#otherTypes.length > 0) return this.#whyText(this.#first, undefined);
     if (isCode || this.type(undefined) !== "number") return [];
-    const { field, line } = this.#first;
-    const what = `${this.name} is stored as text because line ${line} has "${field}" in quotes`;
-    return [`${what}; ${typeOption(this.name, "number")} stores numbers`];
+    return [this.#conversionHint(this.#first, ["number"])];
+  }
+
+  /** Returns the hint for a column of strings that could all be read as one of `types`. */
+  #conversionHint({ field, line }: Sighting, types: readonly ColumnType[]): string {
+    const example = `${JSON.stringify(field.slice(0, 40))} in line ${line}`;
+    return (
+      `the values of ${this.name} look like ${LOOKS_LIKE[types.join()]} (${example}), but are stored as strings; ` +
+      `to convert them, use ${typeOption(this.name, ...types)}`
+    );
   }
 
   /** That a column of numbers may be one of dates. */
@@ -451,7 +457,7 @@ export class ColumnNotes {
       .toISOString()
       .slice(0, 10);
     return [
-      `${this.name} has numbers such as ${field} in line ${line}, which spreadsheets show as ${day}; ${typeOption(this.name, "excel")} stores dates`,
+      `${this.name} has numbers such as ${field} in line ${line}, which spreadsheets show as ${day}; to store them as dates, use ${typeOption(this.name, "excel")}`,
     ];
   }
 
@@ -462,7 +468,7 @@ export class ColumnNotes {
     const time = dateOfUnix(field.replace(",", "."), type, { losses: [] })!.toISOString();
     return [
       `${this.name} has numbers such as ${field} in line ${line}, ` +
-        `which as a Unix timestamp is ${time}; ${typeOption(this.name, type)} stores dates`,
+        `which as a Unix timestamp is ${time}; to store them as dates, use ${typeOption(this.name, type)}`,
     ];
   }
 

@@ -125,7 +125,7 @@ export function dateOfUnix(digits: string, type: UnixType, notes: ReadNotes): Da
     return undefined;
   const date = toDate(time.floor);
   const likely = unixTypeOf(digits) ?? type;
-  const advice = likely === type ? "" : `; is its type ${likely}?`;
+  const advice = likely === type ? "" : `; did you mean the type ${likely}?`;
   if (time.isCut || advice !== "")
     notes.losses.push(`${digits} is kept as ${date.toJSON()}${advice}`);
   return date;

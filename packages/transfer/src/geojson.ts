@@ -74,7 +74,7 @@ export async function* listOfFeatures(
       if (place !== "opening" && place !== "end") continue;
       checkSystem(scanner.outside);
       if (place === "end" && !hasFeatures) {
-        const what = "a value without features follows the FeatureCollection";
+        const what = "the FeatureCollection is followed by a JSON value that has no features";
         throw new TransferFailure(`${what}; pass --format json to store each value as a document`);
       }
       hasFeatures = place === "opening";

@@ -179,7 +179,7 @@ export class Importer {
     if (this.#lastEvicted !== undefined) {
       const reason = "the capped collection is full, and already has later records from the file";
       hints.push(
-        `records up to record ${this.#lastEvicted} were skipped as already stored and evicted: ${reason}`,
+        `skipped the records up to record ${this.#lastEvicted}, assuming that they were already imported and then evicted: ${reason}`,
       );
     }
     if (this.hasTextIds && this.#options.ids !== "text") {

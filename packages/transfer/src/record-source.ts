@@ -123,7 +123,7 @@ function hintsOn({ name, hints }: Column, renames: ReadonlyMap<string, string>):
   if (renames.has(name) || !name.includes(".") || isPath(name)) return hints;
   return [
     ...hints,
-    `${name} has a dot in its name, so filters cannot reach it; change the name with --rename`,
+    `${name} has a dot in its name, so filters cannot refer to it; change the name with --rename`,
   ];
 }
 

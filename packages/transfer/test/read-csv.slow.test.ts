@@ -183,18 +183,18 @@ test("what columns may hold besides is told with an example and the option, and 
     total: 1,
   });
   expect(await hints(text)).toEqual([
-    'born is stored as text because line 2 has "3 Mar 2024"; --type born=date stores dates',
-    "shipped has numbers such as 45000 in line 2, which spreadsheets show as 2023-03-15; --type shipped=excel stores dates",
-    'due is stored as text because line 2 has "31/1/2026"; --type due=dmy stores dates, day first',
-    'paid is stored as text because line 2 has "TRUE"; --type paid=boolean stores true and false',
-    "weightAt has numbers such as 45000.5 in line 2, which spreadsheets show as 2023-03-15; --type weightAt=excel stores dates",
+    'the values of born look like dates ("3 Mar 2024" in line 2), but are stored as strings; to convert them, use --type born=date',
+    "shipped has numbers such as 45000 in line 2, which spreadsheets show as 2023-03-15; to store them as dates, use --type shipped=excel",
+    'the values of due look like dates with the day first ("31/1/2026" in line 2), but are stored as strings; to convert them, use --type due=dmy',
+    'the values of paid look like booleans ("TRUE" in line 2), but are stored as strings; to convert them, use --type paid=boolean',
+    "weightAt has numbers such as 45000.5 in line 2, which spreadsheets show as 2023-03-15; to store them as dates, use --type weightAt=excel",
   ]);
   expect(await hints("joined,due,spend\n46053,46054,46055\n")).toEqual([
     expect.stringContaining("--type joined=excel"),
     expect.stringContaining("--type due=excel"),
   ]);
   expect(await hints("day\n01/02/2026\n")).toEqual([
-    'day is stored as text because line 2 has "01/02/2026"; --type day=dmy or day=mdy stores dates, day or month first',
+    'the values of day look like dates with the day or month first ("01/02/2026" in line 2), but are stored as strings; to convert them, use --type day=dmy or day=mdy',
   ]);
 });
 

@@ -66,7 +66,7 @@ test("coordinates in metres, and a value beside the collection, are refused", as
 
   await expect(read("a.json", JSON.stringify({ crs, ...MAP }))).rejects.toThrow("EPSG::25832");
   await expect(read("a.json", JSON.stringify({ ...MAP, crs }))).rejects.toThrow("EPSG::25832");
-  await expect(read("a.json", `${JSON.stringify(MAP)}{"a":1}`)).rejects.toThrow("without features");
+  await expect(read("a.json", `${JSON.stringify(MAP)}{"a":1}`)).rejects.toThrow("has no features");
 });
 
 const typed = (type: ColumnType): Partial<SourceWishes> => ({ types: new Map([["at", type]]) });
@@ -92,14 +92,14 @@ test("a time since 1970 without its type, or with that of another unit, names th
   const text = "at;phone\n1772359200,5;1772359200\n";
 
   expect((await read("a.csv", text)).hints).toEqual([
-    expect.stringMatching(/10:00:00.500Z; --type at=unix /),
+    expect.stringMatching(/10:00:00.500Z; to store them as dates, use --type at=unix$/),
   ]);
   expect((await read("a.json", '{"ts":1772359200000}')).hints).toEqual([
-    expect.stringContaining("--type ts=unix-ms "),
+    expect.stringMatching(/use --type ts=unix-ms$/),
   ]);
   expect((await read("a.csv", text, typed("date"))).values[0]).toContain("the type unix ");
   expect((await read("a.csv", text, typed("unix-ms"))).records[0]!.losses![0]).toContain(
-    "is its type unix?",
+    "did you mean the type unix?",
   );
   expect((await read("a.csv", "at\n1772359200000\n", typed("unix"))).values[0]).toContain(
     "the type unix-ms ",
@@ -130,8 +130,8 @@ test("advice quotes a column name that a shell would split", async () => {
   const { hints } = await read("a.csv", text);
 
   expect(hints).toEqual([
-    expect.stringContaining("--type 'Date Egg=date' stores"),
-    expect.stringContaining(String.raw`--type 'Owner'\''s day=dmy' or 'Owner'\''s day=mdy' stores`),
+    expect.stringContaining("use --type 'Date Egg=date'"),
+    expect.stringContaining(String.raw`use --type 'Owner'\''s day=dmy' or 'Owner'\''s day=mdy'`),
   ]);
 });
 

@@ -77,7 +77,7 @@ function summaryOf(verdict: AuditVerdict, flags: VerifyFlags): string[] {
     [lostRecords > 0, `records lost because the server could not write them: ${lostRecords}`],
     [
       crashes > 0,
-      `restarts without a clean shutdown, before which records may be missing: ${crashes}`,
+      `restarts without a clean shutdown (records may be missing before each): ${crashes}`,
     ],
     [
       !isStopped,
@@ -89,7 +89,7 @@ function summaryOf(verdict: AuditVerdict, flags: VerifyFlags): string[] {
     ],
     [
       flags.head === undefined,
-      "store the head elsewhere, and pass it as --head next time to detect a truncated or rewritten log",
+      "save the head value above on another machine, and pass it as --head next time to detect a truncated or rewritten log",
     ],
   ];
   return [

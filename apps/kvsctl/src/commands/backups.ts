@@ -37,11 +37,21 @@ const TAKE_ADVICE =
 export function take(invocation: Invocation): Promise<void> {
   const { output } = invocation;
   return withDatabase(invocation, async (database) => {
-    const backup = await database.cluster().takeBackup();
+    const backup = await database
+      .cluster()
+      .takeBackup()
+      .catch((error: unknown) => {
+        // The request has no options, so this code means that the server has no continuous backup.
+        if (!isKvsError(error, "BAD_OPTION")) throw error;
+        const advice = "to back up into a file instead, run: kvsctl backup create FILE";
+        throw new CommandFailure(`${withoutCode(error)} (${error.code})\n  ${advice}`, {
+          cause: error,
+        });
+      });
     if (output.isJson) return output.value(backup);
     const { version, timeline, bytes, storedBytes } = backup;
     await output.line(
-      `a full backup up to version ${version} is complete: ${sizeOf(bytes)}, stored in ${sizeOf(storedBytes)} (timeline ${timeline})`,
+      `a full backup up to version ${version} is complete: ${sizeOf(bytes)}, compressed to ${sizeOf(storedBytes)} (timeline ${timeline})`,
     );
   });
 }
@@ -79,43 +89,48 @@ export function log({ output }: Invocation, flags: TargetFlags): Promise<void> {
 
 /** Proves the newest backup, and reads every object of the older ones. */
 export function verify({ output }: Invocation, flags: VerifyFlags): Promise<void> {
-  return withTarget(output, flags, async (source, progress) => {
-    const parent = callersPath(flags.scratchDir ?? tmpdir());
-    const scratchPath = await mkdtemp(join(parent, "kvs-verify-")).catch(
-      (error: NodeJS.ErrnoException) => {
-        throw new CommandFailure(
-          `cannot create a directory in ${parent} (${error.code}); choose another location with --scratch-dir`,
-        );
-      },
+  return withTarget(output, flags, (source, progress) =>
+    withScratchDirectory(flags, async (scratchPath, signal) => {
+      try {
+        const options = { ...source, scratchPath, signal, onProgress: progress.ofRestore };
+        const proof = await verifyBackup(createNodeEnvironment(), options);
+        progress.clear();
+        if (output.isJson) await output.value({ ...proof, window: withoutAbsent(proof.window) });
+        await printProof(output, proof);
+        if (proof.window.problems.length === 0) await printNotes(output, proof.window);
+        else if (!output.isJson) await printWindow(output, proof.window);
+        failOnProblems(proof.window);
+      } catch (error) {
+        if (!isKvsError(error, "ARCHIVE_DAMAGED", "ARCHIVE_PROOF_FAILED")) throw error;
+        const message = `${withoutCode(error)} (${error.code})\n  ${TAKE_ADVICE}`;
+        throw new CommandFailure(message, { cause: error });
+      }
+    }),
+  );
+}
+
+/** Runs `body` with a new directory, and removes the directory. Ctrl-C and SIGTERM abort `signal`. */
+export async function withScratchDirectory(
+  { scratchDir }: Pick<VerifyFlags, "scratchDir">,
+  body: (path: string, signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const parent = callersPath(scratchDir ?? tmpdir());
+  const path = await mkdtemp(join(parent, "kvs-verify-")).catch((error: NodeJS.ErrnoException) => {
+    throw new CommandFailure(
+      `cannot create a directory in ${parent} (${error.code}); choose another location with --scratch-dir`,
     );
-    // The scratch folder is as large as the database, so Ctrl-C must not leave it behind.
-    const interrupt = new AbortController();
-    const onSignal = (): void =>
-      interrupt.abort(new CommandFailure("the verification was interrupted"));
-    process.once("SIGINT", onSignal).once("SIGTERM", onSignal);
-    try {
-      const options = {
-        ...source,
-        scratchPath,
-        signal: interrupt.signal,
-        onProgress: progress.ofRestore,
-      };
-      const proof = await verifyBackup(createNodeEnvironment(), options);
-      progress.clear();
-      if (output.isJson) await output.value({ ...proof, window: withoutAbsent(proof.window) });
-      await printProof(output, proof);
-      if (proof.window.problems.length === 0) await printNotes(output, proof.window);
-      else if (!output.isJson) await printWindow(output, proof.window);
-      failOnProblems(proof.window);
-    } catch (error) {
-      if (!isKvsError(error, "ARCHIVE_DAMAGED", "ARCHIVE_PROOF_FAILED")) throw error;
-      const message = `${withoutCode(error)} (${error.code})\n  ${TAKE_ADVICE}`;
-      throw new CommandFailure(message, { cause: error });
-    } finally {
-      process.off("SIGINT", onSignal).off("SIGTERM", onSignal);
-      await rm(scratchPath, { recursive: true, force: true, maxRetries: 5 });
-    }
   });
+  // The scratch folder is as large as the database, so Ctrl-C must not leave it behind.
+  const interrupt = new AbortController();
+  const onSignal = (): void =>
+    interrupt.abort(new CommandFailure("the verification was interrupted"));
+  process.once("SIGINT", onSignal).once("SIGTERM", onSignal);
+  try {
+    await body(path, interrupt.signal);
+  } finally {
+    process.off("SIGINT", onSignal).off("SIGTERM", onSignal);
+    await rm(path, { recursive: true, force: true, maxRetries: 5 });
+  }
 }
 
 async function printProof(output: Output, proof: BackupProof): Promise<void> {
@@ -181,7 +196,7 @@ async function printWindow(output: Output, window: RestoreWindow): Promise<void>
   if (window.fullBackups.length > 0) await output.line("full backups:");
   for (const { completedMs, bytes, storedBytes } of window.fullBackups) {
     await output.line(
-      `  ${isoOf(completedMs)}  ${sizeOf(bytes)}, stored in ${sizeOf(storedBytes)}`,
+      `  ${isoOf(completedMs)}  ${sizeOf(bytes)}, compressed to ${sizeOf(storedBytes)}`,
     );
   }
   await output.line(
@@ -204,7 +219,7 @@ function failOnProblems({ problems, ranges }: RestoreWindow): void {
   const lines = problems.map(({ message, code }) => `\n  ${message} (${code})`);
   if (ranges.at(-1)?.isNewest !== true) lines.push(`\n  ${TAKE_ADVICE}`);
   throw new CommandFailure(
-    `the backup target is incomplete; only the window shown can be restored:${lines.join("")}`,
+    `the backup target is incomplete; only the time range shown can be restored:${lines.join("")}`,
   );
 }
 

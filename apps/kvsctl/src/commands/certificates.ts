@@ -27,7 +27,7 @@ export async function authority({ output }: Invocation, flags: CertificateFlags)
   if (output.isJson) await output.value({ certificate, key, revoked: folder.revokedFile });
   await output.say(`${certificate}  for every node and client
 ${folder.revokedFile}  for every node
-${key}  signs certificates: keep it away from the servers`);
+${key}  signs certificates; do not copy it to the servers`);
 }
 
 export async function node(

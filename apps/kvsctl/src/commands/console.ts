@@ -42,7 +42,7 @@ export async function serveConsole({ output }: Invocation, flags: ConsoleFlags):
     mayBeStale: false,
     isWritable: true,
     slowQueryMs: SLOW_QUERY_MS,
-    wayToServer: "open its own port in a browser",
+    wayToServer: "open the server's own port in a browser",
   });
   try {
     const print = (words: string): Promise<void> => {

@@ -1,5 +1,6 @@
 import { createReadStream, existsSync } from "node:fs";
 import { join } from "node:path";
+import type { Readable } from "node:stream";
 import { createNodeEnvironment } from "@kvs/node";
 import { restoreCopy, storePaths } from "@kvs/txn";
 import { CommandFailure, type Invocation, callersPath, unreadable } from "../invocation.ts";
@@ -25,8 +26,27 @@ export async function restore(
   dataDir: string,
 ): Promise<void> {
   requireNoTruncatedLog(dataDir);
-  const environment = createNodeEnvironment();
-  const source =
+  const source = await openBackupFile(file, "restore from");
+  const report = await restoreCopy(createNodeEnvironment(), source, callersPath(dataDir));
+  if (invocation.output.isJson) return invocation.output.value(report);
+  const made = new Date(report.createdMs).toISOString();
+  await invocation.output.say(
+    `restored the backup of ${made} into ${dataDir} (${report.pages} pages)`,
+  );
+  if (report.isEncrypted)
+    await invocation.output.say("the data is encrypted; you need its master key to open it");
+}
+
+/**
+ * Opens a backup file, or standard input for `-`, and waits until it is readable.
+ *
+ * @param verb What the command would do with a backup target, for the advice if `file` is a directory.
+ */
+export async function openBackupFile(
+  file: string,
+  verb: "restore from" | "verify",
+): Promise<Readable> {
+  const source: Readable =
     file === "-"
       ? process.stdin
       : createReadStream(callersPath(file), { highWaterMark: READ_BYTES });
@@ -35,16 +55,9 @@ export async function restore(
   });
   await opened.catch((error: unknown) => {
     if ((error as NodeJS.ErrnoException).code !== "EISDIR") throw unreadable(file, error);
-    throw new CommandFailure(`${file} is a directory; to restore from a backup target, use --from`);
+    throw new CommandFailure(`${file} is a directory; to ${verb} a backup target, use --from`);
   });
-  const report = await restoreCopy(environment, source, callersPath(dataDir));
-  if (invocation.output.isJson) return invocation.output.value(report);
-  const made = new Date(report.createdMs).toISOString();
-  await invocation.output.say(
-    `restored the backup of ${made} into ${dataDir} (${report.pages} pages)`,
-  );
-  if (report.isEncrypted)
-    await invocation.output.say("the data is encrypted; you need its master key to open it");
+  return source;
 }
 
 /**

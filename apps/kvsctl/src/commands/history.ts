@@ -89,7 +89,7 @@ function linesOf(verdict: Verdict, asked: HistoryLevel): string[] {
   if (linearizability?.violation !== undefined) lines.push(linearizability.violation.text);
   if (linearizability?.verdict === "unknown") {
     const keys = linearizability.unknownKeys.slice(0, 5).join(", ");
-    lines.push(`the linearizability check was cut short for these keys: ${keys}`);
+    lines.push(`the linearizability check did not finish for these keys: ${keys}`);
   }
   lines.push(
     level === undefined

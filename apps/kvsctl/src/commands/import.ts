@@ -207,7 +207,7 @@ function advice({ tally, isRepeatable }: Importer, isNamed: boolean): string {
   const command = isNamed ? "the same command" : "the same command with --resume";
   const who = isRepeatable ? "" : " as an account that can also read the collection";
   return (
-    `${counted(storedOf(tally), "document")} from the file stored; ` +
+    `stored ${counted(storedOf(tally), "document")} from the file; ` +
     `to import the rest, run ${command}${who}`
   );
 }

@@ -31,7 +31,7 @@ export function undeclareCollections(invocation: Invocation): Promise<void> {
     const undeclared = await undeclare(database);
     if (output.isJson) return output.value({ undeclared });
     return output.say(
-      `undeclared ${counted(undeclared.length, "collection")}; ` +
+      `removed the declarations of ${counted(undeclared.length, "collection")}; ` +
         "the next migrate() call declares the collections in its definition",
     );
   });

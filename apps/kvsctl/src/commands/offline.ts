@@ -27,28 +27,42 @@ interface Problem {
   readonly what: string;
 }
 
+/** Checks a stopped server's data directory, and prints the result. */
+export async function check(invocation: Invocation, flags: OfflineFlags): Promise<void> {
+  const problems = await findProblems(flags);
+  await reportProblems(invocation, problems, flags.dataDir, "restore the data from a backup");
+}
+
 /**
  * Looks at every byte of a stopped data directory: log, pages, trees. First the files as they are,
  * then, if those are whole, the store itself, which recovers it if it was not closed.
  */
-export async function check(invocation: Invocation, flags: OfflineFlags): Promise<void> {
-  const { dataDir } = flags;
+export async function findProblems(flags: OfflineFlags): Promise<Problem[]> {
   const environment = createNodeEnvironment();
   const { path, log, store } = await stoppedData(environment, flags);
   const keys = await keysOf(environment, path, flags);
   const problems = [...(await checkFiles(environment, path, keys))];
   if (log !== undefined) problems.push(...(await checkLog(environment, log, flags)));
   if (problems.length === 0) problems.push(...(await checkStore(environment, store, flags)));
-  const { output } = invocation;
+  return problems;
+}
+
+/** Prints the result of checking `subject`. If there are problems, adds `advice` and sets the exit code. */
+export async function reportProblems(
+  { output }: Invocation,
+  problems: readonly Problem[],
+  subject: string,
+  advice: string,
+): Promise<void> {
   for (const problem of problems) {
     if (output.isJson) await output.value(problem);
     else await output.line(`${problem.where}: ${problem.what}`);
   }
   if (problems.length > 0) {
     process.exitCode = 1;
-    await output.say(`problems found: ${problems.length}; restore the data from a backup`);
+    await output.say(`problems found: ${problems.length}; ${advice}`);
   } else if (output.isJson) await output.value({ problems: 0 });
-  else await output.say(`no problems found in ${dataDir}`);
+  else await output.say(`no problems found in ${subject}`);
 }
 
 /** Prints the records of the log: a line for each, and the first bytes of what it holds. */

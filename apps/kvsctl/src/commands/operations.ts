@@ -136,7 +136,7 @@ function linesOfSlow(query: SlowQuery): string[] {
   const { database, collection, shape, count, timeMs, timeMsMax, plan, suggestedIndex } = query;
   const lines = [
     `${database}.${collection}  ${query.text ?? shape}`,
-    `${counted(count, "time")}, ${duration(timeMs)} in total, ${duration(timeMsMax)} at most; plan: ${plan}`,
+    `${counted(count, "time")}, ${duration(timeMs)} in total, longest ${duration(timeMsMax)}; plan: ${plan}`,
     `examined ${query.keysExamined} keys and ${query.documentsExamined} documents, returned ${query.documentsReturned}`,
   ];
   if (suggestedIndex !== undefined) {

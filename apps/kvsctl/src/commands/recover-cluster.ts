@@ -55,7 +55,7 @@ function warningOf({
     "",
     "- Acknowledged writes that this node does not have will be PERMANENTLY LOST.",
     `  Its log ends at entry ${lastIndex} (term ${lastTerm}), and is known to be committed up to entry ${commitIndex}.`,
-    "  If several nodes are left, recover the one with the highest term, and then the highest last entry.",
+    "  If several nodes are left, recover the one with the highest term (or, if tied, the highest last entry).",
     "- Writes that were never acknowledged may appear.",
     `- The other nodes can never rejoin with their data: ${names === "" ? "there are none" : names}.`,
     "  Stop them and keep them stopped, or two clusters will both accept writes.",

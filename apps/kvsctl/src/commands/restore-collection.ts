@@ -297,7 +297,7 @@ async function describe(old: Database, name: string, restored: RestoredBackup): 
       ? []
       : [`did you mean --database ${prefix} --collection ${name.slice(prefix.length + 1)}?`]),
     ...(closest === undefined ? [] : [`did you mean ${closest}?`]),
-    "if it was dropped before that, kvsctl backup log shows which --at to use",
+    "if the collection was dropped before that time, kvsctl backup log shows which --at to use",
     ...(others.length === 0
       ? []
       : [`or select another database with --database: ${others.slice(0, 10).join(", ")}`]),
@@ -356,7 +356,7 @@ async function withoutOutdatedRules(
   const [original] = await live.collections(described.name);
   if (original === undefined || toJson(original.rules ?? null) === text) {
     progress.note(
-      "kvsctl: the access rules are restored too, so the users that they allow can use the collection",
+      "kvsctl: the access rules are restored too, so users who are allowed by those rules can use the collection",
     );
     return described;
   }

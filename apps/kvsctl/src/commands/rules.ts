@@ -117,7 +117,7 @@ function refuseExpanded(text: string, lookups: readonly string[]): void {
     if (!name.startsWith("user.") && name !== "NOW" && !isUnusedLookup) continue;
     const cause =
       start === "$"
-        ? "a variable begins with $$, which a Makefile or a Compose file writes as $$$$"
+        ? "a variable must begin with $$; in a Makefile or a Compose file, write $$$$"
         : "a shell has replaced $$ with its process id; use single quotes, or <<'EOF' for a here-document";
     throw new CommandFailure(`the rules contain ${word} instead of $$${name}: ${cause}`);
   }

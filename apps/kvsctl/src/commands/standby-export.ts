@@ -90,8 +90,9 @@ async function forkVersionOf(
   if (url === undefined) {
     const forkVersion = after ?? stopped.notedForkTs;
     if (forkVersion !== undefined) return forkVersion;
-    const advice = "specify the new primary with --primary URL, or the fork with --after VERSION";
-    throw new CommandFailure(`${dataDir} has no record of a fork; ${advice}`);
+    const advice =
+      "specify the new primary with --primary URL, or the last shared version with --after VERSION";
+    throw new CommandFailure(`${dataDir} has no record of where the sites diverged; ${advice}`);
   }
   const { history: timelines } = await withDatabase(
     { output, options: { ...options, url } },
@@ -100,7 +101,9 @@ async function forkVersionOf(
   const forkVersion = stopped.forkWith(timelines);
   if (forkVersion === undefined) {
     const cause = `${dataDir} shares no history with the --primary site, or is an embedded database`;
-    throw new CommandFailure(`${cause}; check the URL, or specify the fork with --after VERSION`);
+    throw new CommandFailure(
+      `${cause}; check the URL, or specify the last shared version with --after VERSION`,
+    );
   }
   if (forkVersion !== Infinity) return forkVersion;
   throw new CommandFailure(
@@ -128,8 +131,8 @@ function reportOf(summary: Summary, place: string): string[] {
   ];
   if (rowsUpTo !== undefined) {
     lines.push(
-      `WARNING: the log does not reach back to the fork. Up to version ${momentOf(rowsUpTo)}, the export has only the rows that remain,`,
-      "  in the order of their keys. It cannot tell what was deleted or overwritten in that time, accounts included, which",
+      `WARNING: the log does not reach back to the fork. Up to version ${momentOf(rowsUpTo)}, the export has only the rows that still exist,`,
+      "  in key order. For that period, it does not show which rows or accounts were deleted or overwritten, which",
       "  indexes were dropped, or whether a collection was dropped or renamed. Another node may have a longer log.",
     );
   }
@@ -140,7 +143,7 @@ function reportOf(summary: Summary, place: string): string[] {
   }
   if (unconfirmed > 0) {
     lines.push(
-      `${unconfirmed} of them are marked "unconfirmed": ` +
+      `${unconfirmed} of the changes are marked "unconfirmed": ` +
         "this node does not know whether their clients received a response.",
     );
   }
@@ -153,7 +156,7 @@ function reportOf(summary: Summary, place: string): string[] {
   if (voters > 1) {
     lines.push(
       `The log of ${summary.nodeName} ends at term ${summary.lastTerm}, entry ${summary.lastIndex}. Compare at least ${Math.floor(voters / 2) + 1} of the ${voters} voters:`,
-      "  the one with the highest term, and then the highest entry, has every acknowledged write.",
+      "  the voter with the highest term (or, if tied, the highest entry) has every acknowledged write.",
     );
   }
   return lines;

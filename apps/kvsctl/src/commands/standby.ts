@@ -85,7 +85,7 @@ export async function promote(invocation: Invocation, flags: PromoteFlags): Prom
     result.isPlanned
       ? "No write was lost."
       : "The other site may have later writes, and may still accept writes. Start it only with --standby-of " +
-          "pointing to this site, so that it fences itself; then see: kvsctl standby export --help",
+          "pointing to this site, so that it stops accepting writes; then see: kvsctl standby export --help",
   );
 }
 
@@ -207,7 +207,9 @@ async function promoteAtFence(
       if (hasFence || !isKvsError(error, "PROMOTION_REFUSED")) throw error;
     }
     if (performance.now() > endMs)
-      throw timedOut("the primary is fenced, but the fence has not reached the standby yet");
+      throw timedOut(
+        "the primary has stopped accepting writes, but the standby has not received its last commit yet",
+      );
     await sleep(FENCE_POLL_MS);
   }
 }

@@ -37,7 +37,7 @@ export function stats(invocation: Invocation): Promise<void> {
 }
 
 function historyRows({ oldestVersion, isShortened, bytes, maxBytes }: HistoryStatus): string[][] {
-  const cause = isShortened === true ? ", because history is at its limit" : "";
+  const cause = isShortened === true ? ", because the history has reached its size limit" : "";
   const limit = maxBytes === undefined ? "" : ` of ${megabytes(maxBytes)}`;
   return [
     ["history starts at", momentOf(oldestVersion) + cause],

@@ -143,7 +143,7 @@ async function replace(
     await takeStep(live, { action: "endRestore", name, attempt: begun.attempt });
     return copy.collections;
   } catch (error) {
-    progress.note(`kvsctl: the tenant ${name} stays suspended until a restore of it succeeds`);
+    progress.note(`kvsctl: the tenant ${name} stays suspended until it is restored successfully`);
     throw error;
   }
 }

@@ -23,7 +23,7 @@ export interface ClusterVerifyFlags extends Partial<FolderFlags> {
   readonly last?: boolean;
 }
 
-const SEE_LAST = "see its progress and verdict with: kvsctl cluster verify --last";
+const SEE_LAST = "see its progress and result with: kvsctl cluster verify --last";
 
 const PHASES: Readonly<Record<VerifyProgress["phase"], string>> = {
   repair: "copying the data",

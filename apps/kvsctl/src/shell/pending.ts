@@ -82,7 +82,7 @@ export class Waiting {
   atOnce(result: unknown): unknown {
     return refusePending(
       result,
-      "a constructor, a getter, a setter, a generator, a default value or a method with super",
+      "a constructor, a getter, a setter, a generator, a default value or a method that uses super",
     );
   }
 

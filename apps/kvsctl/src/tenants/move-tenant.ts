@@ -213,4 +213,4 @@ class Attempt {
 }
 
 const TOO_FAST =
-  "its data changes faster than it can be copied; lower its request quota, or raise --max-pause";
+  "the tenant's data changes faster than it can be copied; lower its request quota, or raise --max-pause";

@@ -273,8 +273,9 @@ async function patiently<T>(call: () => Promise<T>, isRead = false): Promise<T> 
 const FIELDS_OF_FLAGS: readonly (readonly [RegExp, string])[] = [
   [/(?<=, or )pass (?=--type)/g, ""],
   [/\b(?:pass|specify the decimal separator with) (?=--)/g, "under “Options”, choose "],
+  [/--type (.+?)=dmy or \1=mdy\b/g, "the type “dmy” or “mdy” for $1"],
   [
-    /--type (.+?)=(text|number|boolean|date|dmy|mdy|excel|unix(?:-[mun]s)?|json)\b(?: or \1=(\w+))?/g,
+    /--type (.+?)=(text|number|boolean|date|dmy|mdy|excel|unix(?:-[mun]s)?|json)\b/g,
     "the type “$2” for $1",
   ],
   [/change the name with --rename/g, "give it a new field name"],
