@@ -20,6 +20,7 @@ const EVERYTHING = [
     ...[...writes.filter(({ name }) => name !== "$merge"), ...reads].map(
       ({ name }) => `${name} in a transaction`,
     ),
+    ...reads.map(({ name }) => `${name} beside a rollback`),
     ...steps.map(({ name }) => name),
   ]),
   ...[
@@ -29,6 +30,9 @@ const EVERYTHING = [
     "VERSION_MISMATCH",
     "MOMENT_TOO_OLD",
   ].map((code) => `refusal with ${code}`),
+  ...["find", "count", "distinct", "pipeline", "updateMany", "deleteMany"].map(
+    (name) => `${name} with a gap`,
+  ),
   "other database",
   "lost write with effect",
   "lost write without effect",

@@ -82,16 +82,20 @@ async function build(turn: Turn, index: Index): Promise<void> {
 }
 
 /** Begins to build one of the two definitions of an index in place of the other, as `updateSearchIndex` does. */
-async function replace(turn: Turn, { name, fields, options, otherOptions }: Index): Promise<void> {
-  const definition = {
-    name,
-    key: Object.entries(fields),
-    ...pick(turn.random, [options, otherOptions]),
-  };
-  const encoded = new Encoded(encodeDocument(definition as never));
+async function replace(turn: Turn, index: Index): Promise<void> {
+  const definition = encodeDefinition(
+    index,
+    pick(turn.random, [index.options, index.otherOptions]),
+  );
   await executorOf(turn).execute(
-    { type: "replaceIndex", collection: turn.setup.name, definition: encoded },
+    { type: "replaceIndex", collection: turn.setup.name, definition },
     {},
   );
   turn.reach("replaced index");
+}
+
+/** The definition of an index, as a request carries it. */
+export function encodeDefinition(index: Index, options: Index["options"] = index.options): Encoded {
+  const definition = { name: index.name, key: Object.entries(index.fields), ...options };
+  return new Encoded(encodeDocument(definition as never));
 }

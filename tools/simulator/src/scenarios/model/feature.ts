@@ -91,6 +91,8 @@ export interface Draw {
   readonly state: State;
   /** Those of `state`, in the order of their insertion. */
   readonly documents: readonly Doc[];
+  /** The filter that `drawFilter` returns, so that requests of different kinds can share one. */
+  readonly filter?: Fields;
 }
 
 /** Where a request goes: a database, a transaction or the past. */

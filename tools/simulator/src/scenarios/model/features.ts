@@ -6,6 +6,7 @@ import { documents } from "./features/documents.ts";
 import { expiry, expiryOfPoints } from "./features/expiry.ts";
 import { feeds } from "./features/feeds.ts";
 import { fusions } from "./features/fusions.ts";
+import { gaps } from "./features/gaps.ts";
 import { geo } from "./features/geo.ts";
 import { keys } from "./features/keys.ts";
 import { leases } from "./features/leases.ts";
@@ -16,6 +17,7 @@ import { paging } from "./features/paging.ts";
 import { past } from "./features/past.ts";
 import { pipelines } from "./features/pipelines.ts";
 import { queues } from "./features/queues.ts";
+import { newCollections, rollbacks } from "./features/rollbacks.ts";
 import { search } from "./features/search.ts";
 import { series } from "./features/series.ts";
 import { text } from "./features/text.ts";
@@ -26,7 +28,13 @@ import { views } from "./features/views.ts";
 import { wildcard } from "./features/wildcard.ts";
 
 /** What every subject has. */
-export const CORE_FEATURES: readonly Feature[] = [documents, pipelines, transactions];
+export const CORE_FEATURES: readonly Feature[] = [
+  documents,
+  pipelines,
+  transactions,
+  rollbacks,
+  gaps,
+];
 
 /** What a subject may have. A new feature is a file in `features` and a line here. */
 export const FEATURES: readonly Feature[] = [
@@ -42,6 +50,7 @@ export const FEATURES: readonly Feature[] = [
   live,
   migrations,
   mixedValues,
+  newCollections,
   paging,
   past,
   queues,

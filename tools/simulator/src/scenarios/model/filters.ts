@@ -83,7 +83,8 @@ function hasText({ $search }: Fields, { text = "" }: Fields): boolean {
 
 /** A filter of up to three conditions, without the scope of the subject. A lone equality, which has a fast path, is frequent. */
 export function drawFilter(draw: Draw): Fields {
-  const { random, setup } = draw;
+  const { random, setup, filter } = draw;
+  if (filter !== undefined) return filter;
   const one = (): Fields => drawCondition(draw);
   return pick<() => Fields>(random, [
     () => ({}),
@@ -130,7 +131,7 @@ export function drawLookup(draw: Draw, path: string = drawPath(draw)): Fields {
   };
 }
 
-function pathsOf({ setup }: Draw): string[] {
+export function pathsOf({ setup }: Draw): string[] {
   return setup.features.flatMap(({ paths = [] }) => paths);
 }
 
@@ -147,7 +148,45 @@ function drawCondition(draw: Draw): Fields {
   const { random, setup } = draw;
   const special = setup.features.flatMap(({ conditions = [] }) => conditions);
   if (special.length > 0 && random.chance(0.25)) return pick(random, special)(draw);
-  return drawConditionAt(draw, drawPath(draw));
+  return (random.chance(0.1) ? drawGap : drawConditionAt)(draw, drawPath(draw));
+}
+
+/** The listed values on each side of a gap. Series buckets ignore a list of more than 64. */
+const GAP_SIDE_VALUES_MAX = 24;
+
+/**
+ * A filter that separates one or two stored values from those below and above them. It matches
+ * either the two sides or only the gap. A summary whose ends lie on both sides therefore says
+ * nothing about the values between them, however the engine has grouped the documents.
+ */
+export function drawGap(draw: Draw, path: string): Fields {
+  const { random, documents } = draw;
+  const rank = rankOf(drawBound(draw, path));
+  const values = documents
+    .flatMap((document) => elementsAt(document, path))
+    .filter((value) => rankOf(value) === rank)
+    .toSorted(compare)
+    .filter((value, at, sorted) => at === 0 || compare(sorted[at - 1], value) !== 0);
+  if (values.length < 3) return drawConditionAt(draw, path);
+  const from = 1 + random.below(values.length - 2);
+  const to = Math.min(from + 1 + random.below(2), values.length - 1);
+  // A missing value or another type in a list keeps some summaries from deciding.
+  const strangers = random.chance(0.25) ? [pick(random, [absentAt(path), 1, "x"])] : [];
+  const gap = [...values.slice(from, to), ...strangers];
+  const sides = [
+    ...values.slice(0, from).slice(-GAP_SIDE_VALUES_MAX),
+    ...values.slice(to, to + GAP_SIDE_VALUES_MAX),
+    ...strangers,
+  ];
+  const range = { $gte: values[from], $lte: values[to - 1] };
+  const outside = [{ [path]: { $lt: range.$gte } }, { [path]: { $gt: range.$lte } }];
+  return pick<Fields>(random, [
+    { [path]: { $in: sides } },
+    { [path]: { $nin: sides } },
+    { [path]: { [pick(random, ["$in", "$nin"])]: gap } },
+    { [path]: pick(random, [{ $ne: gap[0] }, range, { $not: range }]) },
+    { [pick(random, ["$or", "$or", "$nor"])]: outside },
+  ]);
 }
 
 export function drawConditionAt(draw: Draw, path: string): Fields {

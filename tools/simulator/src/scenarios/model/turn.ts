@@ -143,10 +143,10 @@ export class Turn {
     if (this.random.chance(0.6)) await this.stamp();
   }
 
-  /** A drawn write within a transaction. @returns The transaction's state after it. */
-  async writeWithin(within: Source["within"], state: State): Promise<State> {
+  /** A write within a transaction. Default: a drawn one. @returns The transaction's state after it. */
+  async writeWithin(within: Source["within"], state: State, given?: NamedWrite): Promise<State> {
     const where = "in a transaction";
-    const named = this.#drawWrite(state, where);
+    const named = given ?? this.#drawWrite(state, where);
     const draft = new Draft(this.setup, state);
     const wanted = named.write.apply(draft);
     return (await this.#call(named, { where, within, states: [state] }, { draft, wanted }))

@@ -19,6 +19,7 @@ import {
 import {
   type Collation,
   type Draw,
+  type Setup,
   type Write,
   type WriteKind,
   isCaseless,
@@ -219,6 +220,19 @@ export function writeOfDocuments(
       update === undefined
         ? (await collection.deleteMany(filter)).deletedCount
         : (await collection.updateMany(filter, update)).matchedCount,
+  };
+}
+
+/** Stores this document, whether or not one has its id. */
+export function upsertOf(setup: Setup, { _id, ...replacement }: Doc): Write {
+  const filter = scoped(setup, { _id });
+  const options = { upsert: true };
+  return {
+    request: [filter, replacement],
+    apply: (draft) =>
+      countsOf(applyOperation(draft, { filter, isMany: false, replacement, options })),
+    call: async ({ collection }) =>
+      countsIn(await collection.replaceOne(filter, replacement, options)),
   };
 }
 
