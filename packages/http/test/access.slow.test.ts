@@ -221,6 +221,85 @@ describe("roles", () => {
   });
 });
 
+describe("callers that differ in one respect", () => {
+  const addUser = async (name: string): Promise<Headers> => {
+    await world.ask(`PUT /users/${name}`, { password: PASSWORD, roles: ["readWrite"] }, ROOT);
+    return basic(name);
+  };
+  const addKey = (name: string): Promise<Headers> => keyFor(name, { roles: ["readWrite"] });
+
+  test("JWTs with the same expiry each run with their own subject and roles", async () => {
+    const exp = Date.now() / 1000 + 3600;
+    const callers = [
+      { name: "kim", roles: ["admin"] },
+      { name: "kim", roles: ["read"] },
+      { name: "lee", roles: ["read"] },
+    ];
+
+    for (const { name, roles } of callers) {
+      const { body } = await world.ask("GET /me", undefined, jwtFor({ sub: name, roles, exp }));
+      expect(body).toEqual({ type: "jwt", name, roles });
+    }
+  });
+
+  test("a cached password admits no other password or user, and its replacement works at once", async () => {
+    const pat = await addUser("pat");
+    await world.ask("PUT /users/quinn", { password: "another" }, ROOT);
+
+    expect(await outcome("GET /me", pat)).toBe("200");
+    expect(await outcome("GET /me", basic("pat", "another"))).toBe("401 UNAUTHENTICATED");
+    expect(await outcome("GET /me", basic("quinn"))).toBe("401 UNAUTHENTICATED");
+    expect(await outcome("PATCH /users/pat", ROOT, { password: "changed" })).toBe("204");
+    expect(await outcome("GET /me", basic("pat", "changed"))).toBe("200");
+  });
+
+  test("an account follows the new grants of a redefined role", async () => {
+    const define = (collection: string) =>
+      world.ask(
+        "PUT /roles/one",
+        { grants: [{ access: "read", collection, database: "shop" }] },
+        ROOT,
+      );
+    await define("c");
+    const reader = await keyFor("reader", { roles: ["one"] });
+    const reads = () =>
+      Promise.all(
+        ["c", "d"].map((name) => outcome(`GET ${SHOP}/collections/${name}/documents`, reader)),
+      );
+    expect(await reads()).toEqual(["200", "403 FORBIDDEN"]);
+
+    await define("d");
+
+    expect(await reads()).toEqual(["403 FORBIDDEN", "200"]);
+  });
+
+  test.each([
+    ["users", addUser],
+    ["apiKeys", addKey],
+  ])(
+    "a cursor or idempotency key does not pass to another or a recreated account in /%s",
+    async (path, add) => {
+      const insert = (who: Headers) =>
+        world.ask(`POST ${SHOP}/collections/d/documents`, {}, { ...who, "idempotency-key": "1" });
+      const first = await add("first");
+      const second = await add("second");
+      const page = await world.ask(
+        `GET ${SHOP}/collections/c/documents?pageSize=1`,
+        undefined,
+        first,
+      );
+      const answers = [await insert(first), await insert(second)];
+
+      expect(await outcome(`POST /cursors/${page.body.cursor}`, second)).toBe("410 CURSOR_EXPIRED");
+      await world.ask(`DELETE /${path}/first`, undefined, ROOT);
+      answers.push(await insert(await add("first")));
+
+      expect(answers.map(outcomeOf)).toEqual(["201", "201", "201"]);
+      expect(new Set(answers.map(({ text }) => text)).size).toBe(3);
+    },
+  );
+});
+
 test("only those who may learn the size of a collection get the sizes of its indexes", async () => {
   await world.ask("PUT /roles/dropBox", { grants: [{ access: "write" }] }, ROOT);
   await world.ask(`PUT ${SHOP}/collections/sized/documents/a`, { n: 1 }, ROOT);

@@ -62,6 +62,17 @@ test("a token has the rights of its user, and only a password earns one", async 
   ]);
 });
 
+test("a logout ends its own token, not an earlier one of the same user and address", async () => {
+  await addUser("ben");
+  const earlier = await logIn("ben");
+  const later = await logIn("ben");
+  await me(earlier);
+
+  await world.ask("POST /logout", undefined, later);
+
+  expect([await me(earlier), await me(later)]).toEqual(["200", "401 UNAUTHENTICATED"]);
+});
+
 test("a token with the claims of another is refused", async () => {
   const [own, other] = await Promise.all(
     ["ann", "root"].map(async (name) =>

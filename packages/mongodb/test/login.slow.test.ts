@@ -117,6 +117,31 @@ test("a cursor outlives its connection, serves only its account, and ends with t
   expect(await ada.ask(more)).toMatchObject({ codeName: "Unauthorized" });
 });
 
+test("a snapshot, a transaction and a retryable write serve only their account, even with the same lsid", async () => {
+  await using world = await startWithAccounts();
+  await world.addUser("ada", ["readWrite@shop"]);
+  const root = await RawClient.at(world, "root");
+  const ada = await RawClient.at(world, "ada");
+  const find = { find: "orders", $db: "shop" };
+  const insert = { insert: "orders", documents: [{}], $db: "shop" };
+  const retryable = { lsid: { id: new UUID() }, txnNumber: 1n };
+  const transaction = { lsid: { id: new UUID() }, txnNumber: 1n, autocommit: false };
+  await root.ask({ ...insert, ...retryable });
+  await root.ask({ ...insert, ...transaction, startTransaction: true });
+  const { cursor } = await root.ask({ ...find, readConcern: { level: "snapshot" } });
+  const readConcern = { level: "snapshot", atClusterTime: (cursor as Document)["atClusterTime"] };
+
+  await ada.ask({ ...insert, ...retryable });
+
+  expect(await ada.ask({ count: "orders", $db: "shop" })).toMatchObject({ n: 2 });
+  expect(await ada.ask({ ...find, ...transaction })).toMatchObject({
+    codeName: "NoSuchTransaction",
+  });
+  expect(await ada.ask({ ...find, readConcern })).toMatchObject({ codeName: "SnapshotTooOld" });
+  expect(await root.ask({ ...find, ...transaction })).toMatchObject({ ok: 1 });
+  expect(await root.ask({ ...find, readConcern })).toMatchObject({ ok: 1 });
+});
+
 test("a transaction whose connection has closed is rolled back when its user is removed", async () => {
   await using world = await startWithAccounts();
   await world.addUser("ada", ["write@shop"]);

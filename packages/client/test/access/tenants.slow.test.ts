@@ -125,6 +125,20 @@ test("a suspension ends open transactions and waiting writes, and leaves the dat
     ]);
   }));
 
+test("a suspension stops a bound account, but not an unbound one with the same roles", () =>
+  withAccess({}, async (world) => {
+    await tenant(world, "acme");
+    const roles = ["admin@acme"];
+    const bound = await world.users.createApiKey("bound", { tenant: "acme", roles });
+    const unbound = await world.users.createApiKey("unbound", { roles });
+    const read = async (apiKey: string) => (await world.connect({ apiKey }, "acme")).kv.get("k");
+
+    await world.root.tenants().suspend("acme");
+
+    expect(await codeOf(read(unbound))).toBe("ok");
+    expect(await codeOf(read(bound))).toBe("TENANT_SUSPENDED");
+  }));
+
 test("nobody writes a tenant that is read-only or has moved, and its accounts are told the new address", () =>
   withAccess({}, async (world) => {
     const tenants = world.root.tenants();
