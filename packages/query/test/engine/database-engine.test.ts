@@ -28,6 +28,19 @@ test("what transactions ask for after their engine was closed gets the reason, e
   });
 });
 
+test("a collection name that was just used in one database names another collection in the next", async () => {
+  await new InstantWorld(newStorage()).run(async (environment) => {
+    const store = await Store.open(environment, { path: "data", ...SMALL });
+    const parts = await engineDependenciesOf(environment, store, "data");
+    const engine = await DatabaseEngine.open(environment, parts);
+    const app = engine.database("app").collection("c");
+    const other = engine.database("other").collection("c");
+    await app.insert({});
+
+    expect([await app.count(), await app.count(), await other.count()]).toEqual([1, 1, 0]);
+  });
+});
+
 test("a following engine frees dropped and renamed collections without being asked for them again", async () => {
   await new InstantWorld(newStorage()).run(async (environment) => {
     const store = await Store.open(environment, { path: "data", ...SMALL });

@@ -71,6 +71,14 @@ check("a cursor that is closed stops its lookups", async ({ db }) => {
   }
 });
 
+check("a read follows the rules that were set after the previous read", async ({ all, tasks }) => {
+  expect(await idsOf(tasks.find())).toEqual(["own", "seen"]);
+
+  await all.setRules({ read: { owner: "$$user.sub" } });
+
+  expect(await idsOf(tasks.find())).toEqual(["own"]);
+});
+
 check("every kind of read leaves the hidden documents out", async ({ all, tasks }) => {
   await all.createIndex("owner");
   await all.createIndex({ text: "search" });

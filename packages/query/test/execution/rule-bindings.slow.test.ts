@@ -95,6 +95,15 @@ test.each<object>([
   expect(JSON.stringify(long)).not.toContain("QUERY_");
 });
 
+test("each document of one insert is tested against a long lookup with its own team", () =>
+  withSite({ read: IN_TEAMS, write: IN_TEAMS }, async ({ tasks }) => {
+    await tasks.insertMany([{ team: "red" }, { team: "green" }]);
+
+    await expect(tasks.insertMany([{ team: "red" }, { team: "blue" }])).rejects.toThrow(
+      "FORBIDDEN",
+    );
+  }));
+
 test("a query that names no team fails, and does not return a part of its result", () =>
   withSite({ read: IN_TEAMS, write: IN_TEAMS }, async ({ tasks }) => {
     const $match = { team: "red" };

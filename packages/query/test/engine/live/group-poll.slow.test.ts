@@ -381,6 +381,31 @@ test.for([
   }),
 );
 
+test("a group does not share the read that another group began at an earlier version", () =>
+  withTeams(async (world) => {
+    const { db, environment } = world;
+    await slowSearch(world);
+    const c = db.collection("c");
+    const paint = { filter: { _id: "paint" } };
+    const groups = [1, 2].map(() => db.live({ found: c.find(SEARCH), paint: c.find(paint) }));
+    await Promise.all(groups.map((group) => group.next()));
+    await countUp(db);
+    await sleep(environment.clock, 160);
+    const results = [];
+
+    for (const group of groups) {
+      await countUp(db);
+      results.push(group.next());
+      await sleep(environment.clock, 20);
+    }
+    for (let count = 0; count < 30; count++)
+      await sleep(environment.clock, 10).then(() => countUp(db));
+
+    for (const { value } of await Promise.all(results))
+      expect(value!.found.documents).toContainEqual(value!.paint.documents[0]);
+    await Promise.all(groups.map((group) => group.return()));
+  }));
+
 test("the results of a group may take 32 MiB together", () =>
   withTeams(async ({ db }) => {
     const large = db.collection("large");

@@ -1,5 +1,5 @@
 import { type Environment, MemoryBudget, sleep } from "@kvs/env";
-import { type FindQuery, type HostedDatabase } from "@kvs/protocol";
+import { type FindQuery, type HostedDatabase, type RequestContext } from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { type DatabaseEngine } from "../../../src/engine/database-engine.ts";
@@ -77,6 +77,34 @@ test("readers of equal queries share one result, which goes when nobody polls", 
     expect(engine.liveFigures()).toMatchObject({ queries: 0, memoryBytes: 0 });
     expect((await reader.poll()).isWhole).toBe(true);
   }));
+
+test("equal queries on collections of the same name in two databases have their own results", () =>
+  withWorld(async ({ c, engine, follow }) => {
+    const other = engine.database("other");
+    await c.insertOne({ _id: "app" });
+    await other.documents("c").insertOne({ _id: "other" });
+    const first = await follow({});
+    const second = new Reader(other, {});
+
+    await second.poll();
+
+    expect([first.ids, second.ids]).toEqual([["app"], ["other"]]);
+  }));
+
+test.each<[string, RequestContext]>([
+  ["memory limit", { memoryBytes: 1 << 20 }],
+  ["time limit", { liveRunMsMax: 1000 }],
+  ["memory quota", { memoryQuota: { hasSpare: () => true, require: () => {}, add: () => {} } }],
+])("a reader with a %s does not share the query of a reader without one", (_, context) =>
+  withWorld(async ({ database, engine, follow }) => {
+    await follow({});
+
+    await new Reader(database, {}).poll(0, context);
+    await new Reader(database, {}).poll(0, context);
+
+    expect(engine.liveFigures().queries).toBe(2);
+  }),
+);
 
 test("a reader that is far behind, or has the token of another query, gets the whole result", () =>
   withWorld(async ({ c, follow }) => {

@@ -398,6 +398,18 @@ test("a sample has different documents, and another one each time, also in a sub
     expect(first).not.toEqual(second);
   }));
 
+test("a nested $lookup without variables of its own follows those of the outer $lookup", () =>
+  withThings(async ({ things }) => {
+    const own = { $match: { $expr: { $eq: ["$_id", "$$id"] } } };
+    const inner = { $lookup: { from: "things", pipeline: [own], as: "inner" } };
+    const pipeline = [{ $limit: 1 }, inner];
+    const $lookup = { from: "things", let: { id: "$_id" }, pipeline, as: "outer" };
+
+    const found = await things.aggregate([{ $limit: 2 }, { $lookup }]).toArray();
+
+    expect(found).toMatchObject([0, 1].map((_id) => ({ _id, outer: [{ inner: [{ _id }] }] })));
+  }));
+
 test("$densify steps through months from the day that it has reached, and makes documents only as they are read", () =>
   withThings(async ({ things }) => {
     const $documents = [{ at: new Date("2021-01-31") }, { at: new Date("2021-04-01") }];

@@ -74,6 +74,17 @@ describe("what is derived of pending documents", () => {
       expect(await search(thingsOf(second), "red")).toEqual([0, 1]);
     }));
 
+  test("follows the commits of others between two searches of a read-committed transaction", () =>
+    withPacked(async ({ things, database }) => {
+      const tx = await database.begin("read-committed");
+      await thingsOf(tx).insert({ _id: 3, tag: "red" });
+      expect(await search(thingsOf(tx), "red")).toEqual([0, 1, 3]);
+
+      await things.update(2, { tag: "red" });
+
+      expect(await search(thingsOf(tx), "red")).toEqual([0, 1, 2, 3]);
+    }));
+
   test("is derived once in a transaction that writes and searches by turns", () =>
     withPacked(async ({ database }) => {
       const tx = await database.begin();

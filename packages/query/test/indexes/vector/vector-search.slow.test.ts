@@ -2,8 +2,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Binary } from "@kvs/codec";
+import { IndexCaches } from "@kvs/env";
 import { type IndexOptions } from "@kvs/protocol";
 import { expect, onTestFinished, test } from "vitest";
+import { openDatabase } from "../../../src/index.ts";
 import { open } from "../../../wiring/index.ts";
 import { newStorage } from "../../fixture.ts";
 import type { Things } from "../fixture.ts";
@@ -183,6 +185,28 @@ test("an index with two vector fields searches the one that the stage names", ()
       await nearestIds(things, { path: "image.bits", queryVector: bits(0), limit: 3 }),
     ).toEqual([2, 3, 1]);
     await expect(nearestIds(things, ORIGIN)).rejects.toThrow('choose one with "path"');
+  }));
+
+test("equal indexes in two collections, in two stores and after a drop each search their own vectors", () =>
+  withVectors(newStorage(), {}, async ({ environment }) => {
+    Object.assign(environment, { indexCaches: new IndexCaches() });
+    const first = await openDatabase(environment, "first");
+    const second = await openDatabase(environment, "second");
+    const places = [
+      [first, "a"],
+      [second, "a"],
+      [first, "b"],
+      [first, "a"],
+    ] as const;
+
+    for (const [at, [owner, name]] of places.entries()) {
+      const things: Things = owner.collection(name);
+      await things.drop();
+      await things.insertMany([0, 1, 2, 3].map((n) => ({ _id: n, v: [Math.abs(n - at), 0] })));
+      await things.createIndex({ v: "vector" }, PLANE);
+
+      expect(await nearestIds(things, { ...ORIGIN, limit: 1 })).toEqual([at]);
+    }
   }));
 
 test("a cursor passes over a result whose insert its transaction rolls back meanwhile", () =>

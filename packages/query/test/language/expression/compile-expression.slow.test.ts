@@ -167,6 +167,20 @@ describe("evaluating", () => {
     expect(compiled.evaluate({ a: "Ab", b: /^a/i }, { nowMs: 0 })).toBe(true);
   });
 
+  test("$regexMatch uses the pattern and options of each document, not those of the previous one", () => {
+    const $regexMatch = { input: "Ab", regex: "$regex", options: "$options" };
+    const compiled = compileExpression({ $regexMatch }, "$expr");
+    const documents = [
+      { regex: "a", options: "i" },
+      { regex: "a", options: "" },
+      { regex: "b", options: "" },
+    ];
+
+    const results = documents.map((each) => compiled.evaluate(each, { nowMs: 0 }));
+
+    expect(results).toEqual([true, false, true]);
+  });
+
   test("numbers keep MongoDB's types and digits", () => {
     const price = Decimal128.fromString("1.50");
 
