@@ -21,7 +21,10 @@ import type { TwoPhaseCommitDependencies } from "./transactions/two-phase-commit
 
 /** @deprecated Use `CommitLog`. */
 export interface CommitPipe {
-  /** Whether a batch is applied before it is synced, like `CommitLog.appliesBeforeSync`. */
+  /**
+   * Whether a batch is applied to the store before it is synced to disk, like
+   * `CommitLog.appliesBeforeSync`.
+   */
   readonly tellsPlaces?: boolean;
   /**
    * Appends a batch like `CommitLog.append`, and returns a promise of the outcome.
@@ -87,9 +90,9 @@ export interface TwoPhaseCommitParts extends Omit<TwoPhaseCommitDependencies, "l
 }
 
 /**
- * The sequence number that a caller assigns to a write. For compatibility with earlier releases, it
- * may also be a `CommitPipe` to use for this write only, or any other object, which is passed to
- * the pipe as `origin`.
+ * A client-assigned sequence number, which ensures that a cluster commits a write at most once. For
+ * compatibility with earlier releases, it may also be a `CommitPipe` to use for this write only, or
+ * any other object, which is passed to the pipe as `origin`.
  */
 export type Via = WriteNumber | CommitPipe | object;
 

@@ -23,8 +23,8 @@ export function isBatchFull(count: number, bytes: number): boolean {
 
 /**
  * Consecutive entries of a scan, stored in one buffer that belongs to the reader, with no object
- * per entry. `key` and `value` return views of that buffer, so keeping a view keeps the whole
- * buffer in memory. Use `slice` to copy what you keep.
+ * per entry. `key` and `value` return typed-array views of that buffer, so keeping such a view
+ * keeps the whole buffer in memory. Use `slice` to copy what you keep.
  */
 export class EntryBatch {
   readonly count: number;
@@ -43,7 +43,7 @@ export class EntryBatch {
   }
 
   /**
-   * Returns a view of an entry's key.
+   * Returns an entry's key as a typed-array view of the batch's buffer, without copying it.
    *
    * @param index From 0 to `count` − 1.
    */
@@ -57,8 +57,9 @@ export class EntryBatch {
   }
 
   /**
-   * Points `row` at an entry's key and value, and returns it. This avoids the views that `key` and
-   * `value` allocate, which cost more than scanning a short entry.
+   * Sets `row` to the location of an entry's key and value in the batch's buffer, and returns
+   * `row`. Unlike `key` and `value`, it allocates no typed-array views, which cost more than
+   * scanning a short entry.
    */
   point(index: number, row: RowBytes): RowBytes {
     const long = this.#long.size === 0 ? undefined : this.#long.get(index);

@@ -31,7 +31,7 @@ import {
   timestampToMs,
 } from "./timestamp.ts";
 
-/** The maximum history window, in milliseconds: one year. */
+/** The maximum time for which a store can keep past versions, in milliseconds: one year. */
 export const HISTORY_MS_MAX: number = 366 * 86_400_000;
 /** Writes are worth a sweep from this share of the data on, so a sweep reads at most eight bytes for each that was written, */
 const SWEEP_SHARE = 1 / 8;

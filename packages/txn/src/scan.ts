@@ -50,9 +50,9 @@ export interface ScanRange {
    */
   readonly firstBatch?: number;
   /**
-   * Filters entries by testing each value in its page, so that rejected values are never copied.
-   * Rejected entries do not count towards `limit`. A transaction does not apply the filter to its
-   * own writes.
+   * Filters entries by testing each value in place in the page cache, so that rejected values are
+   * never copied. Rejected entries do not count towards `limit`. A transaction does not apply the
+   * filter to its own writes.
    */
   readonly keeps?: ValueTest | undefined;
   /**
@@ -71,7 +71,7 @@ export interface ScanRange {
   /**
    * Supplies the buffer for a value that is stored in pages of its own. It returns exactly `length`
    * bytes with any content, or `undefined` to let the scan allocate them. The scan's entries may be
-   * views of this buffer. Reusing the buffer avoids garbage.
+   * typed-array views of this buffer. Reusing the buffer reduces garbage collection.
    */
   readonly roomFor?: ((length: number) => Uint8Array | undefined) | undefined;
 }

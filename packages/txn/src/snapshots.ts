@@ -3,8 +3,8 @@ import { txnError } from "./txn-error.ts";
 import { type Timestamp } from "./timestamp.ts";
 
 /**
- * A consistent view of the store at one timestamp. The store retains the versions that an open
- * snapshot sees, so close it when you are done.
+ * A consistent, read-only state of the store at one timestamp. The store retains the versions that
+ * an open snapshot sees, so close it when you are done.
  */
 export class Snapshot {
   readonly timestamp: Timestamp;
@@ -34,7 +34,10 @@ export class Snapshot {
     return this.#registry === other.#registry;
   }
 
-  /** Closes the snapshot, so that its versions can be removed. A second call does nothing. */
+  /**
+   * Closes the snapshot, so that the store can remove the old row versions that it kept for it. A
+   * second call does nothing.
+   */
   close(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
@@ -105,7 +108,10 @@ export class SnapshotRegistry {
     return new Snapshot(this, timestamp);
   }
 
-  /** Opens a snapshot at any timestamp. The caller must make sure that its versions still exist. */
+  /**
+   * Opens a snapshot at any timestamp. The caller must make sure that the store still has the row
+   * versions of that time.
+   */
   openPast(timestamp: Timestamp): Snapshot {
     const at = this.#firstFrom(timestamp);
     if (this.#timestamps[at] !== timestamp) {

@@ -10,8 +10,8 @@ export function storePaths(path: string): { lock: string; pages: string; log: st
 
 /**
  * Internal to KVS.
- * Returns the path of the timeline file, which attests that the store in this directory has not
- * lost any commit. A copy never includes this file, and a restore removes it.
+ * Returns the path of the timeline file, whose presence shows that the store in this directory has
+ * not lost any commit. A copy never includes this file, and a restore removes it.
  */
 export function timelinePath(path: string): string {
   return `${path}/timeline`;

@@ -95,13 +95,20 @@ export interface StoreOptions {
    */
   readonly mayBlock?: boolean;
   /**
-   * The data format that a new store begins with. Choose 1 if a release before format 24 must be able to open the store.
-   * Long values then take whole pages. Default: 24, or 1 with `isReplicated`, where the nodes must agree on a format.
+   * The data format that a new store begins with. Choose 1 if releases of KVS that do not support
+   * format 24 must be able to open the store. In format 1, each long value occupies a whole number
+   * of pages. Default: 24, or 1 with `isReplicated`, where the nodes must agree on a format.
    */
   readonly initialFormat?: number;
-  /** The position at which a new store's log begins, for tests of large counters. Default: 0. */
+  /**
+   * The position at which a new store's log begins. Tests use it to simulate a store that has
+   * written a lot. Default: 0.
+   */
   readonly startPosition?: number;
-  /** The timestamp at which a new store begins, for tests of large counters. Default: 0. */
+  /**
+   * The timestamp at which a new store begins. Tests use it to exercise very large timestamps.
+   * Default: 0.
+   */
   readonly startTimestamp?: number;
   /**
    * Called with the progress of crash recovery, up to a few hundred times per recovery. It must not

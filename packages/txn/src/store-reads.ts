@@ -38,12 +38,12 @@ import { LONG_BYTES, type ReadMemory, type ReaderMemory } from "./value-memory.t
 export interface ReadOptions {
   /** The number of the tree, from `openTree`. Default: `MAIN_TREE`. */
   readonly tree?: number;
-  /** Reads the store as this snapshot sees it. Default: as of the newest published batch. */
+  /** Reads the store as this snapshot sees it. Default: the latest committed state. */
   readonly snapshot?: Snapshot;
   /**
    * Reads the newest applied batch, even if it is not durable yet. This applies only to single-row
-   * reads. It is meant for a caller that evaluates a write under locks, and does not respond until
-   * what it has read is durable.
+   * reads. It is meant for a write that holds the row's lock, and that does not respond to its
+   * caller until the data it has read is durable.
    */
   readonly isNewest?: boolean;
   /**

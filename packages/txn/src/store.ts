@@ -44,18 +44,18 @@ import { closedError, notEncrypted, readOnlyStore } from "./txn-error.ts";
  *
  * 1. A batch is atomic, and durable when its promise resolves. Batches take effect in the order of
  *    the calls.
- * 2. A reader sees exactly the whole batches that were published when it began. Readers and writers
- *    never wait for each other. Once a batch is acknowledged, all later reads see it.
+ * 2. A reader sees exactly the batches that were committed when it began, and never part of a
+ *    batch. Readers and writers never wait for each other. Once a batch is acknowledged, all later
+ *    reads see it.
  * 3. A crash at any moment, even during recovery, loses no acknowledged batch and leaves none half
  *    applied.
  * 4. A batch that fails halfway, because of a damaged page or a full disk, is undone at once, and
- *    the store keeps working. A failed sync, or an error that leaves memory in doubt, stops all
- *    writes with `TXN_POISONED`. Close the store and reopen it.
+ *    the store keeps working. A failed sync, or an error that may have left the in-memory state
+ *    inconsistent, stops all writes with `TXN_POISONED`. Close the store and reopen it.
  * 5. With `readOnly`, whatever recovery and copies write stays in memory. Every call that would
  *    change data fails with `TXN_READ_ONLY`.
  *
- * A key has at most 1,056 bytes, a value 16 MiB, and a batch 64 MiB. ARCHITECTURE.md explains how
- * the store works, and docs/formats describes its files.
+ * A key has at most 1,056 bytes, a value 16 MiB, and a batch 64 MiB.
  */
 export class Store implements CommitPipe, AsyncDisposable {
   /** The store's write-ahead log, as the `CommitLog` that `Transactions` needs. */
@@ -191,8 +191,8 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Calls `listener` whenever `publishedTs` advances, until the returned function is called. The
-   * listener must not use the store.
+   * Calls `listener` whenever new batches become visible to readers (`publishedTs` advances), until
+   * the returned function is called. The listener must not use the store.
    */
   onPublished(listener: () => void): () => void {
     const { listeners } = this.#deps.publisher;
@@ -200,7 +200,10 @@ export class Store implements CommitPipe, AsyncDisposable {
     return () => void listeners.delete(listener);
   }
 
-  /** Calls `listener` with each batch that is published, in order, until the returned function is called. */
+  /**
+   * Calls `listener` with each batch as it becomes visible to readers, in order, until the returned
+   * function is called.
+   */
   onBatch(listener: BatchListener): () => void {
     const { batchListeners } = this.#deps.publisher;
     batchListeners.add(listener);
@@ -269,10 +272,10 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Reads a key like `getSync`, but returns a view into the page cache. Do not modify the bytes,
-   * and copy any that you keep. The view is invalid after the next call of any method of this
-   * store, or after this turn of the event loop. A value that fits in its page (up to about 1,300
-   * bytes) is not copied.
+   * Reads a key like `getSync`, but returns a typed-array view of the bytes in the page cache. Do
+   * not modify the bytes, and copy any that you keep. The view is invalid after the next call of
+   * any method of this store, or after this turn of the event loop. A value that fits in its page
+   * (up to about 1,300 bytes) is not copied.
    */
   getView(key: Uint8Array, options: ReadOptions = {}): Uint8Array | undefined {
     return this.#reads.getView(key, options);
@@ -286,9 +289,10 @@ export class Store implements CommitPipe, AsyncDisposable {
    * `Transactions`, write only through them.
    *
    * @returns The batch's timestamp as `version`, once the batch is durable and visible.
-   * @throws {KvsError} `TXN_KEY_TOO_LARGE`, `TXN_VALUE_TOO_LARGE`, `TXN_BATCH_TOO_LARGE`,
-   *   `TXN_UNKNOWN_TREE`, `TXN_CLOSED`; `TXN_OVERLOADED`, `DISK_FULL`, `WAL_DISK_FULL` (retryable);
-   *   `TXN_POISONED`, with the outcome `unknown` if the batch was in progress.
+   * @throws {KvsError} `TXN_OVERLOADED`, `DISK_FULL` and `WAL_DISK_FULL` are retryable.
+   *   `TXN_KEY_TOO_LARGE`, `TXN_VALUE_TOO_LARGE`, `TXN_BATCH_TOO_LARGE`, `TXN_UNKNOWN_TREE` and
+   *   `TXN_CLOSED` are not. `TXN_POISONED` means that a failure has stopped all writes, and its
+   *   `outcome` is `"unknown"` if this batch was in progress.
    *
    * @example
    * ```ts
@@ -352,9 +356,9 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Iterates over the entries of a range in key order. It reads the given snapshot, or else one
-   * taken at the first step, which is released when you finish or leave the loop. Do not modify the
-   * bounds' bytes until then.
+   * Iterates over the entries of a range in key order. It reads the given snapshot, or else takes a
+   * snapshot when iteration starts, and releases it when you finish or leave the loop. Do not
+   * modify the byte arrays of the range's bounds until then.
    *
    * @throws {KvsError} The errors of `get`.
    *
@@ -419,7 +423,7 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Opens a consistent view of the store as it is now. The store retains the versions that the
+   * Opens a consistent snapshot of the store as it is now. The store retains the versions that the
    * snapshot sees, so close it when you are done.
    *
    * @example
@@ -461,8 +465,8 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Returns the number of a named tree, which is a separate key space, and creates the tree if
-   * necessary. Pass the number as `tree` to reads and writes.
+   * Returns the number of a named tree, which is a separate set of keys and values, and creates the
+   * tree if necessary. Pass the number as `tree` to reads and writes.
    *
    * @param name 1 to 256 bytes.
    */
@@ -599,8 +603,8 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Writes a copy of the running store to a file, durably. The file gets its name only once it is
-   * complete. `restoreCopy` turns the copy into a store.
+   * Writes a copy of the running store to a file, durably. The file appears at its path only once
+   * it is complete. `restoreCopy` turns the copy into a store.
    *
    * @returns The size of the file in bytes.
    * @throws {KvsError} `DISK_EXISTS`; the errors of `hotCopy`.
@@ -731,7 +735,7 @@ export interface StoreStats {
   readonly openSnapshots: number;
   /** The timestamp of the oldest open snapshot, if there is one. */
   readonly oldestSnapshot: Timestamp | undefined;
-  /** Bytes of the page cache in use. */
+  /** The memory that the page cache currently uses, in bytes. */
   readonly memoryBytes: number;
   /** The number of pages in the page file. `freePages` counts the unused ones. */
   readonly pageCount: number;

@@ -135,7 +135,7 @@ export class TemporaryFile {
     return temporary;
   }
 
-  /** How many bytes were appended. */
+  /** The number of bytes appended so far. */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }

@@ -1,9 +1,9 @@
 import { type Clock, assert } from "@kvs/env";
 
 /**
- * The moment at which a batch commits, and the version of the rows it writes. A hybrid logical time:
- * 41 bits of milliseconds since 2025-01-01 UTC, then 12 bits that count within a millisecond. It is
- * an integer in [1, 2^53 - 2]; 0 is "before everything".
+ * The time at which a batch commits, which is also the version of the rows that it writes. It comes
+ * from a hybrid logical clock: 41 bits of milliseconds since 2025-01-01 UTC, followed by a 12-bit
+ * counter. It is an integer in [1, 2^53 - 2], and 0 stands for a time before any commit.
  *
  * Source: Kulkarni et al., "Logical Physical Clocks" (2014).
  */
@@ -34,14 +34,14 @@ const PACE = 0.9999;
 /** Batches of a log that are older than this are either late, or made by a clock that stands still. */
 const STANDSTILL_MS = 10_000;
 
-/** The wall time of a timestamp, in milliseconds since 1970. */
+/** Returns the wall-clock time of a timestamp, in milliseconds since 1970. */
 export function timestampToMs(timestamp: Timestamp): number {
   return Math.floor(timestamp / TICKS_PER_MS) + EPOCH_MS;
 }
 
 /**
- * Returns the first timestamp of a wall time, given in milliseconds since 1970. Returns 0 for a
- * time before 2025.
+ * Returns the lowest timestamp for a wall-clock time, which is given in milliseconds since 1970.
+ * Returns 0 for a time before 2025.
  */
 export function timestampFromMs(ms: number): Timestamp {
   return Math.min(Math.max(0, Math.floor(ms) - EPOCH_MS) * TICKS_PER_MS, TIMESTAMP_MAX);

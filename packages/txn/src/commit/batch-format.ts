@@ -85,8 +85,8 @@ export async function encodeBatchInTurns(
 
 /**
  * Internal to KVS.
- * Encodes a batch like `encodeBatchInTurns`, but requires all keys to be distinct. The batch has
- * headroom: see `takeHeadroom`.
+ * Encodes a batch like `encodeBatchInTurns`, but requires all keys to be distinct. A long batch has
+ * spare bytes in front of it, for a header: see `takeHeadroom`.
  *
  * @param size The number of mutations, and their approximate size in bytes.
  */
@@ -128,9 +128,9 @@ const WITH_HEADROOM: WeakSet<Uint8Array> = new WeakSet();
 
 /**
  * Internal to KVS.
- * Returns a view of the batch with `headBytes` free bytes in front, so that a commit log can add a
- * header without copying the batch. Returns `undefined` if there is not enough headroom. Only long
- * batches have any: 64 bytes, which can be taken only once.
+ * Returns a typed-array view of the batch with `headBytes` free bytes in front, so that a commit
+ * log can add a header without copying the batch. Returns `undefined` if there are too few spare
+ * bytes. Only long batches have any: 64 bytes, which can be taken only once.
  */
 export function takeHeadroom(batch: Uint8Array, headBytes: number): Uint8Array | undefined {
   if (batch.length <= SLICE_BYTES || headBytes > HEADROOM_BYTES) return undefined;
@@ -474,7 +474,10 @@ export type Mutation =
       readonly tree?: number;
       readonly key: Uint8Array;
       readonly value: Uint8Array;
-      /** A note that is passed on in `Commit.history`. It is not encoded in the batch. */
+      /**
+       * A note for the change log, which receives it in `Commit.history`. It is not encoded in the
+       * batch.
+       */
       readonly note?: string | undefined;
     }
   | { readonly type: "delete"; readonly tree?: number; readonly key: Uint8Array };

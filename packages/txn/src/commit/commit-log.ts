@@ -4,8 +4,8 @@ import { type Timestamp, timestampToMs } from "../timestamp.ts";
 import { type WrittenKeys } from "../transactions/lock-key.ts";
 
 /**
- * Makes batches durable, applies them to the store, and publishes them to readers. It does not deal
- * with locks or conditions. The two variants differ in the order of these steps, and
+ * Makes batches durable, applies them to the store, and makes them visible to readers. It does not
+ * deal with locks or conditions. The two variants differ in the order of these steps, and
  * `appliesBeforeSync` tells them apart.
  *
  * 1. Batches are applied atomically, in the order of the calls.
@@ -25,19 +25,19 @@ interface AnyCommitLog {
    */
   sync(): Promise<void> | undefined;
   /**
-   * Throws if this write is a duplicate, because a write with the same number arrived earlier.
-   * `append` would reject the commit with the same error.
+   * Throws if this write is a duplicate, because a write with the same client-assigned sequence
+   * number arrived earlier. `append` would reject the commit with the same error.
    */
   requireNew(number: WriteNumber): void;
   /**
-   * Throws if a numbered autocommit write, which now holds its locks, would overtake an earlier
-   * write that was refused.
+   * Keeps a client's autocommit writes in the order of their sequence numbers. Call it once the
+   * write holds its locks. It throws if the write would overtake an earlier write that was refused.
    */
   admit?(number: WriteNumber, lockKeys: readonly string[]): void;
   /**
-   * Notifies the log that a numbered autocommit write is releasing its locks without committing,
-   * before the next write acquires them. An empty key stands for all keys. The call is ignored if
-   * the write has already been proposed.
+   * Notifies the log that an autocommit write with a client-assigned sequence number is about to
+   * release its locks without committing. Call it before the next write acquires them. An empty key
+   * in `lockKeys` stands for all keys. The call is ignored if the write is already in the log.
    *
    * @param isRefused Whether the failure is temporary, so that the write will be retried.
    */
@@ -46,7 +46,10 @@ interface AnyCommitLog {
   nowMs(): number;
 }
 
-/** The write-ahead log of an embedded store, `Store.commitLog`: apply → sync → publish. */
+/**
+ * The write-ahead log of an embedded store (`Store.commitLog`). It applies a batch, syncs it to
+ * disk, and then makes it visible to readers.
+ */
 export interface LocalCommitLog extends AnyCommitLog {
   /**
    * Always true: this log applies a batch and calls `onApplied` before it syncs the batch. The next
@@ -55,37 +58,46 @@ export interface LocalCommitLog extends AnyCommitLog {
   readonly appliesBeforeSync: true;
 }
 
-/** The log of a cluster, as its leader sees it: replicate → apply → publish. */
+/**
+ * The commit log on the leader of a cluster. It replicates a batch, applies it to the store, and
+ * then makes it visible to readers.
+ */
 export interface ReplicatedCommitLog extends AnyCommitLog {
   readonly appliesBeforeSync: false;
-  /** True while commits wait for disk space. A commit that is appended now may be refused much later. */
+  /**
+   * Whether commits are waiting for free disk space. While this is true, a newly appended commit
+   * may wait for a long time and then be rejected.
+   */
   readonly waitsForSpace: boolean;
-  /** Whether `appendBlind` may be called with this batch now. */
+  /** Returns whether this batch may be appended now with `appendBlind`, without locking its key. */
   acceptsBlind(batch: Uint8Array, number?: WriteNumber): boolean;
   /**
-   * Appends a commit like `append`, but for a blind write, which has not locked its key. Earlier
-   * batches with that key may still be in flight.
+   * Appends a commit like `append`, but for a blind write: a put that reads nothing and does not
+   * lock its key. Earlier batches with that key may still be in flight.
    */
   appendBlind(commit: Commit): void;
 }
 
-/** A validated batch that is to be logged, applied and published. */
+/** A validated batch that is to be logged, applied to the store and made visible to readers. */
 export interface Commit {
   /**
-   * The batch, encoded by `encodeBatch`. It must stay unchanged until the commit is published or
-   * has failed.
+   * The batch, encoded by `encodeBatch`. It must stay unchanged until the commit has succeeded or
+   * failed.
    */
   readonly batch: Uint8Array;
-  /** The keys that the writer has locked for this commit. A blind write has none. */
+  /**
+   * The keys that the writer has locked for this commit. Empty for a write that takes no locks,
+   * such as one passed to `appendBlind`.
+   */
   readonly keys: WrittenKeys;
   /**
    * The sequence number that the client assigned to this write, so that retries can be recognized.
-   * A replicated log commits a numbered write at most once.
+   * A replicated log commits a write that has such a number at most once.
    */
   readonly number: WriteNumber | undefined;
   /**
-   * Links this commit to the undecided commits whose rows it has read. Only autocommit writes have
-   * a dependency.
+   * Links this commit to the earlier commits whose writes it read while they were still in
+   * progress. It takes effect only if they do. Only autocommit writes have a dependency.
    */
   readonly dependency: CommitDependency | undefined;
   /** Returns the individual writes that produced the batch, in order, for the change log. */
@@ -105,14 +117,14 @@ export interface Commit {
 export interface CommitListener {
   /**
    * Called when a local log has applied the batch. All later batches are ordered after it, on disk
-   * too, and its writes can be read with `isNewest`. Only a failure that stops all writes can still
-   * undo the batch.
+   * too, and reads with the option `isNewest` see its writes. Only a failure that stops all writes
+   * can still undo the batch.
    */
   onApplied(): void;
   /**
-   * Called when a replicated log has assigned the batch its position. `version` is the version that
-   * the batch will have if it takes effect. A log that calls this method must refuse every commit
-   * whose `dependency` names a refused commit.
+   * Called when a replicated log has assigned the batch a position in the log. `version` is the
+   * version that the batch will have if it takes effect. A log that calls this method must refuse
+   * every commit whose `dependency` names a refused commit.
    */
   onProposed(version: Timestamp): void;
   /**
@@ -128,8 +140,8 @@ export interface CommitListener {
   /**
    * Called when the commit has failed.
    *
-   * @param error A `KvsError` whose outcome is "none" if the batch certainly has no effect, and
-   *   "unknown" otherwise. If the batch may still take effect, `details.version` is the timestamp
+   * @param error A `KvsError` whose `outcome` is `"none"` if the batch certainly has no effect, and
+   *   `"unknown"` otherwise. If the batch may still take effect, `details.version` is the timestamp
    *   that it would have.
    */
   onFailed(error: unknown): void;
@@ -140,15 +152,15 @@ export interface CommitListener {
  * whose rows it has read take effect too.
  */
 export interface CommitDependency {
-  /** The commits that were still undecided when this commit read their rows. */
+  /** The commits whose writes this commit read before they had succeeded or failed. */
   readonly after: readonly CommitDependency[] | undefined;
   /** Set by the log when it rejects this commit. Dependent commits then fail too. */
   refusal: KvsError | undefined;
 }
 
 /**
- * The sequence number that a client assigned to a write, so that retries can be recognized.
- * `NumberedWrite` of `@kvs/protocol` describes its members.
+ * The sequence number that a client assigned to a write, so that retries can be recognized. Its
+ * members are the same as those of `NumberedWrite` in `@kvs/protocol`.
  */
 export interface WriteNumber {
   readonly session: number;
@@ -169,19 +181,23 @@ export interface PastWrite {
   readonly value?: Uint8Array | undefined;
   /** The note that `Transaction.annotate` attached to this write. */
   readonly note?: string | undefined;
-  /** The write of the same key that this one overwrites, if there is one. */
+  /**
+   * The earlier write of the same key in this commit, which this write overwrites, if there is one.
+   */
   readonly earlier?: { readonly value: Uint8Array | undefined } | undefined;
-  /** True if a later write overwrites this one. */
+  /** Whether a later write in the same commit overwrites this write. */
   readonly isOverwritten?: boolean;
 }
 
 /**
- * The "add changes" stage of the commit pipeline, which `@kvs/query` supplies. The stage appends to
- * the commit log itself, because it stores large changes ahead of their commit, and retries a
- * commit without its changes if the disk is full.
+ * The step of a commit that adds change log records to its batch. `@kvs/query` implements it.
+ *
+ * This step appends the batch to the commit log itself, for two reasons. It writes large change log
+ * records ahead of their commit. And if the disk is full, it retries a commit that only deletes
+ * rows, this time without the change log records.
  */
 export interface ChangeStage {
-  /** Whether changes are logged. */
+  /** Whether the change log is enabled. */
   readonly isOn: boolean;
   /**
    * Whether commits must go through this stage, because change logging is enabled or earlier
@@ -189,12 +205,12 @@ export interface ChangeStage {
    */
   readonly takesCommits: boolean;
   /**
-   * Adds the commit's change log rows to its batch, and then appends it like `CommitLog.append`.
+   * Adds the commit's change log records to its batch, and then appends it like `CommitLog.append`.
    */
   append(commit: Commit): void;
   /**
-   * Waits until the queued commits are appended or refused. Returns `undefined` if the queue is
-   * empty.
+   * Waits until every commit in this stage's queue has been appended to the commit log or has
+   * failed. Returns `undefined` if the queue is empty.
    */
   idle(): Promise<void> | undefined;
 }
@@ -215,10 +231,10 @@ export const NO_KEYS: WrittenKeys = { lockKeys: [], lockKeySet: undefined };
 const NO_WRITER = { keys: NO_KEYS, number: undefined, dependency: undefined, history: undefined };
 
 /**
- * Appends a batch, and waits until it is published.
+ * Appends a batch to a commit log, and waits until it is durable and visible to readers.
  *
- * @param original The commit that the batch was derived from. Its listener receives the early
- *   notifications, but not the outcome.
+ * @param original The commit that the batch was derived from. Its listener receives progress calls
+ *   such as `onApplied`, but not `onPublished` or `onFailed`.
  * @param onApplied Called before the `onApplied` of the original's listener.
  * @throws {KvsError} The errors that `CommitListener.onFailed` describes.
  */
@@ -244,9 +260,9 @@ export function appendAndWait(
 }
 
 /**
- * Builds a commit log from a `write` function, which must resolve when its commit is published. The
- * log accepts no blind writes and ignores write numbers. Its time is the later of the wall clock
- * and the time of the store's newest batch.
+ * Builds a commit log from a `write` function, which must resolve when its commit is durable and
+ * visible to readers. The log does not support `appendBlind`, and ignores client-assigned sequence
+ * numbers. Its `nowMs` is the later of the wall clock and the time of the store's newest batch.
  */
 export function simpleCommitLog(
   clock: Clock,

@@ -109,8 +109,8 @@ export class CommitStream {
   }
 
   /**
-   * Returns the published commits that follow the commit with this timestamp. It stops at a gap, or
-   * once the commits total about `bytes`.
+   * Returns the commits after this timestamp that are already visible to readers. It stops at a gap
+   * in the stream, or once the commits total about `bytes`.
    *
    * @throws {KvsError} `TXN_CLOSED`; disk errors.
    */

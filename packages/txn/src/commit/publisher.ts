@@ -6,12 +6,12 @@ import { inDoubtUntil } from "../txn-error.ts";
 export type Published = Timestamp | Promise<Timestamp>;
 
 /**
- * Called when a batch is published. The listener must not use the store or throw, and must copy any
- * bytes that it keeps.
+ * Called when a batch becomes visible to readers. The listener must not use the store or throw, and
+ * must copy any bytes that it keeps.
  *
- * @param batch `undefined` if the bytes are unknown: for a bulk load, a new tree, a batch that was
- *   in doubt, or a batch that was applied before there was a listener. Such a batch may have
- *   changed any row.
+ * @param batch `undefined` if the bytes are unknown: for a bulk load, a new tree, a batch whose
+ *   outcome was unknown for a time, or a batch that was applied before there was a listener. Such a
+ *   batch may have changed any row.
  */
 export type BatchListener = (batch: Uint8Array | undefined, timestamp: Timestamp) => void;
 

@@ -46,13 +46,13 @@ export class ReplicatedWrites {
 
   /**
    * Applies a batch. Readers see it when the call returns, or when its promise resolves if it has
-   * to wait for a page, for space or for other work. The batch is on disk once `durableTs` reaches
-   * its timestamp. Do not call this again until the previous call has finished.
+   * to wait for a page, for disk space or for other work. The batch is on disk once `durableTs`
+   * reaches its timestamp. Do not call this again until the previous call has finished.
    *
    * @param batch Encoded by `encodeBatch`. It must stay unchanged until the call has finished.
    * @param timestamp Must be greater than every earlier timestamp.
-   * @throws {KvsError} `DISK_FULL`, `WAL_DISK_FULL`, `TXN_OVERLOADED` (retryable): nothing was
-   *   changed, and the same batch may be retried; `TXN_POISONED`, `TXN_CLOSED`, page read errors.
+   * @throws {KvsError} `DISK_FULL`, `WAL_DISK_FULL` and `TXN_OVERLOADED` change nothing, so you can
+   *   retry the same batch. The other errors are `TXN_POISONED`, `TXN_CLOSED` and page read errors.
    *   An error may be thrown synchronously or reject the promise.
    */
   apply(batch: Uint8Array, timestamp: Timestamp): void | Promise<void> {
@@ -93,8 +93,8 @@ export class ReplicatedWrites {
   }
 
   /**
-   * Returns whether a batch contains only deletes. Such a batch may use the reserve that is kept
-   * for freeing space on a full disk.
+   * Returns whether a batch contains only deletes. Such a batch may use the disk space that is
+   * reserved so that data can still be deleted when the disk is full.
    */
   makesRoom(batch: Uint8Array): boolean {
     return this.#deps.queue.demandOf(batch).isUrgent;

@@ -217,8 +217,8 @@ export function smallestSegmentBytes(segmentBytes: number): number {
 
 /**
  * Internal to KVS.
- * Returns the segment size to pass to `Wal.preferSegments` for a store with this much data. Longer
- * segments also reserve more space for when the disk is full.
+ * Returns the segment size to pass to `Wal.preferSegments` for a store with this much data. With
+ * larger segments, the store also keeps more disk space in reserve for when the disk is full.
  */
 export function preferredSegmentBytes(dataBytes: number): number {
   return dataBytes * SEGMENT_SHARE;

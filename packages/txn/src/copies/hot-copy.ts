@@ -120,9 +120,10 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
    * Yields the bytes of the copy, and can be iterated only once. Each chunk is valid until you
    * request the next. Leave the loop to cancel the copy.
    *
-   * @throws {KvsError} `TXN_POISONED`, `TXN_CLOSED`; `TXN_COPY_OUTDATED` (retryable);
-   *   `PAGER_CORRUPT_PAGE` if the store itself is damaged; disk errors. After an error, the bytes
-   *   read so far are not a valid copy.
+   * @throws {KvsError} `TXN_COPY_OUTDATED` if the data format was upgraded during the copy; you can
+   *   then start a new copy. `PAGER_CORRUPT_PAGE` if the store itself is damaged. The other errors
+   *   are `TXN_POISONED`, `TXN_CLOSED` and disk errors. After an error, the bytes read so far are
+   *   not a valid copy.
    */
   async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void, undefined> {
     assert(!this.#hasBegun, "a copy is read once");
@@ -409,7 +410,7 @@ export class Pace {
 const SYNC_BYTES: number = 64 << 20;
 
 /**
- * Writes a copy to a file, durably. The file gets its name only once it is complete.
+ * Writes a copy to a file, durably. The file appears at its path only once it is complete.
  *
  * @returns The size of the file in bytes.
  * @throws {KvsError} `DISK_EXISTS` if the file already exists; the errors of the copy; disk errors.

@@ -39,15 +39,15 @@ export interface DigestPart {
 export interface RowDigest {
   readonly parts: readonly DigestPart[];
   /**
-   * Whether the rows ran out before `partsMax` parts were full. If false, continue after the last
-   * part, although there may be no more rows.
+   * Whether the digest reached the last row before it had filled `partsMax` parts. If false,
+   * request another digest that starts after the last part. That digest may be empty.
    */
   readonly isEnd: boolean;
 }
 
 export interface DigestOptions {
   readonly snapshot: Snapshot;
-  /** The digest starts after this position. `undefined` starts at the first row. */
+  /** The position after which the digest starts, or `undefined` to start at the first row. */
   readonly after: RowPosition | undefined;
   /**
    * The target size of a part: a part ends with the row that brings it to this many bytes. With 0,
@@ -64,9 +64,9 @@ export interface DigestOptions {
 
 /**
  * Internal to KVS. Hashes the rows after a position, in parts. It keeps only one scan batch and one
- * run of rows in memory, and yields to the event loop when the `TurnBudget` is used up. Like every
- * scan, it loads pages into the tenth of the cache that holds newly read pages, so it does not
- * evict frequently used ones.
+ * chunk of rows in memory, and yields to the event loop when the `TurnBudget` is used up. Like
+ * every scan, it loads pages into the tenth of the cache that holds newly read pages, so it does
+ * not evict frequently used ones.
  *
  * @throws {KvsError} The errors of `Store.scan`, and whatever `pause` throws.
  */

@@ -69,7 +69,7 @@ export interface KeyRingOptions {
  * Internal to KVS.
  * Manages a store's data keys, and the file that holds them in wrapped form.
  *
- * 1. A key is not used for encryption until the ring that contains it is durable.
+ * 1. A key is not used for encryption until the key ring file that contains it is durable.
  * 2. Every change replaces the whole file, so a crash leaves either the old ring or the new one.
  * 3. Data keys are random bytes, and never leave this object unwrapped.
  *

@@ -19,7 +19,7 @@ import { type Forest } from "../forest.ts";
  * - `shared`: a page belongs to two trees or values.
  * - `leaked`: a page is marked as used, but nothing owns it.
  * - `unmarked`: a page is in use but marked as free, so it may be overwritten.
- * - `unreadable`: a bitmap page cannot be read.
+ * - `unreadable`: a page of the free-space bitmap cannot be read.
  */
 export interface StoreFinding {
   readonly type: string;

@@ -25,7 +25,7 @@ import { type Timestamp } from "../timestamp.ts";
 
 /**
  * Internal to KVS.
- * The interval between checks for reclaimable space, in milliseconds.
+ * The interval between checks for disk space that can be reclaimed, in milliseconds.
  */
 export const RECLAIM_LOOK_MS = 2000;
 /** A full vacuum visits at most so many pages for each delete that `Vacuum` has forgotten, */
@@ -177,7 +177,7 @@ export class SpaceReclaimer {
   }
 }
 
-/** The size and position of a log at one check for reclaimable space. */
+/** The size and end position of a log, as measured by the periodic check for unused disk space. */
 export interface LogUse {
   readonly endLsn: number;
   /** The total size of the log's files, in bytes. */

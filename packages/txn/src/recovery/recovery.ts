@@ -212,8 +212,8 @@ export interface RecoveryReport {
   readonly opsRedone: number;
   readonly opsSkipped: number;
   /**
-   * The number of pages that were brought up to date. If the log was long, a page may be counted
-   * more than once.
+   * The number of pages that recovery updated from the log. If the log was long, a page may be
+   * counted more than once.
    */
   readonly pages: number;
   /** The number of uncommitted batches that were rolled back. */

@@ -14,13 +14,16 @@ import type { QueuePosition, RankedWrite, WriteOrder } from "./write-order.ts";
  * keys are known.
  */
 export interface WriteCall {
-  /** Whether the write is counted as in flight: the result of `InFlightWrites.begin`. */
+  /** Whether `InFlightWrites.begin` counted this write as in progress. */
   readonly isCounted: boolean;
-  /** The write's position in the queue, or `undefined` if it is not ordered with other writes. */
+  /**
+   * The write's position in the queue that keeps writes in call order, or `undefined` if it is not
+   * ordered with other writes.
+   */
   readonly place: QueuePosition | undefined;
   /**
-   * The lock keys for all keys that the write touches, computed in advance. See
-   * `Transactions.withLockKeys`.
+   * The lock keys (rows' trees and keys as strings) of all rows that the write uses, if they were
+   * computed in advance. See `Transactions.withLockKeys`.
    */
   readonly nameSet?: ReadonlySet<string>;
 }

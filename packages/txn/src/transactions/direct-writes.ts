@@ -58,7 +58,7 @@ export class DirectWrites {
    * Commits a batch.
    *
    * @param batch Must have passed `checkBatch`, and must stay unchanged until the promise settles.
-   * @throws {KvsError} The errors of `Transactions.write`; `TXN_OVERLOADED` (retryable).
+   * @throws {KvsError} `TXN_OVERLOADED`, which is retryable, or any error of `Transactions.write`.
    */
   batch(batch: Uint8Array): Promise<Timestamp> {
     if (this.#loading === undefined) return this.#commit(batch);

@@ -39,16 +39,17 @@ export interface DraftedWriteDependencies {
   readonly begin: () => Transaction;
   /**
    * Waits until no write has an unknown outcome, and rejects if that cannot be resolved. Such a
-   * write holds no lock, but invalidates every draft.
+   * write holds no lock, but makes the result of every `DraftedWrite` evaluation invalid.
    */
   readonly settleDoubts: () => Promise<unknown>;
 }
 
 /**
  * Internal to KVS.
- * An autocommit write whose mutations are computed by running a function in a draft transaction.
- * Pass `evaluate`, or the result of `asFallbackOf`, to `Transactions.write`. Call `end` afterwards,
- * whether the write succeeds or fails.
+ * An autocommit write whose mutations are computed by running a function in a *draft*: a temporary
+ * transaction that collects writes, but takes no locks and never commits. Pass `evaluate`, or the
+ * result of `asFallbackOf`, to `Transactions.write`. Call `end` afterwards, whether the write
+ * succeeds or fails.
  */
 export class DraftedWrite {
   readonly #deps: DraftedWriteDependencies;
@@ -59,7 +60,8 @@ export class DraftedWrite {
   #giveMemory: (() => void) | undefined;
 
   /**
-   * Creates a write that is evaluated by running `body` in a draft transaction.
+   * Creates a write that is evaluated by running `body` in a temporary transaction, which only
+   * collects the writes.
    *
    * @param body Must write only the main tree, and lock each key that its result depends on. It may
    *   be called more than once.
@@ -87,8 +89,8 @@ export class DraftedWrite {
   };
 
   /**
-   * Returns an evaluator that uses `plain`, and switches to drafts once `plain` throws an error for
-   * which `needsDraft` returns true.
+   * Returns an evaluator that calls `plain` first. Once `plain` throws an error for which
+   * `needsDraft` returns true, the evaluator calls this object's `evaluate` instead.
    */
   asFallbackOf(plain: Evaluator, needsDraft: (error: unknown) => boolean): Evaluator {
     let hasFailed = false;
@@ -118,7 +120,10 @@ export class DraftedWrite {
       (hasFailed ? undefined : await tried(() => andThen(plain(), guarded))) ?? this.evaluate();
   }
 
-  /** Releases the snapshot and the memory of the latest draft. */
+  /**
+   * Ends the temporary transaction in which the write was last evaluated, and releases its snapshot
+   * and memory.
+   */
   end(isCommitted: boolean): void {
     this.#draft?.endCommit(isCommitted);
     this.#giveMemory?.();

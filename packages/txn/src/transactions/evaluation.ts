@@ -16,15 +16,16 @@ export type Evaluator = () => Evaluation | Promise<Evaluation>;
 export type Evaluation = readonly Mutation[] | DependentWrite | DerivedWrite;
 
 /**
- * A write that depends on a catalog row, such as the list of a collection's indexes. If that row
- * changes before the write is proposed, the write is evaluated again.
+ * A write that depends on a metadata row (`catalog`), such as the list of a collection's indexes.
+ * If that row changes before the write is submitted to the commit log, the write is evaluated
+ * again.
  */
 export interface DependentWrite {
   readonly catalog: CatalogDependency;
   readonly mutations: readonly Mutation[];
   /**
-   * Additional writes whose keys are known only after evaluation. Not allowed in `UNORDERED`
-   * writes.
+   * Additional writes whose keys are known only after the write is evaluated, such as index
+   * entries. Not allowed in a write whose `WriteCall` is `UNORDERED`.
    */
   readonly secondary?: SecondaryWrites | undefined;
   /** Returns the individual writes for the change log to record. Default: `mutations`. */
@@ -32,8 +33,9 @@ export interface DependentWrite {
 }
 
 /**
- * A row that writes depend on without locking it, such as the list of a collection's indexes. Whoever changes the row
- * clears `isCurrent` before proposing the change, so each batch either precedes the change or is refused.
+ * A metadata row that writes depend on without locking it, such as the list of a collection's
+ * indexes. A writer that changes the row must clear `isCurrent` before it submits the change to the
+ * commit log. Each dependent batch then either commits before the change or is rejected.
  */
 export interface CatalogDependency {
   /** The row's key in the main tree. */
@@ -55,7 +57,10 @@ export function outdatedCatalog(
   return undefined;
 }
 
-/** Writes whose keys are known only after evaluation, such as the entries of indexes. */
+/**
+ * Additional writes whose keys are known only after the main write is evaluated, such as index
+ * entries.
+ */
 export interface SecondaryWrites {
   /** The keys to lock and write. They are in the main tree, unless `treeOf` is given. */
   readonly keys: readonly Uint8Array[];
@@ -72,11 +77,11 @@ export function secondaryLockKey(secondary: SecondaryWrites, key: Uint8Array): s
   return lockKeyOf(secondary.treeOf?.(key) ?? MAIN_TREE, key);
 }
 
-/** The autocommit write that holds the locks. */
+/** The autocommit write that holds the locks on `SecondaryWrites.keys`. */
 export interface LockHolder {
   /**
-   * Waits until every earlier write that passed a lock on to this write is durable and visible to
-   * readers.
+   * Waits until every earlier write from which this write took over a lock is durable and visible
+   * to readers.
    */
   untilFollowed(): Promise<void>;
 }

@@ -109,8 +109,8 @@ export class FilteredRead {
    */
   isOutdated = false;
   /**
-   * The `WindowEntry.sequence` of the last batch that was tested against the filter. No batch up to
-   * that one has changed a matching row.
+   * The sequence number of the last batch of other writers that was tested against the filter. No
+   * batch up to that one has changed a matching row.
    */
   testedSequence = 0;
 

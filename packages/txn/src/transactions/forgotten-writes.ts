@@ -4,13 +4,21 @@ import { type LockKeyRange, isInRange, prefixOfLockKey, spaceOfLockKey } from ".
 /** Groups that are remembered. Each range that a commit has read is compared with all of them. */
 const GROUPS_MAX = 4096;
 
-/** Describes a store's keys by their *space*, which is the number in a key's first four bytes. */
+/**
+ * Tells conflict detection which database each key belongs to. Keys are classified by their
+ * *space*, which is the number in a key's first four bytes.
+ */
 export interface KeySpaces {
-  /** Returns the database that owns the keys of this space, if it is known. */
+  /**
+   * Returns the database that owns the keys whose first four bytes are the number `space`, if it is
+   * known.
+   */
   ownerOf(space: number): string | undefined;
   /**
-   * Returns the length of the prefix that identifies a key's *group* in this space. No two
-   * databases should share a group. The result for a space must never change.
+   * Returns the length of the prefix by which to group the keys whose first four bytes are the
+   * number `space`. When there are too many recent writes to track each key, conflicts are detected
+   * per group. No two databases should share a group. The result for a given `space` must never
+   * change.
    *
    * @returns `undefined` if no transaction reads these keys, and they are only ever written
    *   together with a key that has a group.

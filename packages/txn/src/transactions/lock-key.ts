@@ -80,12 +80,15 @@ export interface LockKeySet {
   keys(): Iterable<string>;
 }
 
-/** The lock keys of the rows that one batch writes. */
+/**
+ * The rows that one batch writes, as lock keys. A lock key is a row's tree and key, encoded as a
+ * string.
+ */
 export interface WrittenKeys {
   readonly lockKeys: readonly string[];
   /**
-   * The batch's lock keys as a set. Present only if there are more than `SEPARATE_LOCKS_MAX` of
-   * them.
+   * The same keys as `lockKeys`, as a set. Present only for a large batch, with more than
+   * `SEPARATE_LOCKS_MAX` keys.
    */
   readonly lockKeySet: LockKeySet | undefined;
 }
@@ -110,8 +113,8 @@ export const SEPARATE_LOCKS_MAX = 4096;
 export const SLICE_KEYS = 1024;
 
 /**
- * The range [from, to) of lock keys in a tree. If `to` is `undefined`, the range extends to the end
- * of the tree.
+ * The range [from, to) of lock keys (rows' trees and keys as strings) in one tree. If `to` is
+ * `undefined`, the range extends to the end of the tree.
  */
 export interface LockKeyRange {
   readonly tree: number;

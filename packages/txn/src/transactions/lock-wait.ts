@@ -1,10 +1,10 @@
 import type { CancelSignal, KvsError, Span } from "@kvs/env";
 
-/** The request for which a write or a transaction takes its locks. */
+/** The client request on whose behalf a write or a transaction takes its locks. */
 export interface Requester {
   /**
-   * Cancels the request. Once it fires, lock waits fail with its reason, which is a `KvsError` with
-   * the outcome `none`.
+   * Cancels the request. Once it fires, lock waits fail with its reason, which is a `KvsError`
+   * whose `outcome` is `"none"`.
    */
   readonly kill?: CancelSignal | undefined;
   /** The request's tracing span. Absent unless the request is traced. */

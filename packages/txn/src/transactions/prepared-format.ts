@@ -28,13 +28,13 @@ export type PreparedRow =
       readonly state: "prepared";
       readonly preparedAtMs: number;
       /**
-       * The name of the coordinator that decides the outcome, for operators and for callers that
-       * need to ask it.
+       * The name of the coordinator that decides whether the transaction commits. It tells
+       * operators and callers where to ask for the outcome.
        */
       readonly coordinator: string;
       /**
-       * The keys and ranges that the transaction depends on. Nobody can write them until it is
-       * decided.
+       * The keys and ranges that the transaction depends on. No other transaction can write to them
+       * until this one commits or rolls back.
        */
       readonly reads: Footprint;
       /** The transaction's writes, as an encoded batch. */
@@ -42,7 +42,7 @@ export type PreparedRow =
     }
   | { readonly state: "committed" }
   | { readonly state: "rolled-back" }
-  /** Somebody rolled back an id of which nothing was known. */
+  /** The id was rolled back while it was unknown, so it cannot be prepared. */
   | { readonly state: "barred" };
 
 const PREPARED = 1;

@@ -84,16 +84,17 @@ interface Held extends Pinned {
  * check that could make it fail. Its writes are durable, its keys stay locked, and a coordinator
  * decides its outcome. It survives a restart.
  *
- * 1. Until it is decided, nobody else can write its keys, and no serializable transaction that read
- *    their old values can commit. Nor can anybody write the keys that it has locked or, if it is
- *    serializable, read. Those reads are therefore still valid when it commits.
- * 2. A decision is durable when its call resolves. Repeating the decision gives the same result,
- *    and the opposite decision is refused.
+ * 1. Until it commits or rolls back, no other transaction can write to its keys, and no
+ *    serializable transaction that read their old values can commit. The keys that it has locked
+ *    are also protected from writes, and so are those that it has read if it is serializable. Those
+ *    reads are therefore still valid when it commits.
+ * 2. A commit or rollback is durable when its call resolves. Repeating the call gives the same
+ *    result, and the opposite call is refused.
  * 3. An id that was rolled back, even before it was prepared, cannot be prepared while the rollback
  *    is remembered, which is for at least a week.
  * 4. The outcome of an unknown id is never guessed.
- * 5. Until it is decided, a transaction counts against its owner's quotas of prepared transactions
- *    and of write memory.
+ * 5. Until it commits or rolls back, a transaction counts against its owner's quotas of prepared
+ *    transactions and of write memory.
  *
  * Source: Gray & Reuter, "Transaction Processing" (1993), §7.5, presumed abort.
  */
@@ -136,13 +137,14 @@ export class PreparedTransactions {
     }
   }
 
-  /** The number of prepared transactions that are waiting for a decision. */
+  /** The number of prepared transactions that have not yet been committed or rolled back. */
   get count(): number {
     return this.#held.size;
   }
 
   /**
-   * The milliseconds since the oldest undecided transaction was prepared, or 0 if there is none.
+   * How long the oldest prepared transaction has been waiting for its commit or rollback, in
+   * milliseconds. 0 if none is waiting.
    */
   get oldestMs(): number {
     const nowMs = this.#deps.clock.wallMs();
@@ -154,8 +156,8 @@ export class PreparedTransactions {
   }
 
   /**
-   * Returns a lock key in the range that a prepared transaction has read or locked, if there is
-   * one.
+   * Finds a row in the range that a prepared transaction has read or locked. Returns its lock key
+   * (its tree and key as a string), or `undefined` if there is no such row.
    */
   readIn(range: LockKeyRange): string | undefined {
     const preparing = [...this.#preparing].flatMap(({ pinned }) => pinned ?? []);
@@ -169,7 +171,10 @@ export class PreparedTransactions {
     return undefined;
   }
 
-  /** Returns the prepared transactions that are waiting for a decision, oldest first. */
+  /**
+   * Returns the prepared transactions that have not yet been committed or rolled back, oldest
+   * first.
+   */
   inDoubt(): InDoubt[] {
     const inOrder = [...this.#held].toSorted(([, a], [, b]) => a.preparedAt - b.preparedAt);
     return inOrder.map(([globalId, { row, keys }]) => ({
@@ -184,9 +189,12 @@ export class PreparedTransactions {
    * Prepares a transaction under an id that its coordinator chose. This ends the `Transaction`
    * object, and the prepared transaction then waits for `commit` or `rollback`.
    *
-   * @throws {KvsError} `TXN_PREPARED_EXISTS` and `TXN_TOO_MANY_PREPARED` leave the transaction
-   *   open. `TXN_CONFLICT`, `TXN_DEADLOCK`, `TXN_LOCK_TIMEOUT` and `TXN_VALUE_TOO_LARGE` roll it
-   *   back. After a commit log error with an unknown outcome, reopen the store and look up the id.
+   * @throws {KvsError} The state of the transaction depends on the code:
+   *   - Still open: `TXN_PREPARED_EXISTS`, `TXN_TOO_MANY_PREPARED`. Only the latter is retryable.
+   *   - Rolled back, and can be retried: `TXN_CONFLICT`, `TXN_DEADLOCK`, `TXN_LOCK_TIMEOUT`.
+   *   - Rolled back, and not retryable: `TXN_VALUE_TOO_LARGE`.
+   *   - Possibly prepared: a commit log error whose `outcome` is `"unknown"`. Reopen the store and
+   *     look up the id.
    */
   prepare(transaction: Transaction, globalId: string, coordinator: string): Promise<void> {
     return this.#turns.run(globalId, async () => {
@@ -246,10 +254,12 @@ export class PreparedTransactions {
   /**
    * Commits a prepared transaction.
    *
-   * @param check Called with the coordinator's name if the transaction is still undecided, and may
-   *   throw to refuse the commit. It runs after any `prepare` of this id that is in progress.
-   * @throws {KvsError} `TXN_UNKNOWN_PREPARED`; `TXN_PREPARED_DECIDED` if it was rolled back; commit
-   *   log errors, after which the transaction is still prepared or its outcome is unknown.
+   * @param check Called with the coordinator's name if the transaction has not yet been committed
+   *   or rolled back. It may throw to refuse the commit. It runs after any `prepare` of this id
+   *   that is in progress.
+   * @throws {KvsError} `TXN_UNKNOWN_PREPARED` if the id is unknown. `TXN_PREPARED_DECIDED` if the
+   *   transaction was rolled back. After a commit log error, the transaction is still prepared, or
+   *   its outcome is unknown.
    */
   async commit(globalId: string, check?: (coordinator: string) => void): Promise<PreparedOutcome> {
     const outcome = await this.#turns.run(globalId, () => this.#commit(globalId, check));
@@ -273,8 +283,8 @@ export class PreparedTransactions {
 
   /**
    * Rolls back a prepared transaction. If the id is unknown, the call prevents it from being
-   * prepared later, and returns the outcome "barred". Such a transaction may have been committed
-   * long ago.
+   * prepared later, and returns the outcome `"barred"`. That outcome does not prove a rollback: the
+   * transaction may have been committed long ago and then forgotten.
    *
    * @param check The same as in `commit`.
    * @throws {KvsError} `TXN_PREPARED_DECIDED` if it was committed; the errors of `commit`.
@@ -312,7 +322,7 @@ export class PreparedTransactions {
   }
 
   /**
-   * Checks that a transaction with this id is prepared or was decided.
+   * Checks that a transaction with this id is prepared, committed or rolled back.
    *
    * @throws {KvsError} `TXN_UNKNOWN_PREPARED` otherwise.
    */
@@ -323,9 +333,11 @@ export class PreparedTransactions {
   }
 
   /**
-   * Discards the recorded outcome of an id. Call it once nobody will ask for that outcome again.
+   * Discards the recorded outcome of an id. Call it when the coordinator and other callers no
+   * longer need that outcome.
    *
-   * @throws {KvsError} `TXN_PREPARED_EXISTS` if the transaction is still undecided.
+   * @throws {KvsError} `TXN_PREPARED_EXISTS` if the transaction has not yet been committed or
+   *   rolled back.
    */
   forget(globalId: string): Promise<void> {
     return this.#forget(globalId);
@@ -453,7 +465,7 @@ export interface PreparedEntry {
 export type PreparedOutcome =
   | { readonly outcome: "committed"; readonly version: Timestamp }
   | { readonly outcome: "rolled-back" }
-  /** Nothing is known of the id: never prepared, or forgotten. From now on nothing is prepared under it. */
+  /** The id is unknown: it was never prepared, or was forgotten. It can no longer be prepared. */
   | { readonly outcome: "barred" };
 
 /**

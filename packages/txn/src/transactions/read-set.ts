@@ -115,8 +115,8 @@ export class ReadSet {
   }
 
   /**
-   * Returns only the keys and ranges that were certainly read. Ranges are left out once they have
-   * been widened.
+   * Returns only the keys and ranges that were certainly read. It omits the ranges if they have
+   * been widened to cover more than was read.
    */
   exactFootprint(): Footprint {
     return this.#isWidened ? { points: [...this.#points], ranges: [] } : this.footprint(Infinity);

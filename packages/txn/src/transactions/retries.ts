@@ -40,13 +40,13 @@ export interface Attempts {
   readonly age: number;
   readonly conflictCount: number;
   /**
-   * The duration, in milliseconds, of the longest attempt that ran without reserving keys in
-   * advance.
+   * The duration of the longest attempt, in milliseconds. Attempts that reserved the `contended`
+   * keys in advance are not counted.
    */
   readonly durationMs: number;
   /**
-   * The keys and ranges on which earlier attempts conflicted. The next attempt reserves them in
-   * advance.
+   * The keys and ranges on which earlier attempts conflicted. The next attempt reserves them before
+   * its first read, so that other writers wait.
    */
   readonly contended: Footprint;
 }

@@ -21,7 +21,7 @@ export interface TransactionContext {
   readonly hotKeys: HotKeys;
   readonly turns: TurnBudget;
   readonly pipeline: CommitPipeline;
-  /** Returns whether others are waiting for this owner's locks. See `LockTable`. */
+  /** Returns whether another transaction or write is waiting for a lock that `owner` holds. */
   isAwaited(owner: LockOwner): boolean;
   /**
    * The allocator for the transaction's copies of keys and values. They are copied because callers
@@ -47,7 +47,7 @@ export interface TransactionContext {
    * @param error Creates the error with which the owner's pending lock waits fail, if it has any.
    */
   releaseLocks(owner: LockOwner, error: () => KvsError): void;
-  /** Counts a conflict, and returns the error to throw. */
+  /** Records a conflict in the statistics, and returns the error to throw. */
   conflict(transaction: Transaction, found: FoundConflict): KvsError;
   ended(owner: LockOwner, isCommitted: boolean): void;
 }
@@ -61,7 +61,10 @@ export interface CommittingTransaction {
   readonly writes: WriteSet;
   /** The transaction's writes, except those that cannot conflict. */
   readonly checkedWrites: Pick<WriteSet, "lockKeys">;
-  /** The lock keys of `Transaction.claim` and `Transaction.ensure`, which are not validated. */
+  /**
+   * The rows that were passed to `Transaction.claim` or `Transaction.ensure`, as lock keys. The
+   * commit does not check them for conflicts.
+   */
   readonly unchecked: ReadonlySet<string> | undefined;
   /** The transaction's read set. `undefined` unless the transaction is serializable. */
   readonly reads: ReadSet | undefined;
@@ -73,7 +76,10 @@ export interface CommittingTransaction {
   readonly isLong: boolean;
   /** Whether the commit may overtake writes that were called earlier. See `Transaction.claim`. */
   readonly isUnordered: boolean;
-  /** Whether the writes are large enough to count against `WriteMemory`. */
+  /**
+   * Whether the writes are large enough to count against the memory budget that all transactions
+   * share.
+   */
   readonly holdsMemory: boolean;
 }
 

@@ -28,7 +28,9 @@ export interface TransactionOptions {
   readonly mode?: TransactionMode;
   /** Makes the transaction read-only, so that it never waits or conflicts. Default: false. */
   readonly readOnly?: boolean;
-  /** Rolls the transaction back after this many milliseconds without a call. Default: 60,000. */
+  /**
+   * Rolls the transaction back after it has been idle for this many milliseconds. Default: 60,000.
+   */
   readonly timeoutMs?: number;
   /**
    * How many milliseconds a write waits for a lock. Default: 5000, which is less than a client's
@@ -47,8 +49,8 @@ export interface TransactionOptions {
    */
   readonly retryOf?: string | undefined;
   /**
-   * A unique id to use instead of one that the store generates. A transaction with such an id
-   * cannot be joined.
+   * A unique id to use instead of one that the store generates. Other callers cannot join such a
+   * transaction with the `joins` option of `begin`.
    */
   readonly id?: string | undefined;
   /**
@@ -57,8 +59,8 @@ export interface TransactionOptions {
    */
   readonly database?: string | undefined;
   /**
-   * The owner whose quotas of open transactions and of write memory this transaction counts
-   * against. See `MemoryBudget`.
+   * The tenant or account that this transaction is charged to. The transaction counts against that
+   * owner's limits on open transactions and on write memory. See `MemoryBudget`.
    */
   readonly shareOwner?: string | undefined;
   /** Lowers the limit on the total size of this transaction's writes, in bytes. */

@@ -22,7 +22,7 @@ export interface TransactionScan extends ScanRange {
    * savepoint.
    */
   readonly mark?: number;
-  /** The query that this scan belongs to. See `Transaction.noteFilter`. */
+  /** The handle that `Transaction.noteFilter` returned for the query that this scan belongs to. */
   readonly query?: FilteredRead | undefined;
 }
 

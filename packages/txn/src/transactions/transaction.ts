@@ -53,9 +53,9 @@ const LONG_WRITES_BYTES: number = 1 << 20;
  * end it with `commit` or `rollback`.
  *
  * 1. It sees what was committed before its first read, and its own writes.
- * 2. Others do not see its writes until it has committed.
- * 3. Its isolation level is checked at the commit, and earlier where waiting would be futile. On a
- *    violation, the call throws `TXN_CONFLICT` or `TXN_DEADLOCK`, and the transaction is rolled
+ * 2. Other transactions do not see its writes until it has committed.
+ * 3. Conflicts are detected at the commit, or earlier if the commit is already certain to fail. In
+ *    that case, the call throws `TXN_CONFLICT` or `TXN_DEADLOCK`, and the transaction is rolled
  *    back.
  *
  * Calls may overlap, and each sees the writes whose calls have completed. Keys and values are
@@ -92,7 +92,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** Whether anybody was told anything as of the snapshot. */
   #hasRead = false;
   #state: "open" | "committing" | "ended" = "open";
-  /** The lock keys that the transaction holds. See `LockOwner`. */
+  /** The rows that the transaction has locked, as lock keys (each a tree and key as a string). */
   heldKeys: string[] | undefined = undefined;
   waitsForTurn = false;
   canBeFollowed = false;
@@ -111,8 +111,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** The request for which the transaction was begun, if `isAutocommit` is set. */
   requester: Requester | undefined = undefined;
   /**
-   * Collects the keys that the transaction would otherwise lock. Set only if the transaction is the
-   * draft of a `DraftedWrite`.
+   * The keys that the transaction would have locked. Set only in the temporary transaction that a
+   * `DraftedWrite` uses to compute its mutations, which takes no locks.
    */
   draftedKeys: Set<string> | undefined = undefined;
   /**
@@ -128,8 +128,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** Whether the caller has rolled the transaction back. */
   isAbandoned = false;
   /**
-   * Whether the caller has deferred some writes until it is asked to commit. The caller sets this
-   * flag.
+   * Whether the code that uses this transaction is holding back writes, which it will add just
+   * before the commit. That code sets this flag.
    */
   hasWritesDue = false;
   /**
@@ -197,8 +197,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
-   * Whether others are waiting for this transaction's locks. If so, it must not wait for a resource
-   * that they may hold, such as memory.
+   * Whether other transactions or writes are waiting for this transaction's locks. If so, this
+   * transaction must not wait for a resource that they may hold, such as memory.
    */
   get isAwaited(): boolean {
     return this.#context.isAwaited(this);
@@ -225,8 +225,9 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /**
    * Returns a copy of a key's value, or `undefined` if the key is missing.
    *
-   * @throws {KvsError} `TXN_ENDED`, `TXN_TIMEOUT`, `TXN_SNAPSHOT_TOO_OLD`, `TXN_CONFLICT`; read
-   *   errors.
+   * @throws {KvsError} `TXN_ENDED` if the transaction has already ended. `TXN_TIMEOUT`,
+   *   `TXN_SNAPSHOT_TOO_OLD` and `TXN_CONFLICT` mean that it was rolled back, and can be retried.
+   *   Read errors of the store are passed on.
    */
   async get(key: Uint8Array, tree: number = MAIN_TREE): Promise<Uint8Array | undefined> {
     return (await this.getEntry(key, tree))?.value;
@@ -290,8 +291,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /**
    * Internal to KVS.
    * Registers a query like `noteFilter`, and returns a reader for it. Use it for derived rows that
-   * others rewrite without changing their meaning, such as the segments of a search index. Only a
-   * write of a matching row is a conflict, whatever the query reads.
+   * other writers rewrite without changing their meaning, such as the segments of a search index.
+   * Only a write of a matching row is a conflict, whatever the query reads.
    *
    * The reader keeps its snapshot when the transaction moves to a newer one, in which these rows
    * may be organized differently.
@@ -332,8 +333,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
-   * Reads a key like `getEntry`, and locks it so that nobody else writes it before this transaction
-   * ends.
+   * Reads a key like `getEntry`, and locks it so that no other transaction can write to it until
+   * this one ends.
    *
    * @throws {KvsError} The errors of `put`.
    */
@@ -369,16 +370,17 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /**
    * Iterates over a range like `scan`, but in batches of up to 512 entries, with no object per
-   * entry. Every entry of a batch counts as read, so use it when you need most of a range, or know
-   * your `limit`.
+   * entry. Every entry of a batch counts as read when conflicts are detected, so use it when you
+   * need most of a range, or know your `limit`.
    */
   scanBatches(range: TransactionScan = {}): AsyncGenerator<EntryBatch, void, undefined> {
     return scanTransactionBatches(this.#toScan(range.query), range);
   }
 
   /**
-   * Reads the first entries of a range in the main tree, like `Store.readFirst`. The range counts
-   * as read up to the last entry, or entirely if it has fewer than `limit` entries.
+   * Reads the first entries of a range in the main tree, like `Store.readFirst`. For conflict
+   * detection, the range counts as read up to the last entry returned, or entirely if it has fewer
+   * than `limit` entries.
    *
    * @param snapshot See `TransactionScan.snapshot`.
    * @param query See `TransactionScan.query`.
@@ -398,10 +400,13 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /**
    * Stores a value under a key, replacing any earlier value.
    *
-   * @throws {KvsError} `TXN_ENDED`. `TXN_READ_ONLY`, `TXN_TOO_LARGE`, `TXN_KEY_TOO_LARGE`,
-   *   `TXN_VALUE_TOO_LARGE` and `TXN_OVERLOADED` (retryable) leave the transaction open.
-   *   `TXN_CONFLICT`, `TXN_DEADLOCK`, `TXN_LOCK_TIMEOUT` and `TXN_TIMEOUT` (retryable) roll it
-   *   back.
+   * @throws {KvsError} The state of the transaction depends on the code:
+   *   - Rolled back, and can be retried: `TXN_CONFLICT`, `TXN_DEADLOCK`, `TXN_LOCK_TIMEOUT`,
+   *     `TXN_TIMEOUT`.
+   *   - Still open, and this call can be retried: `TXN_OVERLOADED`.
+   *   - Still open, but a retry would fail again: `TXN_READ_ONLY`, `TXN_TOO_LARGE`,
+   *     `TXN_KEY_TOO_LARGE`, `TXN_VALUE_TOO_LARGE`.
+   *   - Already ended: `TXN_ENDED`.
    */
   async put(key: Uint8Array, value: Uint8Array, tree: number = MAIN_TREE): Promise<void> {
     requireBytes("value", value); // `write` would delete the key for `undefined`
@@ -443,10 +448,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /**
    * Internal to KVS.
-   * Locks a row of the main tree that the caller will change, after checking the row's newest value
-   * instead of its value in the snapshot. The row is no longer a catalog dependency of this
-   * transaction. Queued writes may be waiting for the change, so the commit does not queue behind
-   * them.
+   * Locks a row of the main tree without checking it for conflicts. The caller must then check the
+   * row's newest value, instead of its value in the snapshot, before changing it. If the row was
+   * passed to `dependOn`, that dependency is removed. The commit does not wait behind queued
+   * writes, because they may be waiting for this change.
    *
    * @throws {KvsError} The errors of `put`.
    */
@@ -481,11 +486,12 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /**
    * Internal to KVS.
-   * Records that the transaction's writes depend on a catalog. At every isolation level, the
-   * transaction can commit only while that catalog is current.
+   * Records that the transaction's writes depend on a metadata row, such as the list of a
+   * collection's indexes. At every isolation level, the transaction can commit only while that row
+   * is unchanged.
    *
-   * @throws {KvsError} `TXN_CONFLICT` (retryable) if the catalog is outdated, or is newer than the
-   *   transaction's snapshot. The transaction is then rolled back.
+   * @throws {KvsError} `TXN_CONFLICT` if the row has changed, or is newer than the transaction's
+   *   snapshot. The transaction is then rolled back, and can be retried.
    */
   dependOn(catalog: CatalogDependency): void {
     (this.#catalogs ??= new Set()).add(catalog);
@@ -503,7 +509,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /**
    * Internal to KVS.
-   * Checks every catalog that was passed to `dependOn` again.
+   * Checks that the metadata rows that were passed to `dependOn` are still unchanged.
    *
    * @throws {KvsError} The errors of `dependOn`.
    */
@@ -515,8 +521,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /**
    * Internal to KVS.
-   * Returns the keys and ranges that the transaction has read or written. The reads of a filtered
-   * query are included only if that query has a conflict.
+   * Returns the keys and ranges that the transaction has read or written. The reads of a query that
+   * was registered with `noteFilter` are included only if that query has a conflict.
    */
   dependencies(): Footprint {
     const queries = this.#queries?.conflicting() ?? [];
@@ -532,7 +538,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
-   * Undoes the writes since the savepoint. Locks are kept, and earlier reads still count.
+   * Undoes the writes since the savepoint. Locks are kept, and reads since the savepoint can still
+   * cause conflicts.
    *
    * @throws {KvsError} `TXN_ENDED` if the savepoint belongs to another transaction, or was
    *   discarded by a rollback to an earlier one.
@@ -547,14 +554,14 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
-   * Makes all writes take effect at once. The transaction ends even if the commit fails. The steps
-   * are described in commit-pipeline.ts.
+   * Makes all writes take effect at once. The transaction ends even if the commit fails.
    *
-   * @param via The number of this commit, as in `Transactions.write`.
+   * @param via A client-assigned sequence number, which ensures that a cluster applies this commit
+   *   at most once.
    * @returns The commit's timestamp as `version`, once the writes are durable.
-   * @throws {KvsError} `TXN_CONFLICT`, `TXN_DEADLOCK`, `TXN_LOCK_TIMEOUT` (retryable, outcome
-   *   none); errors of the commit log, with the outcome `unknown` if the commit may have taken
-   *   effect.
+   * @throws {KvsError} `TXN_CONFLICT`, `TXN_DEADLOCK` and `TXN_LOCK_TIMEOUT` mean that nothing was
+   *   written, and that the transaction can be retried. Errors of the commit log are passed on.
+   *   Their `outcome` is `"unknown"` if the commit may have taken effect.
    */
   commit(via?: Via): Promise<{ readonly version: Timestamp }> {
     return this.#joint === undefined ? this.#commitNow(via) : this.#commitJointly(via);

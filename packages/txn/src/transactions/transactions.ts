@@ -83,7 +83,7 @@ export interface TransactionsConfig {
   readonly source: TransactionSource;
   /** The log to which commits are appended. For an embedded store, pass its `commitLog`. */
   readonly log: CommitLog;
-  /** Adds the rows of a change log to each commit. */
+  /** The step that adds change log records to each commit. */
   readonly changes?: ChangeStage;
   /**
    * Returns the location of the current call in the user's code, for error messages. It is called
@@ -104,13 +104,16 @@ export interface TransactionsConfig {
    */
   readonly readsNewest?: boolean;
   readonly openMax?: number;
-  /** The maximum number of prepared transactions that may be waiting for a decision. */
+  /**
+   * The maximum number of prepared transactions that may be waiting for their commit or rollback.
+   */
   readonly preparedMax?: number;
   readonly writeBytesMax?: number;
   readonly snapshotAgeMsMax?: number;
   /**
-   * The maximum number of keys in the conflict window, which tracks recent writes. Beyond this
-   * limit, old transactions conflict with every write in the key spaces that they use.
+   * The maximum number of recently written keys that are remembered in order to detect conflicts.
+   * Beyond this limit, only key prefixes are remembered for the oldest writes, so an old
+   * transaction may conflict with a write of any key that shares a prefix with its own keys.
    */
   readonly windowKeysMax?: number;
   /**
@@ -126,8 +129,8 @@ export interface TransactionsConfig {
  * A store's transaction manager. It begins transactions, and isolates them from each other and from
  * autocommit writes. Every write to the store goes through it.
  *
- * It owns the locks, the conflict window and the list of open transactions.
- * [commit-pipeline.ts](../commit/commit-pipeline.ts) describes the path of a write.
+ * It owns the locks, the list of open transactions, and the record of recent writes that is used to
+ * detect conflicts.
  */
 export class Transactions extends ManyFields {
   /** Internal to KVS: `openStore` sends the batches and loads of its store through this. */
@@ -234,7 +237,7 @@ export class Transactions extends ManyFields {
   /**
    * The manager of the store's prepared transactions.
    *
-   * @throws {KvsError} `TXN_PREPARE_UNSUPPORTED`.
+   * @throws {KvsError} `TXN_PREPARE_UNSUPPORTED` if `preparedTree` was not configured.
    */
   get prepared(): PreparedTransactions {
     if (this.#prepared !== undefined) return this.#prepared;
@@ -248,7 +251,8 @@ export class Transactions extends ManyFields {
    *
    * @param options An isolation level, or options. If `joins` is the id of an open transaction, the
    *   call returns that transaction. See `Transaction.join`.
-   * @throws {KvsError} `TXN_TOO_MANY` (retryable); `TXN_ENDED` if there is no transaction to join.
+   * @throws {KvsError} `TXN_TOO_MANY` if too many transactions are open, which is retryable.
+   *   `TXN_ENDED` if there is no transaction to join.
    *
    * @example
    * ```ts
@@ -285,7 +289,8 @@ export class Transactions extends ManyFields {
   /**
    * Internal to KVS.
    * Reserves the keys and ranges on which earlier attempts conflicted, for a retry that has just
-   * begun. Do not use the transaction until the call has finished. See retries.ts.
+   * begun. Other writers then wait for those keys, until the transaction ends or the reservation
+   * expires. Do not use the transaction until the call has finished.
    *
    * @returns `undefined` if there is nothing to reserve.
    */
@@ -301,16 +306,20 @@ export class Transactions extends ManyFields {
   }
 
   /**
-   * Evaluates and commits one write that belongs to no transaction.
+   * Evaluates and commits a single write outside any transaction (an autocommit write).
    *
-   * @param keys What it reads and writes. Nobody else writes them meanwhile.
-   * @param evaluate Reads what it needs, and returns the mutations; none: nothing is committed.
-   * @param via The number that a client gave to the write, so that a cluster commits it at most once.
-   * @param call As of `beginCall`, if its keys were not known when it was called for.
-   * @param requester Can end its waits for locks, and stands for it in `lockWaits`.
+   * @param keys The keys that the write reads and writes. They are locked against other writers.
+   * @param evaluate Reads what the write needs, and returns its mutations. If there are none,
+   *   nothing is committed.
+   * @param via A client-assigned sequence number, which ensures that a cluster commits the write at
+   *   most once.
+   * @param call The result of `beginCall`, if the write was requested before its keys were known.
+   * @param requester The request that can cancel the write's lock waits, and that identifies the
+   *   write in `lockWaits`.
    * @returns The commit timestamp, or `undefined` if there was nothing to commit.
-   * @throws {KvsError} `TXN_LOCK_TIMEOUT`, `TXN_TOO_MANY_WAITS`, `TXN_DEADLOCK` (retryable, outcome
-   *   none); errors of the commit log; what `evaluate` throws.
+   * @throws {KvsError} `TXN_LOCK_TIMEOUT`, `TXN_TOO_MANY_WAITS` and `TXN_DEADLOCK` mean that
+   *   nothing was written, and that the write can be retried. Errors of the commit log and of
+   *   `evaluate` are passed on.
    */
   // oxlint-disable-next-line eslint/max-params -- an object of options would be made for each write
   write(
@@ -325,7 +334,8 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Creates a `DraftedWrite`, which evaluates a `write` by running `body` in a transaction.
+   * Creates a `DraftedWrite`, which computes the mutations for a call of `write` by running `body`
+   * in a temporary transaction that never commits.
    *
    * @param shareOwner See `TransactionOptions.shareOwner`.
    */
@@ -379,14 +389,15 @@ export class Transactions extends ManyFields {
   }
 
   /**
-   * Internal to KVS. Tries to commit a blind write (a put that depends on no read) through the fast
-   * path in blind-writes.ts. To other callers, the effect is the same as that of `write`.
+   * Internal to KVS. Tries to commit a blind write (a put that depends on no read) through a fast
+   * path that does not lock the key. To other callers, the effect is the same as that of `write`.
    *
    * @param key A key in the main tree. It must stay unchanged until the promise settles.
    * @param batch Must write only that key.
-   * @param via The number of the write.
-   * @returns The commit timestamp, possibly as early as `CommitListener.onCommitted`. `undefined`
-   *   means that nothing was done, so call `write` instead.
+   * @param via A client-assigned sequence number, which ensures that a cluster commits the write at
+   *   most once.
+   * @returns A promise of the commit timestamp, which may resolve once the write is durable but
+   *   before it is applied. `undefined` means that nothing was done, so call `write` instead.
    * @throws {KvsError} Commit log errors, which reject the promise.
    */
   writeBlind(
@@ -414,8 +425,9 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Computes the lock keys for a very large number of keys in the main tree, over several turns of
-   * the event loop. `write` would otherwise compute them in a single turn. Nothing is locked yet.
+   * Computes the lock keys (the strings that identify rows in the lock table) for a very large
+   * number of keys in the main tree, over several turns of the event loop. `write` would otherwise
+   * compute them in a single turn. Nothing is locked yet.
    *
    * @returns The call to pass to `write`, together with the same keys.
    */
@@ -432,10 +444,11 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Gives a transaction priority by locking ranges: others cannot lock keys in them until the
-   * transaction ends. The call waits briefly for the current holders of such keys. Use it for a
-   * transaction that would otherwise conflict repeatedly. Its reads are still validated as usual.
-   * Call it before the transaction's first read, and for only one transaction per range at a time.
+   * Gives a transaction priority by locking ranges: other writers cannot lock keys in them until
+   * the transaction ends. The call waits briefly for the current holders of such keys. Use it for a
+   * transaction that would otherwise conflict repeatedly. Its reads are still checked for conflicts
+   * as usual. Call it before the transaction's first read, and for only one transaction per range
+   * at a time.
    */
   prioritize(transaction: Transaction, ...ranges: readonly KeyRange[]): Promise<void> {
     const all = ranges.map((range) => lockKeyRangeOf(range));
@@ -490,8 +503,9 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Synchronously encodes and proposes a batch, for work that runs inside `watching`. The keys are
-   * neither locked nor recorded in the conflict window, so no transaction may read them.
+   * Synchronously encodes a batch and submits it to the commit log, for work that runs inside
+   * `watching`. The keys are neither locked nor recorded for conflict detection, so no transaction
+   * may read them.
    *
    * @throws {KvsError} Commit log errors.
    */
@@ -519,8 +533,8 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Observes writes like `observeWrites`, but for keys of any length. The listener receives each
-   * key's space: its first four bytes, as a big-endian number.
+   * Observes writes like `observeWrites`, but for keys of any length. The listener receives only
+   * the first four bytes of each key, as a big-endian number (`space`).
    */
   observeSpaces(listener: (space: number) => void): () => void {
     return this.#observe((lockKeys) => {
@@ -530,8 +544,8 @@ export class Transactions extends ManyFields {
   }
 
   /**
-   * Whether a commit that was reported to observers has an unknown outcome, and may still become
-   * visible.
+   * Whether a commit that was reported to the listeners of `observeWrites` or `observeSpaces` has
+   * an unknown outcome, and may still become visible.
    */
   get isInDoubt(): boolean {
     return this.#pipeline.isInDoubt;
@@ -562,9 +576,9 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Fails the autocommit requests that are waiting for a key in this space (see `observeSpaces`).
-   * If a transaction was begun for such a request, it gets a conflict instead of `error`, so that
-   * it is retried as a whole.
+   * Fails the autocommit requests that are waiting to lock a key whose first four bytes are the
+   * big-endian number `space`. If a transaction was begun for such a request, it gets a conflict
+   * instead of `error`, so that it is retried as a whole.
    */
   failWaitsIn(space: number, error: KvsError): void {
     this.#locks.failWaits((owner, lockKey) => {
@@ -796,7 +810,7 @@ function* lockKeysIn(keys: readonly Uint8Array[]): Iterable<string> {
  */
 export interface TransactionStats {
   readonly open: number;
-  /** The milliseconds since the oldest open transaction began. */
+  /** The age of the oldest open transaction, in milliseconds. */
   readonly oldestMs: number;
   readonly locks: number;
   readonly waits: number;
@@ -807,9 +821,12 @@ export interface TransactionStats {
    */
   readonly committed: number;
   readonly rolledBack: number;
-  /** The number of prepared transactions that are waiting for a decision. */
+  /** The number of prepared transactions that have not yet been committed or rolled back. */
   readonly inDoubt: number;
-  /** The milliseconds since the oldest undecided transaction was prepared. */
+  /**
+   * How long the oldest prepared transaction has been waiting for its commit or rollback, in
+   * milliseconds.
+   */
   readonly inDoubtOldestMs: number;
   /** The memory used by the writes of open transactions, in bytes, if that memory is tracked. */
   readonly writeBytes: number;

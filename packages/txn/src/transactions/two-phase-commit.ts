@@ -34,8 +34,8 @@ export interface Participant {
   commit(globalId: string): Promise<unknown>;
   rollback(globalId: string): Promise<unknown>;
   /**
-   * Tells the participant that it may discard the outcome of this id, because nobody will ask for
-   * it again.
+   * Tells the participant that it may discard the outcome of this id, because the coordinator will
+   * not ask for it again.
    */
   forget(globalId: string): Promise<void>;
 }
@@ -54,7 +54,10 @@ export interface TwoPhaseCommitDependencies {
   readonly random: Random;
   /** @deprecated The hooks are no longer called. */
   readonly hooks?: TestHooks;
-  /** The coordinator's name, which tells an operator who decides an in-doubt transaction. */
+  /**
+   * The coordinator's name, which tells an operator which coordinator must commit or roll back a
+   * prepared transaction.
+   */
   readonly name: string;
   /**
    * The store from which the coordinator reads its commit decisions, which are stored in the tree
@@ -67,21 +70,23 @@ export interface TwoPhaseCommitDependencies {
   readonly participant: (name: string) => Participant;
 }
 
-/** The coordinator's decision for a transaction id. */
+/**
+ * Whether the coordinator has committed a transaction, has rolled it back, or has yet to choose.
+ */
 export type Decision = "committed" | "rolled-back" | "undecided";
 
 /**
  * Commits a transaction that spans several stores, in all of them or none.
  *
  * 1. Every participant prepares. If one cannot, all roll back, and nothing is recorded.
- * 2. Once all have prepared, the coordinator records the decision in its own store. The transaction
- *    is committed when that record is durable, even if no participant knows yet.
+ * 2. Once all have prepared, the coordinator records its decision to commit in its own store. The
+ *    transaction is committed when that record is durable, even if no participant knows yet.
  * 3. The coordinator sends the decision until every participant has acknowledged it, and only then
  *    deletes the record.
  *
  * An id without a record was therefore either rolled back, or already committed by every
- * participant, so a participant that is still in doubt can roll back (presumed abort). Until the
- * decision is made, `decision` returns "undecided".
+ * participant, so a participant that is still prepared can roll back (presumed abort). Until the
+ * decision is made, `decision` returns `"undecided"`.
  *
  * Source: Mohan, Lindsay & Obermarck, "Transaction Management in the R* Distributed Database
  * Management System" (1986), presumed abort.
@@ -100,13 +105,17 @@ export class TwoPhaseCommit {
 
   /**
    * Commits the transaction with this id in all participants, and resolves once it is visible in
-   * each. An unreachable participant delays the call, but not the decision.
+   * each. If a participant becomes unreachable after it has prepared, the call is delayed, but the
+   * transaction still commits.
    *
    * @param globalId An id that has never been used.
-   * @throws {KvsError} The error that kept a participant from preparing (outcome none), after which
-   *   all roll back; an error with the outcome `unknown` if the decision may or may not be durable;
-   *   `TXN_PREPARED_DECIDED` (outcome unknown) if the transaction is committed, but somebody has
-   *   rolled back a part of it manually.
+   * @throws {KvsError} In one of these cases:
+   *   - A participant could not prepare. All participants roll back, and the call throws that
+   *     participant's error.
+   *   - The coordinator's commit record may or may not be durable. The error's `outcome` is
+   *     `"unknown"`.
+   *   - The transaction is committed, but one participant was rolled back manually. The code is
+   *     `TXN_PREPARED_DECIDED`, and the `outcome` is `"unknown"`.
    */
   async run(globalId: string, participants: readonly Participant[]): Promise<void> {
     aString("globalId", globalId);
@@ -127,7 +136,10 @@ export class TwoPhaseCommit {
     await this.#tell(globalId, participants, "commit");
   }
 
-  /** Returns the decision for an id, for a participant that is in doubt. */
+  /**
+   * Returns whether the transaction with this id was committed, was rolled back, or is still in
+   * progress. It is meant for a participant that has prepared, but has not learned the outcome.
+   */
   async decision(globalId: string): Promise<Decision> {
     aString("globalId", globalId);
     if (this.#active.has(globalId)) return "undecided";
@@ -137,7 +149,8 @@ export class TwoPhaseCommit {
   }
 
   /**
-   * Resumes the commits that were decided before a restart. Call it before `run` and `decision`.
+   * Resumes the commits that the coordinator had recorded before a restart. Call it before `run`
+   * and `decision`.
    */
   async resume(): Promise<void> {
     const { source, tree, participant } = this.#deps;
@@ -150,12 +163,18 @@ export class TwoPhaseCommit {
     }
   }
 
-  /** Waits until every participant has received its decisions, or until `stop` is called. */
+  /**
+   * Waits until every participant has been told to commit or roll back its transactions, or until
+   * `stop` is called.
+   */
   async settled(): Promise<void> {
     while (this.#telling.size > 0) await Promise.all(this.#telling);
   }
 
-  /** Stops sending decisions. After a restart, `resume` continues. */
+  /**
+   * Stops sending commit and rollback requests to participants. After a restart, `resume` finishes
+   * the recorded commits.
+   */
   stop(): void {
     this.#isStopped = true;
   }

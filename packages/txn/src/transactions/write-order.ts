@@ -70,7 +70,7 @@ export interface QueuePosition {
   locking: Turn | undefined;
   /**
    * The write's place in the queue for the commit log. The write keeps this place until it is
-   * proposed to the log or ends, but gives it up while waiting for a transaction.
+   * submitted to the log or ends, but gives it up while waiting for a transaction.
    */
   proposing: Turn | undefined;
 }

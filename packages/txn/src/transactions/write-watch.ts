@@ -11,17 +11,17 @@ export interface WriteWatchDependencies {
 
 /**
  * Internal to KVS.
- * Reports the keys that others have written since the watch began, for work that reads without
- * locks. See `Transactions.watching`.
+ * Reports the keys that other writers have written since the watch began, for work that reads
+ * without locks. See `Transactions.watching`.
  *
- * It reads the conflict window, which contains each batch from the moment it is proposed. Suppose
- * that you propose a batch in the same turn of the event loop in which `next` returned `undefined`.
- * Then every earlier write was either reported, or published before the watch began.
+ * The watch sees each batch from the moment it is submitted to the commit log. Suppose that you
+ * submit a batch in the same turn of the event loop in which `next` returned `undefined`. Then
+ * every earlier write was either reported by the watch, or already visible when the watch began.
  */
 export class WriteWatch {
   /**
-   * The timestamp up to which the watch no longer needs batches, so that the conflict window may
-   * drop them.
+   * The timestamp up to which the watch no longer needs batches. The transaction manager may drop
+   * those batches from its record of recent writes.
    */
   timestamp: Timestamp;
   readonly #deps: WriteWatchDependencies;
