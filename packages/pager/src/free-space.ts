@@ -196,8 +196,8 @@ export class FreeSpace {
   }
 
   /**
-   * Internal to KVS. Records whether the file could grow. After a failure, `take` uses only the
-   * free pages that the file already has.
+   * Internal to KVS. Records whether the last attempt to grow the file succeeded. After a failure,
+   * `take` uses only the free pages that the file already has.
    */
   noteGrowth(hasGrown: boolean): void {
     this.#isDiskFull = !hasGrown;

@@ -283,8 +283,8 @@ export interface Database extends AsyncDisposable, HasCollections {
   /** Returns the sorted names of the queues that the caller may see. */
   queues(): Promise<string[]>;
   /**
-   * Commits a prepared transaction, whichever session and database of the store prepared it. It is
-   * safe to retry, and returns the same result each time.
+   * Commits a prepared transaction, even if it was prepared in another session or in another
+   * database of the same store. The call is safe to retry, and returns the same result each time.
    *
    * @throws {KvsError} `TXN_UNKNOWN_PREPARED` if nothing was prepared under this id;
    *   `TXN_PREPARED_DECIDED` if the transaction was rolled back. If an error's outcome is
@@ -292,14 +292,18 @@ export interface Database extends AsyncDisposable, HasCollections {
    */
   commitPrepared(globalId: string): Promise<{ readonly version: number }>;
   /**
-   * Rolls back a prepared transaction. It is safe to retry.
+   * Rolls back a prepared transaction, even if it was prepared in another session or in another
+   * database of the same store. The call is safe to retry.
    *
    * @throws {KvsError} `TXN_UNKNOWN_PREPARED` if nothing was prepared under this id;
    *   `TXN_PREPARED_DECIDED` if the transaction was committed. If an error's outcome is `unknown`,
    *   retry the call.
    */
   rollbackPrepared(globalId: string): Promise<void>;
-  /** Lists the store's undecided prepared transactions, oldest first. */
+  /**
+   * Lists the store's prepared transactions that have not yet been committed or rolled back, oldest
+   * first.
+   */
   inDoubt(): Promise<readonly PreparedTransaction[]>;
   /** Takes a checkpoint now, which shortens recovery after a crash. Checkpoints also run automatically. */
   checkpoint(): Promise<void>;

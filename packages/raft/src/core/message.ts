@@ -111,8 +111,8 @@ export interface HeartbeatResponse extends Envelope {
 }
 
 /**
- * A node's data format versions: the newest that its software supports, and the current one of its
- * data on disk.
+ * A node's data format versions: the newest that its software supports, and the version that its
+ * data on disk currently uses.
  */
 export interface NodeFormats {
   readonly newest: number;

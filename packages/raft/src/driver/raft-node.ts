@@ -242,7 +242,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
 
   /**
    * Sets the data format versions that this node announces to its peers: the newest that its
-   * software supports, and the current one of its data.
+   * software supports, and the version that its data currently uses.
    */
   tellFormats(formats: NodeFormats): void {
     checkFormats("formats", formats);
