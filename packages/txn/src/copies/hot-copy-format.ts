@@ -164,7 +164,7 @@ export function encodeBegin(begin: CopyBegin): Uint8Array {
 
 /** @throws {KvsError} `TXN_DAMAGED_COPY`, `TXN_UNKNOWN_VERSION`. */
 export function decodeBegin(payload: Uint8Array): CopyBegin {
-  if (MAGIC.some((byte, at) => payload[at] !== byte)) throw damagedCopy("it is not a KVS backup");
+  if (MAGIC.some((byte, at) => payload[at] !== byte)) throw notCopy();
   return decoding(payload, MAGIC.length, (reader) => {
     const version = reader.u32();
     if (version !== VERSION) throw unknownVersion(version);
@@ -203,6 +203,12 @@ export function damagedCopy(what: string): Error {
   return txnError("TXN_DAMAGED_COPY", message);
 }
 
+function notCopy(): Error {
+  const message =
+    "this is not a KVS backup, or its header is damaged; check that you specified the right file, or use another backup";
+  return txnError("TXN_DAMAGED_COPY", message);
+}
+
 function unknownVersion(version: number): Error {
   const message = `the backup has format ${version}, but this version of KVS supports ${VERSION}; upgrade to read it`;
   return txnError("TXN_UNKNOWN_VERSION", message, { details: { version } });
@@ -233,7 +239,7 @@ function headerOf(
   if (isSane && view.getUint32(12, true) === sequence) {
     return { length, kind: kind as FrameKind, position };
   }
-  if (sequence === 0) throw damagedCopy("it is not a KVS backup");
+  if (sequence === 0) throw notCopy();
   throw damagedCopy(`frame ${sequence} has an invalid header`);
 }
 
