@@ -181,7 +181,9 @@ function addDatabaseCommands(program: Command, invocationOf: InvocationOf): void
   }
   for (const drop of movedCommand(database, "delete <name>", "drop-database <name>")) {
     drop
-      .description("delete all keys and collections of a database, which --url must also name")
+      .description(
+        "delete all keys and collections of a database; --url must select the same database",
+      )
       .option("--yes", "do not ask for confirmation")
       .action(async (name: string, flags: { yes?: boolean }, command: Command) =>
         (await load.catalog()).dropDatabase(invocationOf(command), name, flags),

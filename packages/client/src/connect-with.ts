@@ -37,14 +37,14 @@ export async function connectWith(
 
 /** A database on a server, or on a cluster. */
 export interface ConnectedDatabase extends Database, LoginCalls {
-  /** Returns the calls that inspect and manage the cluster's nodes. */
+  /** Returns the API for inspecting and managing the cluster's nodes. */
   cluster(): Cluster;
-  /** Returns the calls that manage users, roles and API keys. */
+  /** Returns the API for managing users, roles and API keys. */
   users(): Users;
-  /** Returns the calls that manage tenants. */
+  /** Returns the API for managing tenants. */
   tenants(): Tenants;
   /**
-   * Returns the calls that inspect running operations on the leader, or with `directConnection` on
+   * Returns the API for inspecting running operations on the leader, or with `directConnection` on
    * the node in the URL.
    */
   operations(): Operations;

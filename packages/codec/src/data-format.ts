@@ -38,7 +38,10 @@ export const RETRYABLE_WRITES: Feature = { name: "MongoDB gateway sessions", for
 /** An older program would write without it, and its readers would miss that. */
 export const CHANGES: Feature = { name: "change feeds", format: 2 };
 /** An older program would list such a database, and refuse to open it. */
-export const DATABASE_NAMES: Feature = { name: "extended database names", format: 3 };
+export const DATABASE_NAMES: Feature = {
+  name: "database names with characters other than ASCII letters, digits, _ and -",
+  format: 3,
+};
 /** An older program would list the UUID among the collection's options, and lose it when they change. */
 export const COLLECTION_UUIDS: Feature = { name: "collection UUIDs", format: 4 };
 /** An older program would take such an index for an ordered one, and write and read the wrong entries. */

@@ -174,8 +174,8 @@ export class HybridClock implements TimestampSource {
   }
 
   /**
-   * Returns the current time, in milliseconds since 1970. It follows a forward jump of the wall
-   * clock of any size, because a machine that wakes from sleep sees such a jump.
+   * Returns the current time, in milliseconds since 1970. If the wall clock jumps forward, as it
+   * does when a machine wakes from sleep, the result jumps just as far.
    */
   nowMs(): number {
     return Math.max(this.#clock.wallMs(), this.#runningMs());

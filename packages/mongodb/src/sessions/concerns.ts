@@ -108,7 +108,7 @@ export function consistencyOf(
   if (!members.some(isSelfWithData) && replicas?.some(isSelfWithData) !== true)
     throw mongoError("NotPrimaryOrSecondary", "this node holds no data; read from another node");
   if (concern?.level === "linearizable")
-    throw mongoError("NotWritablePrimary", "not primary, and the read concern is linearizable");
+    throw mongoError("NotWritablePrimary", "not primary; send linearizable reads to the primary");
   return LOCAL;
 }
 

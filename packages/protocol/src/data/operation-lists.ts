@@ -8,7 +8,7 @@ export interface OperationList {
   readonly node: string;
   /** Up to 1000 operations, oldest first. */
   readonly operations: readonly OperationDescription[];
-  /** The number of newer operations that were omitted. */
+  /** The number of operations that are not in `operations`, which lists only the oldest 1000. */
   readonly omittedCount: number;
 }
 

@@ -107,7 +107,7 @@ export interface IndexFinding {
   readonly database?: string;
   /** The name of the collection. Absent if the collection no longer has a name. */
   readonly collection?: string;
-  /** The name of the index. Absent if the finding is about the collection's own rows. */
+  /** The name of the index. Absent if the problem is not in a named index. */
   readonly index?: string;
   /** A description of the problem. */
   readonly problem: string;

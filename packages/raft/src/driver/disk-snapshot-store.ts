@@ -55,7 +55,8 @@ export class DiskSnapshotStore implements SnapshotStore {
   /**
    * Creates a store for the snapshot at `path`.
    *
-   * @param path The snapshot file, in a directory that exists. Drafts are written next to it.
+   * @param path The snapshot file, in a directory that exists. Unfinished snapshots are written
+   *   next to it.
    */
   constructor(environment: Environment, path: string) {
     requirePath(path);

@@ -176,7 +176,7 @@ class ChainCheck {
         this.#keys.size === 0
           ? "specify the key file with --key-file"
           : "the key file does not contain that key";
-      const message = `${place.file} is marked as written with a key; ${advice}`;
+      const message = `${place.file} can be verified only with the key that the server used for it; ${advice}`;
       throw auditError("AUDIT_BAD_KEY", message);
     }
     if (keyId === undefined && this.#keys.size > 0) {

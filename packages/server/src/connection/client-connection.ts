@@ -299,7 +299,7 @@ export class ClientConnection extends ManyFields {
     const expiry = this.#login.expiry();
     if (expiry !== undefined) this.#hangUp(expiry);
     else if (this.#isHalfSent(nowMs)) {
-      this.#hangUp(tooSilent("a partly received frame made almost no progress", frameTimeoutMs));
+      this.#hangUp(tooSilent("the rest of the client's message was delayed", frameTimeoutMs));
     } else if (isIdle && silentMs >= idleTimeoutMs) {
       this.#hangUp(tooSilent("no frame or heartbeat was received", idleTimeoutMs));
     }

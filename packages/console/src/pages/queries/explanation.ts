@@ -53,7 +53,7 @@ export function treeOf(explanation: PipelineExplanation): Step | undefined {
       method && METHODS[method],
       stage.search && `Searches the index ${describeSearch(stage.search)}.`,
       documentsExamined !== undefined && `Examined ${counted(documentsExamined, "document")}.`,
-      hasSpilled && "Did not fit in memory.",
+      hasSpilled && "The groups did not fit in memory, so they were sorted instead.",
     ];
     step = {
       title: name,

@@ -59,7 +59,8 @@ export function titleOf({ type, name, transaction, database, collection }: Opera
 
 /** What its user has to know before an operation is stopped. */
 export function effectOfStop({ type, transaction }: Operation): string {
-  if (type === "indexBuild") return "The index will be dropped if your account started the build.";
+  if (type === "indexBuild")
+    return "If this operation's account started the build, the unfinished index will be dropped.";
   if (transaction !== undefined) return "The whole transaction will be rolled back.";
   return "The caller will get an error. Only changes that are already committed will be kept.";
 }
