@@ -22,8 +22,6 @@ import { commit, inTransaction } from "./transactions.ts";
 
 const BESIDE = "beside a rollback";
 const ATTEMPTS = 3;
-/** The kinds of reads that one step repeats. */
-const READS = 4;
 
 /** The documents that each attempt writes, and the reads that follow. */
 interface Plan {
@@ -31,7 +29,7 @@ interface Plan {
   readonly reads: readonly Read[];
 }
 
-/** The reads take their operands from the written documents, so that a leaked write changes a result. */
+/** Each feature has one read. Its operands come from the written documents, so that a leak changes its result. */
 function drawPlan(turn: Turn): Plan {
   const { random, setup } = turn;
   const draw = turn.drawFrom();
@@ -42,14 +40,11 @@ function drawPlan(turn: Turn): Plan {
     ids.map((_id) => ({ _id, ...drawFields(draw) })),
   );
   const documents = [...attempts.flat(), ...draw.documents.filter(({ _id }) => ids.includes(_id))];
-  const kinds = setup.features.flatMap(({ reads = [] }) => reads);
-  const reads = Array.from({ length: READS }, () =>
-    turn.drawRead(
-      { ...draw, documents },
-      BESIDE,
-      turn.choose(kinds, (name) => `${name} ${BESIDE}`),
-    ),
-  );
+  const reads = setup.features
+    .flatMap(({ reads: kinds }) =>
+      kinds ? [turn.choose(kinds, (name) => `${name} ${BESIDE}`)] : [],
+    )
+    .map((kind) => turn.drawRead({ ...draw, documents }, BESIDE, kind));
   return { attempts, reads };
 }
 
@@ -136,6 +131,7 @@ async function createWithin({ setup }: Turn, tx: Transaction): Promise<void> {
 /** No transaction commits, so the observer finds neither the collection nor its indexes. */
 async function rollBackCreation(owner: Turn): Promise<void> {
   const { client, setup, shared, random } = owner;
+  if (!setup.isEmbedded) return; // the wire protocol cannot create a collection in a transaction
   const turn = new Turn(
     client,
     new Subject({
@@ -168,5 +164,5 @@ export const newCollections: Feature = {
 
 export const rollbacks: Feature = {
   name: "rollbacks",
-  steps: [{ name: "rollback beside reads", weight: 3, take: rollBackBesideReads }],
+  steps: [{ name: "rollback beside reads", weight: 4, take: rollBackBesideReads }],
 };
