@@ -57,7 +57,7 @@ const EMBEDDED: readonly (readonly [string, FocusName, number, readonly string[]
   ],
   ["searches by words and vectors", "search", 3, everywhere("$search", "vector search")],
   ["capped collections", "capped", 2, ["tail overtaken by one", "tail nearly overtaken"]],
-  ["time series", "series", 3, ["expiry of points", ...everywhere("pipeline")]],
+  ["time series", "series", 4, ["expiry of points", ...everywhere("pipeline")]],
   ["places", "geo", 2, everywhere("near")],
   ["reads of the past", "past", 1, ["find in the past", "moment behind the last commit"]],
   [
