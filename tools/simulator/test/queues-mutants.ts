@@ -13,6 +13,14 @@ export const mutants = [
     },
   },
   {
+    id: "queues.lease-after-slow-commit",
+    breaks: "a lease is returned although it has expired during its commit",
+    file: "packages/protocol/src/api/leases/lease.ts",
+    find: "clock.monotonicMs() - sentMs >= silenceMs(ttlMs)",
+    replace: "false",
+    tests: { "packages/query/test/engine/lease-slow-commit.test.ts": "outlasts its time to live" },
+  },
+  {
     id: "queues.finish-without-job",
     breaks: "a worker that was frozen gives a job its second result",
     file: "packages/protocol/src/api/queues/queue-job.ts",
