@@ -69,7 +69,7 @@ test("a collection shows as a user sees it, with the reason for what is hidden",
   await seeCount(page, "2 documents");
   await checkLook(page, "rules-view");
   await cell(page, "paint").click();
-  await dialog.getByText('may not write it: {"owner":"$$user.sub"}').waitFor();
+  await dialog.getByText('may not write it: the condition {"owner":"$$user.sub"}').waitFor();
   await checkLook(page, "rules-why");
   await button(dialog, "Close").click();
 
@@ -77,7 +77,7 @@ test("a collection shows as a user sees it, with the reason for what is hidden",
   await seeCount(page, "1 document");
   await write(field(page, "Id"), '"plan"');
   await button(page, "Explain").click();
-  await dialog.getByText('may not read it: {"team":{"$in":"$$teams"}}').waitFor();
+  await dialog.getByText('may not read it: the condition {"team":{"$in":"$$teams"}}').waitFor();
   await button(dialog, "Close").click();
 
   await db.collection("tasks").setRules({ read: {}, write: {}, delete: false });
