@@ -29,7 +29,7 @@ export function forbidden({ principal, database }: Asker, need: Need): KvsError 
 export function noRightIn({ principal, database }: Asker): KvsError {
   const message =
     `${nameOf(principal)} has no permissions in database ${quote(database)}; ` +
-    `${adviceFor(principal, database)}`;
+    adviceFor(principal, database);
   return protocolError("FORBIDDEN", message, { details: { database } });
 }
 

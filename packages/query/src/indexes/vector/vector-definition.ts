@@ -47,7 +47,7 @@ export function checkVectorDefinition(
   if (other !== undefined)
     throw badDefinition(
       `the field ${showValue(other[0])} of a vector index must be "vector", or 1 for a filter field, but got ` +
-        `${showValue(other[1])}`,
+        showValue(other[1]),
     );
   const present = Object.entries(given).filter(([, value]) => value !== undefined);
   const options = new Options(Object.fromEntries(present), "", refuse);
