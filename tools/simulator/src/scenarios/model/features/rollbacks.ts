@@ -39,7 +39,11 @@ function drawPlan(turn: Turn): Plan {
   const attempts = Array.from({ length: ATTEMPTS }, () =>
     ids.map((_id) => ({ _id, ...drawFields(draw) })),
   );
-  const documents = [...attempts.flat(), ...draw.documents.filter(({ _id }) => ids.includes(_id))];
+  // A value that an index refuses, such as a short vector, is no valid operand either.
+  const storable = attempts
+    .flat()
+    .filter((each) => !setup.indexes.some((index) => index.refuses?.(each)));
+  const documents = [...storable, ...draw.documents.filter(({ _id }) => ids.includes(_id))];
   const reads = setup.features
     .flatMap(({ reads: kinds }) =>
       kinds ? [turn.choose(kinds, (name) => `${name} ${BESIDE}`)] : [],
