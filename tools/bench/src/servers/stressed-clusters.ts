@@ -10,7 +10,7 @@ import { EtcdCluster } from "./etcd-cluster.ts";
 import { KvsCluster, leaderOf } from "./kvs-cluster.ts";
 import { KvsServer } from "./kvs-server.ts";
 
-const SLOW_SYNCS = import.meta.resolve("./slow-syncs.mjs");
+const SLOW_SYNCS = import.meta.resolve("@kvs/chaos-tool/slow-syncs");
 /** The default of KVS's client. etcd's writes get the same. */
 const TIMEOUT_MS = 10_000;
 const POLL_MS = 50;

@@ -12,6 +12,9 @@ import { until } from "./until.ts";
 const JUMP_FACTOR = 5;
 const FILLER_BYTES: number = 512 << 10;
 const FULL = /DISK_FULL|disk is full/;
+const SLOW_SYNCS_MS = [150, 600];
+/** A leader whose syncs take this long hands over to another voter. */
+const HUNG_SYNC_MS = 3000;
 
 /** Something that happens while clients work. It also mends what it has broken. */
 export interface Fault {
@@ -36,6 +39,7 @@ export const FAULTS: readonly Fault[] = [
   { name: "cut link", play: cutLinks },
   { name: "clock jump", play: jumpClock },
   { name: "full disk", play: fillDisk },
+  { name: "slow disk", play: slowDisks },
 ];
 
 /** Follows docs/operating/upgrade.md: one node at a time, followers first and the leader last. */
@@ -131,6 +135,20 @@ async function fillDisk(stage: Stage): Promise<string> {
   victim.disk.giveAllSpaceBack();
   await until("the filler is dropped", async () => (await filler.dropDatabase(), true));
   return victim.name;
+}
+
+/** One disk is slow or hangs, or all disks are slow. The fault's time starts when the voters among them have noticed. */
+async function slowDisks(stage: Stage): Promise<string> {
+  const { sites, random, holdMs } = stage;
+  const isEverywhere = random.chance(0.3);
+  const victims = isEverywhere ? sites.machines : [await drawVictim(stage)];
+  const delayMs = pick(random, isEverywhere ? SLOW_SYNCS_MS : [...SLOW_SYNCS_MS, HUNG_SYNC_MS]);
+  await Promise.all(victims.map((victim) => victim.delaySyncs(delayMs)));
+  for (const voter of victims.filter((victim) => sites.primary.includes(victim)))
+    await sites.untilHealth(voter, "has a slow disk", ({ checks }) => checks.disk_speed === "warn");
+  await wait(holdMs);
+  await Promise.all(victims.map((victim) => victim.delaySyncs(0)));
+  return `${namesOf(victims)} by ${delayMs} ms`;
 }
 
 /** The leader in half of the cases, and else any other node. */

@@ -10,7 +10,9 @@ import { until } from "./until.ts";
 
 /** Room for the data twice, as a new copy needs it, and for the logs. */
 const DISK_BYTES: number = 512 << 20;
-const PRELOAD = new URL("./preload.ts", import.meta.url).href;
+const IMPORTS = ["./preload.ts", "../slow-syncs.ts"].map(
+  (path) => `--import=${new URL(path, import.meta.url).href}`,
+);
 
 /** A `kvs-server` of some release. */
 export interface Program {
@@ -37,6 +39,7 @@ export class Machine {
   readonly #sandbox: Sandbox;
   readonly #options: MachineOptions;
   readonly #settings: PreloadSettings;
+  readonly #syncsFile: string;
   #process: ServerProcess | undefined;
 
   constructor(sandbox: Sandbox, options: MachineOptions) {
@@ -50,6 +53,7 @@ export class Machine {
     this.#options = options;
     const stem = join(sandbox.folder, name);
     this.#settings = { proxyPorts, clockFile: `${stem}.clock`, readingFile: `${stem}.reading` };
+    this.#syncsFile = `${stem}.syncs`;
   }
 
   async start(flags: readonly string[]): Promise<void> {
@@ -57,8 +61,12 @@ export class Machine {
     const logs = this.#sandbox.makeFolder(join("logs", name));
     const server = await ServerProcess.start({
       dataDir: this.folder,
-      program: [...NODE_FLAGS, "--expose-gc", "--import", PRELOAD, program.file],
-      variables: { ...program.variables, CHAOS_PRELOAD: JSON.stringify(this.#settings) },
+      program: [...NODE_FLAGS, "--expose-gc", ...IMPORTS, program.file],
+      variables: {
+        ...program.variables,
+        CHAOS_PRELOAD: JSON.stringify(this.#settings),
+        SLOW_SYNCS_FILE: this.#syncsFile,
+      },
       flags: [
         `--port=${this.#options.port}`,
         `--node-id=${name}`,
@@ -95,6 +103,11 @@ export class Machine {
     this.#process!.signal("SIGUSR2");
     const text = await until(`${this.name} takes a signal`, () => readFile(readingFile, "utf8"));
     return JSON.parse(text) as Reading;
+  }
+
+  /** Makes each sync complete this late, also after a restart. */
+  delaySyncs(delayMs: number): Promise<void> {
+    return writeFile(this.#syncsFile, String(delayMs));
   }
 
   /** What the server holds at the moment. Its clock is right afterwards. */
