@@ -1,5 +1,7 @@
 const ACCESS = "packages/http/test/access.slow.test.ts";
 const TENANTS = "packages/client/test/access/tenants.slow.test.ts";
+const SHARED_CALLERS = "packages/http/test/shared-callers.slow.test.ts";
+const JWT_VERIFIER = "packages/server/test/login/jwt-verifier.test.ts";
 
 /** Each mutant removes one part of a cache's key or invalidation. docs/caches.md lists the caches. */
 export const mutants = [
@@ -122,5 +124,97 @@ export const mutants = [
     find: "[verifier.storedKey, verifier.salt, encodeUtf8",
     replace: "[encodeUtf8",
     tests: { [ACCESS]: "a cached password admits no other" },
+  },
+  {
+    id: "cache.http-caller-address",
+    breaks: "a request runs with the address of an earlier client",
+    file: "packages/server/src/gateway/http-callers.ts",
+    find: "${method} ${address} ",
+    replace: "${method} ",
+    tests: { "packages/http/test/proxy.slow.test.ts": "the client is the last address" },
+  },
+  {
+    id: "cache.http-caller-stamp",
+    breaks: "a new password gets the ended login of the old one",
+    file: "packages/server/src/gateway/http-callers.ts",
+    find: "${address} ${stamp} ",
+    replace: "${address} ",
+    tests: { [SHARED_CALLERS]: "a new password is accepted" },
+  },
+  {
+    id: "cache.http-caller-certificate",
+    breaks: "a stream outlasts the revocation of its certificate",
+    file: "packages/server/src/gateway/http-callers.ts",
+    find: " ${fingerprint}`",
+    replace: "`",
+    tests: { [SHARED_CALLERS]: "a revocation ends the stream of its certificate" },
+  },
+  {
+    id: "cache.session-owner-undecided",
+    breaks: "another account's refused write holds up the writes of a session",
+    file: "packages/server/src/replication/sessions/write-claims.ts",
+    find: " || session.owner !== write.owner) return false",
+    replace: ") return false",
+    tests: {
+      "packages/client/test/access/what-shows.test.ts": "a refused write of another principal",
+    },
+  },
+  {
+    id: "cache.rights-tenant-address",
+    breaks: "a moved tenant's accounts are sent to its previous address",
+    file: "packages/server/src/accounts/tenancy.ts",
+    find: "${state} ${movedTo} ",
+    replace: "${state} ",
+    tests: { [TENANTS]: "are told its corrected address" },
+  },
+  {
+    id: "cache.rights-tenant-paused",
+    breaks: "an administrator keeps writing a suspended tenant during its restore",
+    file: "packages/server/src/accounts/tenancy.ts",
+    find: " ${this.#isPaused}`",
+    replace: "`",
+    tests: { [TENANTS]: "is refused once its restore begins" },
+  },
+  {
+    id: "cache.jwt-keys-unknown-signature",
+    breaks: "a JWT with the issuer's new key is refused until the next periodic reload",
+    file: "packages/server/src/login/jwt-verifier.ts",
+    find: "else await this.#readAfter(READ_PAUSE_MS);",
+    replace: "",
+    tests: { [JWT_VERIFIER]: "a new key is fetched" },
+  },
+  {
+    id: "cache.jwt-keys-age",
+    breaks: "a key that the issuer has withdrawn stays valid",
+    file: "packages/server/src/login/jwt-verifier.ts",
+    find: "READ_PAUSE_MS : READ_EVERY_MS",
+    replace: "READ_PAUSE_MS : Infinity",
+    tests: { [JWT_VERIFIER]: "a new key is fetched" },
+  },
+  {
+    id: "cache.rights-tenant-name",
+    breaks: "an account is told the name of another suspended tenant",
+    file: "packages/server/src/accounts/tenancy.ts",
+    find: "${isBound} ${name} ",
+    replace: "${isBound} ",
+    tests: { [TENANTS]: "accounts of two suspended tenants" },
+  },
+  {
+    id: "cache.http-caller-method",
+    breaks: "a request runs with the login method of an earlier request of its user",
+    file: "packages/server/src/gateway/http-callers.ts",
+    find: "${type} ${method} ",
+    replace: "${type} ",
+    tests: { [SHARED_CALLERS]: "their own login method" },
+  },
+  {
+    id: "cache.jwt-keys-file",
+    breaks: "a key that was removed from the key file stays valid for five minutes",
+    file: "packages/server/src/login/jwt-verifier.ts",
+    find: "this.#options.keysVersion?.() === this.#version ? pauseMs : 0",
+    replace: "pauseMs",
+    tests: {
+      "apps/server/test/settings/setting-files.slow.test.ts": "a key of JWTs counts no longer",
+    },
   },
 ];

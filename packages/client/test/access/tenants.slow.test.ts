@@ -163,6 +163,30 @@ test("nobody writes a tenant that is read-only or has moved, and its accounts ar
     expect(await inAcme.dropDatabase()).toBe(true);
   }));
 
+test("the accounts of a moved tenant are told its corrected address", () =>
+  withAccess({}, async (world) => {
+    await tenant(world, "acme");
+
+    for (const address of ["kvs://b:5000/acme", "kvs://c:5000/acme"]) {
+      await world.root.tenants().setState("acme", "moved", address);
+
+      expect(await failureOf(logIn(world, "acme"))).toMatchObject({ details: { address } });
+    }
+  }));
+
+test("accounts of two suspended tenants with the same roles are each told of their own tenant", () =>
+  withAccess({}, async (world) => {
+    for (const name of ["acme", "beta"]) {
+      await tenant(world, name);
+      const apiKey = await world.users.createApiKey(`${name}-key`, { tenant: name, roles: [] });
+      await world.root.tenants().suspend(name);
+
+      const failure = await failureOf(world.connect({ apiKey }, "default"));
+
+      expect(String(failure)).toContain(`the tenant "${name}" is suspended`);
+    }
+  }));
+
 test("a new password ends the old one", () =>
   withAccess({}, async (world) => {
     const acme = await tenant(world, "acme");
@@ -509,4 +533,19 @@ test("only the latest restore of a tenant writes it and ends, and a suspension o
     await tenants.suspend(name);
     await take({ action: "endRestore", attempt: third });
     expect((await tenants.get(name)).state).toBe("suspended");
+  }));
+
+test("an administrator who has written a suspended tenant is refused once its restore begins", () =>
+  withAccess({}, async (world) => {
+    const { environment, root } = world;
+    await tenant(world, "acme");
+    await root.tenants().suspend("acme");
+    const inAcme = await world.connect(ROOT, "acme");
+    await inAcme.kv.put("k", 1);
+    const verifier = await scramVerifier(hashesOf(environment), environment.random, "restorer");
+    const step = { action: "beginRestore", name: "acme", verifier } as const;
+
+    await hostedExecutor(root as never).execute({ type: "moveTenant", step }, {});
+
+    expect(await codeOf(inAcme.kv.put("k", 2))).toBe("TENANT_READ_ONLY");
   }));

@@ -114,3 +114,28 @@ test("another principal can neither read the answers of a session nor spoil it, 
     expect((await own.ask([RequestCode.OUTCOME, session, 1])).fields).toEqual(first.fields);
     expect((await own.ask(put(0, 2))).code).toBe("ok");
   }));
+
+test("a refused write of another principal does not hold up the later writes of a session", () =>
+  withAccess({}, async (world) => {
+    const logIn = async (name: string) =>
+      world.loggedIn("n1", await world.users.createApiKey(name, { roles: ["write"] }));
+    const [own, other] = [await logIn("own"), await logIn("other")];
+    const session = (await own.ask([RequestCode.OPEN_SESSION])).fields[0] as number;
+    const fields = [encodeKey("k"), encodeDocument(1), null, null];
+    const put = (sequence: number): Asked => [
+      RequestCode.ONCE,
+      0,
+      session,
+      sequence,
+      0,
+      RequestCode.PUT,
+      ...fields,
+    ];
+    const holder = await world.root.begin();
+    await holder.getForUpdate("k");
+
+    const refused = await other.ask(put(1));
+    await holder.rollback();
+
+    expect([refused.code, (await own.ask(put(2))).code]).toEqual(["TXN_LOCK_TIMEOUT", "ok"]);
+  }));
