@@ -1,5 +1,6 @@
 import { decodeUtf8, encodeBase64, encodeUtf8 } from "@kvs/codec";
-import { type HttpResponse, type KvsError } from "@kvs/env";
+import { type HttpResponse, type KvsError, hashesOf } from "@kvs/env";
+import { type ScramSalting, hostedExecutor, saltPassword, scramKeys } from "@kvs/protocol";
 import { simulatedCertificate } from "@kvs/sim";
 import { describe, expect, test } from "vitest";
 import { type ClientOptions } from "../src/client-options.ts";
@@ -65,6 +66,68 @@ describe("passwords", () => {
 
       expect(await failureOf(ann.kv.get("key"))).toMatchObject(REFUSED);
       expect(world.metric("kvs_logins_refused_total")).toBe(1);
+    });
+  });
+
+  test.each([
+    ["salt", { salt: new Uint8Array(16).fill(1) }],
+    ["iteration count", { iterations: 5000 }],
+  ])("a client logs in again after its password was stored with another %s", async (_, changed) => {
+    await withLogins({}, async (world) => {
+      await addAnn(world);
+      await using admin = await world.connect(ADMIN);
+      const hashes = hashesOf(world.environment);
+      const store = async (salting: ScramSalting): Promise<void> => {
+        const { storedKey, serverKey } = scramKeys(
+          hashes,
+          await saltPassword(hashes, ANN.password, salting),
+        );
+        const verifier = { ...salting, storedKey, serverKey };
+        const change = { action: "changeUser", name: ANN.user, verifier } as const;
+        await hostedExecutor(admin as never).execute({ type: "changeAccounts", change }, {});
+      };
+      const first = { salt: new Uint8Array(16), iterations: 4096 };
+      await store(first);
+      await using ann = await world.connect(ANN);
+
+      await store({ ...first, ...changed });
+      await world.sleep(1000);
+
+      expect(await ann.kv.get("key")).toBeUndefined();
+    });
+  });
+
+  test("a client that was refused gets another try after 30 seconds", async () => {
+    await withLogins({}, async (world) => {
+      await addAnn(world);
+      await using ann = await world.connect(ANN);
+      await using admin = await world.connect(ADMIN);
+      await admin.users().change("ann", { isDisabled: true });
+      await world.sleep(1000);
+      expect(await failureOf(ann.kv.get("key"))).toMatchObject(REFUSED);
+
+      await admin.users().change("ann", { isDisabled: false });
+      await world.sleep(31_000);
+
+      expect(await ann.kv.get("key")).toBeUndefined();
+    });
+  });
+
+  test("a client that one node tells to wait still logs in at another", async () => {
+    await withLogins({ nodes: 3 }, async (world) => {
+      const follower = world.leader === "n1" ? "n2" : "n1";
+      const guess = (): Promise<unknown> =>
+        failureOf(world.connect({ ...ADMIN, password: "guess" }, follower));
+      await Promise.all(Array.from({ length: 40 }, guess));
+      const throttledCount = world.metric("kvs_logins_throttled_total");
+
+      await using admin = await world.connect(
+        { ...ADMIN, timeoutMs: 500 },
+        `${follower},${world.leader}`,
+      );
+
+      expect(world.metric("kvs_logins_throttled_total")).toBe(throttledCount + 1);
+      expect(admin.whoami().name).toBe("root");
     });
   });
 

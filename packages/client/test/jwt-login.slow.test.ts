@@ -113,6 +113,19 @@ test("a renewed JWT brings its claims to later requests, and leaves the connecti
   expect(await transaction.collection("tasks").distinct("org")).toEqual(["red"]);
 });
 
+test("the refusal of one JWT does not apply to the next that the function gives", async () => {
+  const { state, issue, connect: open } = await newWorld();
+  let isSigned = true;
+  await using database = await open({ jwt: () => (isSigned ? issue() : "not.a.jwt") });
+  isSigned = false;
+  state.nowS += 2;
+  await expect.poll(() => database.kv.get("key").catch(String), PATIENT).toContain("is not signed");
+
+  isSigned = true;
+
+  expect(await database.kv.get("key")).toBeUndefined();
+});
+
 test("a JWT that is a text works until it expires, and a function that fails says so", async () => {
   const { state, issue, connect: open } = await newWorld();
   await using database = await open({ jwt: issue() });
