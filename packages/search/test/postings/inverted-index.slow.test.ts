@@ -261,6 +261,17 @@ describe("the cache", () => {
     expect(cache.bytes).toBe(0);
   });
 
+  test("tells apart two segments that have the same id", async () => {
+    const [stored, other] = [new MapIndex(), new MapIndex()];
+    await stored.replace(texts(["red", "tan"]));
+    await other.replace(texts(["tan", "red"]));
+    expect(await idsOf(stored, term("red"))).toEqual([0]);
+
+    for (const [key, value] of other.map) stored.map.set(key, value);
+
+    expect(await idsOf(stored, term("red"))).toEqual([1]);
+  });
+
   test("is not misled by pending documents that are used at two moments", async () => {
     const stored = new MapIndex();
     const pending = await PendingDocuments.of(
