@@ -4,6 +4,7 @@ const RULE_BINDINGS = "packages/query/test/execution/rule-bindings.slow.test.ts"
 const RULES = "packages/query/test/engine/rules.slow.test.ts";
 const PACKED_VIEW = "packages/query/test/indexes/packed/packed-view.slow.test.ts";
 const VECTOR_SEARCH = "packages/query/test/indexes/vector/vector-search.slow.test.ts";
+const RECALL = "packages/query/test/indexes/vector/measure-recall.slow.test.ts";
 
 /** Each mutant removes one part of a cache's key or invalidation. docs/caches.md lists the caches. */
 export const mutants = [
@@ -199,6 +200,33 @@ export const mutants = [
     tests: {
       "packages/query/test/execution/aggregate/aggregate.slow.test.ts":
         "a nested $lookup without variables",
+    },
+  },
+  {
+    id: "cache.vector-centroids",
+    breaks: "a search ranks the lists by the centroids of an earlier generation",
+    file: "packages/query/src/indexes/vector/inverted-lists.ts",
+    find: "this.#cachePrefix + directory.centroidsGeneration",
+    replace: "this.#cachePrefix",
+    tests: { [RECALL]: "an index that grows from nothing" },
+  },
+  {
+    id: "cache.vector-layout-centroids",
+    breaks: "new lists keep the centroids of an earlier generation",
+    file: "packages/query/src/indexes/vector/inverted-lists.ts",
+    find: "this.#latest?.directory.centroidsGeneration === directory.centroidsGeneration",
+    replace: "this.#latest?.centroids.length > 0",
+    tests: { [RECALL]: "an index that grows from nothing" },
+  },
+  {
+    id: "cache.shape-parsing-mode",
+    breaks: "a collection with an older geo index gets a shape that was read by the newer rule",
+    file: "packages/query/src/indexes/shape-cache.ts",
+    find: "[shared.owner, readsPairsFirst, ",
+    replace: "[shared.owner, ",
+    tests: {
+      "packages/query/test/indexes/geo/pairs-first.slow.test.ts":
+        "a large shape that two collections hold",
     },
   },
 ];

@@ -97,6 +97,19 @@ test.each(["2dsphere", "2d"] as const)(
     }),
 );
 
+test("a large shape that two collections hold is read by the rule of each", () =>
+  withOldIndex("2dsphere", async ({ database, things }) => {
+    const coordinates = Array.from({ length: 3000 }, (_, at) => [11 + (at + 0.5) / 1e7, 48.0001]);
+    const road = { _id: 2, at: { ...FIX, type: "LineString", coordinates } };
+    const newer = database.collection("newer");
+    await newer.createIndex({ at: "2dsphere" });
+    await newer.insert(road);
+    await things.insert(road);
+
+    expect(await idsOf(newer, around(PLACES.coordinates))).toEqual([2]);
+    expect(await idsOf(things, around(PLACES.numbers))).toEqual([1, 2]);
+  }));
+
 type Filter = ReturnType<typeof around>;
 
 const afterLimit = (filter: Filter) => [{ $limit: 9 }, { $match: filter }];
