@@ -32,7 +32,7 @@ export const mutants = [
     file: "packages/client/src/client-login.ts",
     find: " ${encodeBase64(given.salt)}`",
     replace: "`",
-    tests: { [LOGIN]: "stored with another salt" },
+    tests: { [LOGIN]: "its password was stored with another" },
   },
   {
     id: "cache.salted-iterations",
@@ -40,7 +40,7 @@ export const mutants = [
     file: "packages/client/src/client-login.ts",
     find: "`${given.iterations} ",
     replace: "`",
-    tests: { [LOGIN]: "stored with another iteration count" },
+    tests: { [LOGIN]: "its password was stored with another" },
   },
   {
     id: "cache.refusal-address",
