@@ -62,14 +62,13 @@ export class Manual {
       this.files.set(path, image).set(`public/${path}`, image);
       return path;
     }
-    // Servers hide files whose names begin with a dot.
-    const page = `${path.replaceAll(/(?<=^|\/)\./g, "_")}.html`;
+    const page = `${unhidden(path)}.html`;
     this.files.set(`public/${page}`, sourcePage(path, this.#read(path)));
     return page;
   }
 
   #addPage(path: string, text: string): string {
-    const page = path.replace(/\bREADME\.md$/, "index.md");
+    const page = unhidden(path).replace(/\bREADME\.md$/, "index.md");
     if (this.files.has(page)) return page;
     this.files.set(page, ""); // pages link to each other in circles
     const linked = text.replaceAll(CODE_OR_LINK, (whole, target?: string) =>
@@ -134,6 +133,11 @@ export class Manual {
   #isFolder(path: string): boolean {
     return statSync(join(this.#root, path)).isDirectory();
   }
+}
+
+/** Servers and VitePress skip files and folders whose names begin with a dot. */
+function unhidden(path: string): string {
+  return path.replaceAll(/(?<=^|\/)\./g, "_");
 }
 
 /** Plain HTML that VitePress only copies: compiling hundreds of sources would take longer than the manual does. */
