@@ -358,7 +358,7 @@ describe("--data-dir", () => {
     expect(await count("data")).toMatch(/^1 .* data is in use by .* omit --data-dir/);
     expect(await count("secret")).toMatch(/^1 .*encrypted; .*--key-file/);
     expect(await count("secret", "--key-file", keyFile)).toMatch(/^0 /);
-    expect(await count("app")).toMatch(/^0 .*default has no data; --database .*: shop\n/);
+    expect(await count("app")).toMatch(/^0 .*default has no data; use --database .*: shop\n/);
     expect(await failure("count", "people", "--database", "shop")).toContain(
       "put the database name in --url",
     );

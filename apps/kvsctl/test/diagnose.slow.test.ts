@@ -180,7 +180,7 @@ test(
     await nodes[1]!.stop("SIGKILL");
     const alone = await diagnose(["--url", `kvs://127.0.0.1:${ports[1]},127.0.0.1:${ports[0]}`]);
 
-    expect(withTwo.stdout).toMatch(/^wrote \d+\.tar\.gz about n0, n1\n/);
+    expect(withTwo.stdout).toMatch(/^wrote \d+\.tar\.gz with diagnostics for n0, n1\n/);
     expect(withTwo.files.size).toBe(2 * NODE_FILES.length + 1);
     expect(withTwo.stderr).toContain(`missing node n2 at 127.0.0.1:${ports[2]}: CONNECTION_FAILED`);
     expect(alone.files.size).toBe(NODE_FILES.length + 1);

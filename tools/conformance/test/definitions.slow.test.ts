@@ -139,7 +139,7 @@ test.each([
 
 test.each([
   ["is asynchronous", Counted.refine(async () => true)],
-  ["has thrown", Counted.refine(() => JSON.parse("{"))],
+  ["threw an error", Counted.refine(() => JSON.parse("{"))],
   [".pipe(", z.object({ n: z.string().transform(Number) })],
   ["toStandardJsonSchema", v.object({})],
 ])("an insert refuses a schema that it cannot use, with the words %s", async (words, schema) => {

@@ -88,7 +88,7 @@ test.each<[string, object, string]>([
   [
     "a transform",
     z.object({ a: z.string().transform(Number) }),
-    "the type transform at /properties/a cannot be checked",
+    "the type transform at /properties/a cannot be validated",
   ],
   ["an unknown class", z.object({ a: z.instanceof(URL) }), "the type custom at /properties/a"],
   ["zod/mini", mini.object({}), 'not "zod/mini"'],

@@ -36,7 +36,7 @@ export async function useReleasedServer(
   await lease.transaction((tx) => tx.put("billed", 1));
   expect(await db.tryLease("billing")).toBeUndefined();
   const waiting = db.lease("billing");
-  if (format < 16) return await expect(waiting).rejects.toThrow("use a newer server");
+  if (format < 16) return await expect(waiting).rejects.toThrow("upgrade the server");
   await lease.release();
   expect((await waiting).token).toBeGreaterThan(lease.token);
 }
