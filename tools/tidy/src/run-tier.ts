@@ -7,6 +7,8 @@ export interface Tier {
   readonly stages: readonly (readonly string[])[];
   /** The projects of vitest.config.ts that run after the last stage. */
   readonly projects: readonly string[];
+  /** The folders whose tests run if the command has no arguments. Default: all. */
+  readonly folders?: readonly string[];
   /** Environment variables for the tests. */
   readonly variables: Readonly<Record<string, string>>;
   /** Arguments that Vitest always gets in this tier. */
@@ -72,7 +74,7 @@ async function runScript(script: string, { root, stop, print }: TierOptions): Pr
 }
 
 async function runTests(
-  { projects, variables, vitestArguments: tierArguments = [] }: Tier,
+  { projects, folders = [], variables, vitestArguments: tierArguments = [] }: Tier,
   { root, vitestArguments, stop, print }: TierOptions,
 ): Promise<Counts> {
   const reportFile = join(root, "test-report.json");
@@ -85,7 +87,7 @@ async function runTests(
     "--reporter=json",
     `--outputFile.json=${reportFile}`,
     ...tierArguments,
-    ...vitestArguments,
+    ...(vitestArguments.length === 0 ? folders : vitestArguments),
   ];
   const options = { cwd: root, stop, variables, showsOutput: true };
   const { exitCode, output } = await runCommand("vitest", words, options);

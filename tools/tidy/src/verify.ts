@@ -28,6 +28,12 @@ const TIERS: Readonly<Record<string, Tier>> = {
   coverage: {
     stages: [["release --dry-run"]],
     projects: ["fast", "slow"],
+    // The other folders test the tools, or the built package in processes of its own.
+    folders: [
+      "packages/",
+      ...["kvsctl", "memory-server", "operator", "server"].map((app) => `apps/${app}/`),
+      ...["conformance", "oracle", "simulator"].map((tool) => `tools/${tool}/`),
+    ],
     variables: { BUNDLE_DIR: inRoot("dist"), RELEASE_DIR: inRoot("release") },
     vitestArguments: ["--coverage", `--reporter=${inRoot("tools/mutants/src/map-reporter.ts")}`],
   },
