@@ -11,6 +11,15 @@ test.for([
   ["a string", "no mailbox", "no mailbox"],
   ["an empty string", "", 'the handler threw ""'],
   ["undefined", undefined, "the handler threw undefined"],
+  ["null", null, "the handler threw null"],
+  ["an object with an empty message", { message: "" }, "an error"],
+  ["an object with a message", { name: "Http", message: "a", code: 1 }, "Http: a { code: 1 }"],
+  ["an object with a name", { name: "a" }, 'the handler threw an object { name: "a" }'],
+  [
+    "only the first eight errors",
+    new AggregateError(["2", "3", "4", "5", "6", "7", "8", "9"], "1", { cause: "c" }),
+    ["AggregateError: 1", "c", 2, 3, 4, 5, 6, 7].join("\ncaused by: "),
+  ],
   ["a plain object", { status: 503 }, "the handler threw an object { status: 503 }"],
   ["an error that is its own cause", circular, "Error: again"],
   ["a cause that is a string", new Error("a", { cause: "b" }), "Error: a\ncaused by: b"],
@@ -38,4 +47,8 @@ test("errorText keeps the cause and the stack of an error whose message is too l
 
   expect(text).toMatch(/x\ncaused by: Error: the reason\n +at .*error-text\.test/);
   expect(text.length).toBeLessThanOrEqual(2000);
+});
+
+test("errorText gives a single error all of its 2,000 characters, and splits no character", () => {
+  expect(errorText(`${"x".repeat(1999)}😀`)).toBe(`${"x".repeat(1999)}\uFFFD`);
 });
