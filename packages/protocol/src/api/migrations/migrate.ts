@@ -238,8 +238,8 @@ class Migrator {
       this.#wasInterrupted = true;
       if (progressOf(writer.record) !== before) this.#attempts = 0;
       const { signal } = this.#options;
-      const isCanceled = signal?.aborted === true && error === signal.reason;
-      if (isCanceled || error instanceof AssertionFailure || this.#mayRepeat(error)) throw error;
+      if (signal?.aborted === true && isSameError(error, signal.reason)) throw signal.reason;
+      if (error instanceof AssertionFailure || this.#mayRepeat(error)) throw error;
       const cause = error instanceof Error ? error.message : describeGiven(error);
       const text = `${this.#stage.place}: ${cause}`.slice(0, ERROR_TEXT_MAX).toWellFormed();
       await writer.noteFailure(text).catch((refusal: unknown) => {
@@ -326,6 +326,13 @@ class Migrator {
     await forEach((collection) => declare(database, collection, { revision }));
     await writer.commit(() => ({ state: "done", completed: revision, collections, written: [] }));
   }
+}
+
+/** Identity would not do: if one `KvsError` fails several calls, all but the first throw a copy. */
+function isSameError(error: unknown, other: unknown): boolean {
+  return (
+    error === other || (isKvsError(error) && isKvsError(other) && error.message === other.message)
+  );
 }
 
 async function declare(
