@@ -1,5 +1,5 @@
 /** Requests share a caller only if their logins are equal. Time is simulated, so no sweep ends a caller between two requests by chance. */
-import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { decodeUtf8, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec";
 import { type HttpResponse, sleep } from "@kvs/env";
 import { NetworkTls, ReplicatedNode, Server } from "@kvs/server";
 import { Simulation, simulatedCertificate, simulatedCredentials } from "@kvs/sim";
@@ -110,3 +110,30 @@ test("a revocation ends the stream of its certificate, although the user came wi
 
     expect(decodeUtf8((await stream).body!)).toContain("CERTIFICATE_REFUSED");
   }));
+
+test.for([
+  ["visitedDatabase", { type: "visitor", method: "none" }],
+  ["ruledDatabase", { type: "jwt", method: "jwt" }],
+] as const)(
+  "forwarded principals that differ only in %s each get their own rights",
+  ([field, login]) =>
+    withSite(async ({ ask }) => {
+      const alternativeNames = ["URI:kvs://node/n1"];
+      const certificate = simulatedCertificate({ commonName: "n1", alternativeNames });
+      const posts = "/databases/shop/collections/posts";
+      await ask(`PUT ${posts}/rules`, { headers: ROOT, body: { read: {} } });
+      const statusFor = async (database: string): Promise<number> => {
+        const principal = {
+          ...login,
+          name: "a",
+          address: "192.0.2.1",
+          claims: {},
+          [field]: database,
+        };
+        const headers = { "kvs-forwarded": encodeBase64(encodeDocument(principal)) };
+        return (await ask(`POST ${posts}/count`, { certificate, headers, body: {} })).status;
+      };
+
+      expect([await statusFor("shop"), await statusFor("blog")]).toEqual([200, 403]);
+    }),
+);

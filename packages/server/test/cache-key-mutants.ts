@@ -102,6 +102,22 @@ export const mutants = [
     tests: { "packages/http/test/ruled-callers.slow.test.ts": "two JWTs that differ" },
   },
   {
+    id: "cache.http-caller-ruled-database",
+    breaks: "a forwarded JWT is ruled in the database of an earlier one",
+    file: "packages/server/src/gateway/http-callers.ts",
+    find: "principal.ruledDatabase, ",
+    replace: "",
+    tests: { [SHARED_CALLERS]: "forwarded principals that differ" },
+  },
+  {
+    id: "cache.http-caller-visited-database",
+    breaks: "a forwarded visitor reads the database of an earlier one",
+    file: "packages/server/src/gateway/http-callers.ts",
+    find: ", principal.visitedDatabase",
+    replace: "",
+    tests: { [SHARED_CALLERS]: "forwarded principals that differ" },
+  },
+  {
     id: "cache.http-caller-expiry",
     breaks: "the logout of one token ends another token of its user",
     file: "packages/server/src/gateway/http-callers.ts",

@@ -119,7 +119,7 @@ function visitorOf(logins: Logins, origin: Origin, request: HttpRequest): Princi
 /** All that the guards know of a principal, and the certificate whose revocation ends it. */
 function keyOf(principal: Principal, fingerprint: string | undefined): string {
   const { type, method, address, stamp, keyId, expiresAtMs, roles, name, claims } = principal;
-  const ruled = claims && JSON.stringify([claims, principal.ruledDatabase]);
+  const ruled = JSON.stringify([claims, principal.ruledDatabase, principal.visitedDatabase]);
   const known = `http ${type} ${method} ${address} ${stamp} ${keyId} ${expiresAtMs} ${fingerprint}`;
   return `${known} ${roles && JSON.stringify(roles)} ${ruled} ${name}`;
 }
