@@ -97,6 +97,55 @@ test("a transaction is rolled back when a right is lost with which it has writte
     expect(await root.collection("a").get("1")).toMatchObject({ by: "root" });
   }));
 
+test("a revocation rolls back each of many open transactions", () =>
+  withAccess({}, async (world) => {
+    const ada = await world.user("ada", "write", "read");
+    for (let key = 0; key < 70; key++) await (await ada.begin()).put(key, 1);
+
+    await world.users.revoke("ada", "write");
+
+    expect((await world.root.stats()).transactions).toMatchObject({ open: 0, locks: 0 });
+  }));
+
+test.each([
+  [255, "ok"],
+  [256, "FORBIDDEN"],
+])("after an unrelated grant, a transaction that wrote %i collections commits: %s", (count, code) =>
+  withAccess({}, async (world) => {
+    const transaction = await (await world.user("ada", "write")).begin();
+    for (let at = 0; at < count; at++) await transaction.collection(`c${at}`).delete("a");
+    await transaction.get("k");
+
+    await world.users.grant("ada", "monitor");
+
+    expect(await codeOf(transaction.commit())).toBe(code);
+  }),
+);
+
+test("a connection that revokes its own key gets the answer, and is then closed", () =>
+  withAccess({}, async (world) => {
+    const apiKey = await world.users.createApiKey("k", { roles: ["admin"] });
+    const wire = await world.loggedIn("n1", apiKey);
+    const change = encodeDocument({ action: "removeKey", name: "k" });
+
+    const { code } = await wire.ask([RequestCode.CHANGE_ACCOUNTS, change]);
+
+    expect([code, (await wire.ask(GET)).code]).toEqual(["ok", "UNAUTHENTICATED"]);
+    await world.until(() => wire.isClosed);
+  }));
+
+test("a suspension closes the idle connections of its tenant", () =>
+  withAccess({}, async (world) => {
+    await world.root.tenants().create("app");
+    const apiKey = await world.users.createApiKey("k", { tenant: "app", roles: ["read"] });
+    const wire = await world.loggedIn("n1", apiKey);
+
+    await world.root.tenants().suspend("app");
+
+    await world.until(() => wire.isClosed);
+    expect((await wire.ask(GET)).code).toBe("TENANT_SUSPENDED");
+  }));
+
 test("a revocation is answered after the writes that began before it, whose answers show nothing new", () =>
   withAccess({}, async (world) => {
     await world.root.collection("c").insert({ _id: "1", text: "old" });

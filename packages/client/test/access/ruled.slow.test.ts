@@ -119,6 +119,21 @@ test("a write that races with its caller's removal commits before it, or fails",
     expect(outcomes.size).toBe(2);
   }));
 
+test("a write does not overtake an earlier one that is sent again after a lock timeout", () =>
+  withAccess({ ruledLimits: { queryMs: 0 } }, async (world) => {
+    await addTasks(world.root);
+    const tasks = (await world.user("ada", "ruled@app")).collection("tasks");
+    const holder = await world.root.begin();
+    await holder.collection("tasks").insert({ _id: "first" });
+
+    const writes = Promise.all(["first", "second"].map((_id) => tasks.insert({ _id, ...OWN })));
+    await world.sleep(7000);
+    const early = await world.root.collection("tasks").get("second");
+    await holder.rollback();
+
+    expect([early, await writes]).toEqual([undefined, ["first", "second"]]);
+  }));
+
 test("the ruled account of a tenant obeys its rules, its quota and its state", () =>
   withAccess({}, async (world) => {
     const tenants = world.root.tenants();

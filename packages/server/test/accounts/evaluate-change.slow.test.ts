@@ -3,6 +3,7 @@ import { type AccountChange } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { AccountRows } from "../../src/accounts/account-rows.ts";
 import { evaluateChange } from "../../src/accounts/evaluate-change.ts";
+import { type TenantRecord } from "../../src/accounts/tenant-rows.ts";
 import { SessionTable } from "../../src/replication/sessions/session-table.ts";
 
 const environment = { random: createRandom(1), clock: { wallMs: () => 1 } } as Environment;
@@ -27,6 +28,11 @@ test("users, keys and roles are bounded in number, and those that exist can stil
 
   for (const change of more) expect(evaluate(change)).toThrow(/TOO_MANY_ACCOUNTS/);
   expect(evaluate({ action: "setRole", name: "a0", grants: [] })()).toHaveLength(1);
+
+  rows.tenants.set("a0", {} as TenantRecord); // its first user does not count
+
+  expect(evaluate(more[0]!)()).toHaveLength(1);
+  for (const change of more.slice(1)) expect(evaluate(change)).toThrow(/TOO_MANY_ACCOUNTS/);
 });
 
 test("a damaged row of the accounts is an error, and no absent account", () => {
@@ -34,6 +40,21 @@ test("a damaged row of the accounts is an error, and no absent account", () => {
 
   expect(() => rows.take([["users", "ada"], { name: "ada" }])).toThrow(/SERVER_DAMAGED_NODE/);
   expect(rows.take([["tokens", "a"], { name: "n2" }])).toBe(false);
+});
+
+test("rows of usage are kept, but do not count as a change of the accounts", () => {
+  const rows = new AccountRows();
+  const mark = { process: "p", sequence: 1 };
+
+  const taken = [
+    rows.take([["usage-reports", "n1"], mark]),
+    rows.take(["usage-time", 7]),
+    rows.take([["users", 7], {}]),
+    rows.take(["token-key", hash]),
+  ];
+
+  expect(taken).toEqual([false, false, false, true]);
+  expect([rows.usage.reports.get("n1"), rows.usage.timeMs]).toEqual([mark, 7]);
 });
 
 test("an account that opens sessions without end evicts its own", () => {

@@ -1,5 +1,5 @@
 /** SCRAM of `@kvs/protocol`, with the real hashes that its own tests do not have. */
-import { decodeBase64 } from "@kvs/codec";
+import { decodeBase64, encodeBase64, encodeUtf8 } from "@kvs/codec";
 import { createRandom, hashesOf } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { ScramClient, ScramServer, saltPassword, scramKeys, scramVerifier } from "@kvs/protocol";
@@ -60,5 +60,50 @@ test.each(["", "n,,n=,r=x", "n,,n=a,r=", "n,,n=a=b,r=x", "n,a=root,n=a,r=x", "n,
   "the first message %j is refused",
   (first) => {
     expect(() => new ScramServer(hashes, first, "y")).toThrow(/PROTOCOL_HANDSHAKE/);
+  },
+);
+
+const SALTED = new Uint8Array(32);
+const VERIFIER = { salt: new Uint8Array(16), iterations: 4096, ...scramKeys(hashes, SALTED) };
+
+test.each([
+  ["r=xy,s=AAAA,i=4096", "accepted"],
+  ["r=xy,s=AAAA,i=2000000,e=extension", "accepted"],
+  ["r=xy,s=AAAA,i=4095", "accepts only 4096 to 2000000"],
+  ["r=xy,s=AAAA,i=2000001", "accepts only 4096 to 2000000"],
+  ["r=x,s=AAAA,i=4096", "does not follow SCRAM"],
+  ["r=yx,s=AAAA,i=4096", "does not follow SCRAM"],
+  ["r=xy,s=!,i=4096", "does not follow SCRAM"],
+  ["m=extension,r=xy,s=AAAA,i=4096", "does not follow SCRAM"],
+])("for a client with the nonce x, the challenge %s is: %s", async (challenge, outcome) => {
+  const client = new ScramClient(hashes, "user", "x");
+
+  const answer = client.answer(challenge, () => Promise.resolve(SALTED));
+
+  expect(await answer.then(() => "accepted", String)).toContain(outcome);
+});
+
+test("a client that has not answered accepts no signature, not even an empty one", () => {
+  expect(new ScramClient(hashes, "user", "x").isSignedBy("")).toBe(false);
+});
+
+test.each([
+  ["n,,", "c=biws,r=xy", [], true],
+  ["y,,", "c=eSws,r=xy,e=extension", [], true],
+  ["y,,", "c=biws,r=xy", [], false],
+  ["n,,", "c=biws,r=xz", [], false],
+  ["n,,", "c=biws,r=xy", [0], false],
+])(
+  "after the header %s, the right proof for %s with the further bytes %j is accepted: %s",
+  (header, bare, further, isAccepted) => {
+    const server = new ScramServer(hashes, `${header}n=user,r=x`, "y");
+    const signed = encodeUtf8(`n=user,r=x,${server.challenge(VERIFIER)},${bare}`);
+    const signature = hashes.hmacSha256(VERIFIER.storedKey, signed);
+    const proof = VERIFIER.clientKey.map((byte, at) => byte ^ signature[at]!);
+
+    const final = `${bare},p=${encodeBase64(Uint8Array.of(...proof, ...further))}`;
+
+    expect(server.verify(final, VERIFIER) !== undefined).toBe(isAccepted);
+    expect(server.clientKey).toEqual(isAccepted ? VERIFIER.clientKey : undefined);
   },
 );
