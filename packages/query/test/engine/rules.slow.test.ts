@@ -9,6 +9,7 @@ import {
   hostedExecutor,
 } from "@kvs/protocol";
 import { expect, test } from "vitest";
+import { openEngine } from "../../src/engine/open/open-database.ts";
 import { openDatabase } from "../../src/index.ts";
 import { type Run, SMALL, newStorage, withDatabase } from "../fixture.ts";
 
@@ -540,3 +541,122 @@ check("with an index, she examines no more than with the filter by hand", async 
     expect(ruled.keys, "the lookup's two keys, and some of tasks").toBeGreaterThan(2);
   }
 });
+
+check("setRules and dropRules write only if they change something", async ({ db, all }) => {
+  const { version } = await db.stats();
+
+  await all.setRules(RULES);
+  const dropped = [
+    await db.collection("members").dropRules(),
+    await db.collection("new").dropRules(),
+  ];
+
+  expect(dropped).toEqual([false, false]);
+  expect((await db.stats()).version).toBe(version);
+  expect(await all.dropRules()).toBe(true);
+});
+
+check("explainRules reports a missing document, claim or rule", async ({ db, all }) => {
+  const absent = { isAllowed: false, reason: "the document does not exist" };
+
+  expect(await all.explainRules("absent", {})).toEqual({
+    exists: false,
+    read: absent,
+    write: absent,
+    variables: [
+      { name: "$$user.sub", value: null },
+      { name: "$$teams", value: null },
+    ],
+  });
+  await expect(db.collection("members").explainRules("ada", {})).rejects.toThrow(
+    /BAD_OPTION.*has no rules/u,
+  );
+  await expect(all.explainRules([] as never, {})).rejects.not.toThrow("has no rules");
+
+  await all.setRules({ read: {}, delete: {} });
+
+  expect(await all.explainRules("own", {})).toMatchObject({ write: { isAllowed: true } });
+  expect(await all.explainRules("absent", {})).toMatchObject({ insert: absent });
+});
+
+check("a version mismatch tells her as much as any other caller", async ({ all, tasks }) => {
+  const failureIn = (collection: Collection<object>): Promise<unknown> =>
+    collection.delete("own", { ifVersion: 7 }).catch(String);
+
+  const failure = await failureIn(tasks);
+
+  expect(failure).toContain("VERSION_MISMATCH");
+  expect(failure).toBe(await failureIn(all));
+});
+
+check("her transaction cannot join one in another database", async ({ db }) => {
+  const executor = hostedExecutor(db as HostedDatabase);
+  const { id } = await executor.begin({});
+
+  await expect(executor.begin({ claims: { sub: "ada" }, joins: id })).rejects.toThrow(
+    "several databases is not allowed",
+  );
+});
+
+check(
+  "a write that waits for a lock holds up only its own subject",
+  async ({ db, all, environment }) => {
+    await all.setRules({ read: {}, write: {} });
+    const holder = await db.begin();
+    await holder.collection("tasks").insert({ _id: "locked" });
+    const ended: string[] = [];
+    const insert = async (claims: object, _id: string): Promise<void> => {
+      await db.as(claims).collection("tasks").insert({ _id });
+      ended.push(_id);
+    };
+
+    const writes = [
+      insert({ sub: "ada", token: 1 }, "locked"),
+      insert({ sub: "ada", token: 2 }, "renewed"),
+      insert({ sub: "bob" }, "other"),
+    ];
+    await sleep(environment.clock, 100);
+    await holder.rollback();
+    await Promise.all(writes);
+
+    expect(ended).toEqual(["other", "locked", "renewed"]);
+  },
+);
+
+test.each<[string, (ada: RuledDatabase, db: Database) => Promise<unknown>]>([
+  ["explainRules", (_, db) => db.collection("tasks").explainRules("a", {})],
+  ["a refused read", (ada) => ada.collection("other").count()],
+  ["a refused write", (ada) => ada.collection("tasks").insert({})],
+  [
+    "a read of the past",
+    async (ada, db) =>
+      ada
+        .at((await db.stats()).version)
+        .collection("tasks")
+        .count(),
+  ],
+  [
+    "a refused read of the past",
+    async (ada, db) =>
+      ada
+        .at((await db.stats()).version)
+        .collection("other")
+        .count(),
+  ],
+])("%s leaves no snapshot open", (_, call) =>
+  withDatabase(newStorage(), async (__, { environment }) => {
+    const { engine, store } = await openEngine(environment, {
+      path: "ruled",
+      historyMs: 3_600_000,
+    });
+    const db = engine.database("app");
+    await db.collection("tasks").setRules({ read: {}, past: true });
+    const before = store.stats().openSnapshots;
+
+    await call(db.as({}), db).catch((error: unknown) =>
+      expect(error).toMatchObject({ code: "FORBIDDEN" }),
+    );
+
+    expect(store.stats().openSnapshots).toBe(before);
+  }),
+);

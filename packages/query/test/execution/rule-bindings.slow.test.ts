@@ -127,6 +127,35 @@ test("a rule that needs the whole of a long lookup fails", () =>
     await expect(tasks.get("red")).rejects.toThrow("only to test whether it contains a value");
   }));
 
+test("a lookup that only a write rule needs whole does not keep her from reading", () =>
+  withSite({ read: IN_TEAMS, write: { $$teams: { $size: 1 } } }, async ({ tasks }) => {
+    expect(await tasks.get("red")).toBeDefined();
+    await expect(tasks.delete("red")).rejects.toThrow("QUERY_TOO_LARGE");
+  }));
+
+test("a pipeline can name its team in $geoNear or $vectorSearch", () =>
+  withSite({ read: IN_TEAMS }, async ({ db, tasks }) => {
+    const all = db.collection("tasks");
+    await all.updateMany({}, { $set: { place: [0, 0], vector: [1, 0] } });
+    await all.createIndex({ place: "2d" });
+    await all.createIndex({ vector: "vector" }, { dimensions: 2 });
+    const filter = { team: "red" };
+
+    for (const stage of [
+      { $vectorSearch: { queryVector: [1, 0], limit: 5, filter } },
+      { $geoNear: { near: [0, 0], distanceField: "distance", query: filter } },
+    ])
+      expect(await tasks.aggregate([stage]).toArray()).toMatchObject([{ _id: "red" }]);
+  }));
+
+test("a join with a ruled collection is not restricted by the filter of the pipeline", () =>
+  withSite({ read: IN_TEAMS }, async ({ db, ada }) => {
+    await db.collection("notes").setRules({ read: {} });
+    const pipeline = [{ $match: { team: "red" } }, { $unionWith: "tasks" }];
+
+    await expect(ada.collection("notes").aggregate(pipeline).toArray()).rejects.toThrow(TOO_LARGE);
+  }));
+
 test("a query for another team finds the documents that are also shared with her own", () =>
   withSite({ read: IN_TEAMS }, async ({ db, tasks }) => {
     await db.collection("tasks").insertMany([
@@ -178,6 +207,10 @@ test("a write that follows another in one request must name its team or a single
     expect(await db.collection("tasks").count({ _id })).toBe(0);
     expect((await insertThenDelete({ _id, team: "green" })).deletedCount).toBe(1);
     expect((await insertThenDelete({ _id: "new" })).deletedCount).toBe(1);
+    const deletes = ["red", "green"].map((id) => ({
+      deleteMany: { filter: { _id: { $in: [id, "absent"] } } },
+    }));
+    expect((await tasks.bulkWrite(deletes)).deletedCount).toBe(2);
   }));
 
 test("a query for her own documents need not repeat the clauses without a lookup", () => {

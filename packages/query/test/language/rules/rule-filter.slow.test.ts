@@ -49,6 +49,9 @@ test.each<object>([
   { a: { $not: { $elemMatch: { $eq: "$$user.sub" } } } },
   { a: { $not: { $elemMatch: { user: "$$user.sub" } } } },
   { a: { $not: { $elemMatch: { $in: "$$teams" } } } },
+  { a: { $not: { $elemMatch: { user: "$$user.sub", role: "owner" } } } },
+  { a: { $not: { $elemMatch: { user: { $ne: "$$user.sub" } } } } },
+  { a: { $not: { $elemMatch: { users: { $elemMatch: { $eq: "$$user.sub" } } } } } },
   { $nor: [{ a: "$$user.sub" }] },
   { $nor: [{ a: { $ne: "$$user.sub" } }] },
   { $nor: [{ "$$user.banned": true }] },
@@ -72,6 +75,15 @@ test.each<[object, object, string[]]>([
   [{ $or: [{ isPublic: true }, { owner: "$$user.sub" }] }, {}, ["public"]],
   [{ "$$user.sub": { $exists: true } }, { sub: "bob" }, ["draft", "public"]],
   [{ tags: { $not: { $elemMatch: { $eq: "$$user.sub" } } } }, { sub: "bob" }, ["public"]],
+  [{ tags: { $not: { $elemMatch: { $eq: "bob" } } } }, {}, ["public"]],
+  [{ tags: { $not: { $elemMatch: { $in: ["$$user.a", "$$user.b"] } } } }, { a: "x" }, []],
+  [{ $nor: [{ "$$user.banned": true }] }, { banned: false }, ["draft", "public"]],
+  [{ $nor: [{ owner: { $ne: "$$user.id" } }] }, { id: 7 }, ["draft"]],
+  [{ owner: { $in: ["$$user.ids", /x/u] } }, { ids: [8, 7] }, ["draft"]],
+  [{ tags: { $in: ["$$user.ids", /b/u] } }, {}, ["draft"]],
+  [{ tags: { $in: "$$user.lists" } }, { lists: [["bob"], []] }, []],
+  [{ owner: "$$user.a.b" }, { a: "text" }, []],
+  [{ owner: "$$user..id" }, { "": { id: 7 } }, ["draft"]],
   [{ owner: "$$user.https://a.example/org.id" }, { "https://a.example/org": { id: 7 } }, ["draft"]],
   [{ owner: "$$user.a.b.c" }, { a: { b: { c: 7 } }, "a.b": { c: 8 } }, ["draft"]],
   [{ owner: "$$user.a.b.c" }, { a: { x: 1 }, "a.b": { c: 7 } }, ["draft"]],
@@ -91,6 +103,7 @@ test.each<[object, unknown, string[]]>([
   [{ owner: AS_ID }, ADA, ["ada"]],
   [{ owner: AS_ID }, new ObjectId(ADA), ["ada"]],
   [{ owner: AS_ID }, ADA.toUpperCase(), []],
+  [{ owner: { $ne: AS_ID } }, 7, []],
   [{ owner: { $in: [AS_ID, "$$user.sub"] } }, ADA, ["ada", "text"]],
   [{ owner: { $in: AS_ID } }, [ADA, BOB], ["ada", "bob"]],
   [{ owner: { $ne: AS_ID } }, ADA, ["bob", "text"]],
@@ -114,11 +127,44 @@ test.each<[object, string]>([
   [{ a: { $in: { $toObjectId: "$$teams" } } }, "requires a claim"],
   [{ a: { $regex: AS_ID } }, "$regex with a variable"],
   [{ a: { b: AS_ID } }, "by its dotted path"],
+  [{ a: { ...AS_ID, b: 1 } }, "QUERY_"],
+  [{ a: { $toObjectId: "text" } }, "$toObjectId"],
+  [{ a: ["x", "$$user.sub"] }, "by its dotted path"],
+  [{ a: { $in: ["x", { b: 1, c: ["$$user.sub"] }] } }, "by its dotted path"],
+  [{ a: { $eq: { "$$user.sub": 1 } } }, "by its dotted path"],
+  [{ a: { $not: { $elemMatch: { b: "$$teams" } } } }, "is a list"],
+  [{ "\u00010": 1 }, "control character"],
+  [{ a: "$$user." }, "unknown variable"],
+  [{ a: "$$somethingElse" }, "use a name such as $$user.sub or $$teams or"],
+  [{ "$$user.level": { $gtt: 1 } }, "at read.#0"],
   [{ a: "$$toObjectId:$$user.sub" }, "unknown variable"],
   [{ a: { $gt: "$$NOWW" } }, "did you mean $$NOW"],
 ])("setRules refuses %j", (read, message) =>
   withDatabase(newStorage(), async (db) => {
     await expect(db.collection("notes").setRules({ let: LOOKUPS, read })).rejects.toThrow(message);
+  }),
+);
+
+test.each<[object, unknown, boolean]>([
+  [{ a: { $size: 2 } }, [1, 2], true],
+  [{ a: { $type: "array" } }, [1, 2], true],
+  [{ a: [1, 2] }, [1, 2], true],
+  [{ a: { $ne: 3 } }, [1, 2], true],
+  [{ $nor: [{ a: 1, b: 1 }] }, [1, 2], true],
+  [{ $nor: [{ a: 1 }], a: { $gt: 0 } }, [2, 3], true],
+  [{ a: { $elemMatch: { n: 1 } } }, [{ n: 1 }, { n: 2 }], true],
+  [{ $or: [{ a: 1 }, { a: { $size: 2 } }] }, [1, 2], true],
+  [{ $or: [{ a: 1 }, { b: 1 }] }, [1, 2], false],
+  [{ a: { $gte: "$$user.level" } }, [1, 2], false],
+])("the insert rule %j allows the array %j: %s", (insert, a, isAllowed) =>
+  withDatabase(newStorage(), async (db) => {
+    await db.collection("notes").setRules({ insert });
+
+    const inserting = db.as({ level: 2 }).collection("notes").insert({ a });
+
+    expect(await inserting.then(() => "allowed", String)).toContain(
+      isAllowed ? "allowed" : "every new array element",
+    );
   }),
 );
 
