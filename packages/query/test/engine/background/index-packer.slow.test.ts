@@ -4,7 +4,12 @@ import { type AggregateIntoRequest, Encoded, aggregateRequest } from "@kvs/proto
 import { InstantWorld } from "@kvs/sim";
 import { describe, expect, test } from "vitest";
 import { type LocalDatabase, checkIndexes, openEngine } from "../../../src/index.ts";
-import { stateKey, stateRow } from "../../../src/indexes/packed/pending-rows.ts";
+import {
+  amountOf,
+  pendingRange,
+  stateKey,
+  stateRow,
+} from "../../../src/indexes/packed/pending-rows.ts";
 import { FIRST_SPACE, rowKey, rowRange } from "../../../src/rows/rows.ts";
 import { collect, newStorage } from "../../fixture.ts";
 import { type Opened, catalogOf, withThings } from "../../indexes/fixture.ts";
@@ -124,6 +129,52 @@ test("a write that leaves the index's members as they are lists nothing", () =>
     await opened.things.updateMany({}, { $set: { size: 1 } });
 
     expect(await pendingRowCount(opened.store)).toBe(0);
+  }));
+
+/** Documents of which three exceed the bytes of a slice. */
+function long(count: number): { _id: number; tag: string; text: string }[] {
+  return tagged(count, "red").map((document) => ({ ...document, text: "x".repeat(350_000) }));
+}
+
+test.each([
+  ["256 ids", tagged(513, "red"), [256, 256, 1]],
+  ["the bytes of a slice", long(4), [3, 1]],
+])("a pending row ends at %s, and its key says how many ids it has", (_limit, documents, counts) =>
+  withIndex(async ({ things, store }) => {
+    holdPacker();
+    const { space } = (await catalogOf(store)).packed[0]!;
+
+    await things.insertMany(documents);
+
+    const rows = await collect(store.scan(pendingRange(space)));
+    expect(rows.map(({ key }) => amountOf(key).documents)).toEqual(counts);
+  }),
+);
+
+test("a build and a packing both end their slice at its bytes", () =>
+  withThings(newStorage(), async (opened) => {
+    await opened.things.insertMany(long(4));
+
+    await opened.things.createIndex({ tag: 1 });
+    await opened.things.updateMany({}, { $set: { tag: "blue" } });
+    await untilPacked(opened);
+
+    expect(probe.packed).toEqual([3, 1, 3, 1]);
+  }));
+
+test("the rows of one document that is written again and again are packed a slice at a time", () =>
+  withIndex(async (opened) => {
+    const pendingCounts: number[] = [];
+    probe.beforePack = async () => void pendingCounts.push(opened.engine.pendingDocuments());
+
+    await opened.database.transaction(async (tx) => {
+      for (let n = 0; n < 2 * SLICE + 1; n++)
+        await tx.collection("things").updateOne({}, { $set: { tag: `t${n}` } }, { upsert: true });
+    });
+    await untilPacked(opened);
+
+    expect(probe.packed).toEqual([1, 1, 1]);
+    expect(pendingCounts).toEqual([2 * SLICE + 1, SLICE + 1, 1]);
   }));
 
 test("a few writes are packed together, and an idle index does nothing while others are written", () =>

@@ -1,7 +1,11 @@
-import { sleep } from "@kvs/env";
+import { memberOf } from "@kvs/codec";
+import { KvsError, sleep } from "@kvs/env";
 import type { Transaction, TransactionOptions } from "@kvs/protocol";
 import { describe, expect, test } from "vitest";
-import { newStorage } from "../../fixture.ts";
+import type { PackedQuery } from "../../../src/indexes/packed/packed-view.ts";
+import type { PackedRange } from "../../../src/indexes/packed/packing.ts";
+import { CONFLICT_TEST_BYTES_MAX } from "../../../src/language/filter/sliced-filter.ts";
+import { collect, newStorage } from "../../fixture.ts";
 import { type Opened, type Things, withThings } from "../fixture.ts";
 import { pendingRowCount, search, tagged, untilPacked } from "./fixture.ts";
 import { useTagKind } from "./tag-kind.ts";
@@ -53,6 +57,7 @@ describe("what is derived of pending documents", () => {
   test("is not that of a write which a savepoint has taken back, when another takes its place", () =>
     withPacked(async ({ database }) => {
       const tx = await database.begin();
+      await thingsOf(tx).insert({ _id: 3, tag: "blue" }); // a row that both searches have
       const savepoint = await tx.savepoint();
       await thingsOf(tx).update(2, { tag: "red" });
       expect(await search(thingsOf(tx), "red")).toEqual([0, 1, 2]);
@@ -117,6 +122,45 @@ describe("what is derived of pending documents", () => {
       );
     }));
 
+  test("stays one object until the index changes, beside transactions and old snapshots", () =>
+    withPacked(async (opened) => {
+      const { things, database } = opened;
+      const pendingOf = async (own: Things): Promise<unknown> =>
+        search(own, "red").then(() => probe.opened!.pending);
+      await things.update(2, { tag: "red" });
+      const old = await database.begin("snapshot");
+      await pendingOf(thingsOf(old));
+      await untilPacked(opened);
+      await things.update(2, { tag: "green" });
+      const writer = await database.begin("read-committed");
+      await thingsOf(writer).insert({ _id: 3, tag: "red" });
+      const [committed, own] = [await pendingOf(things), await pendingOf(thingsOf(writer))];
+
+      await pendingOf(thingsOf(old));
+      await database.kv.put("unrelated", 1);
+
+      expect(await pendingOf(things)).toBe(committed);
+      expect(await pendingOf(thingsOf(writer))).toBe(own);
+      expect(probe.derived).toBe(4);
+    }));
+
+  test.each([
+    { hiddenKiB: 150, shownKiB: 140, isLeftOut: true },
+    { hiddenKiB: 150, shownKiB: 150, isLeftOut: false },
+    { hiddenKiB: 150, shownKiB: 100, isLeftOut: false },
+  ])("leaves out $hiddenKiB KiB that are hidden beside $shownKiB KiB: $isLeftOut", (sizes) =>
+    withPacked(async ({ things }) => {
+      await things.delete(0);
+      await things.insert({ _id: 3, tag: "red", text: "x".repeat(sizes.hiddenKiB << 10) });
+      await things.insert({ _id: 4, tag: "red", text: "y".repeat(sizes.shownKiB << 10) });
+
+      probe.query = { isHidden: async ({ data }) => data.at(-1) === "x".charCodeAt(0) };
+      expect(await search(things, "red")).toEqual(sizes.isLeftOut ? [1, 4] : [1, 3, 4]);
+      probe.query = {};
+      expect(await search(things, "red")).toEqual([1, 3, 4]);
+    }),
+  );
+
   test("is that of an old snapshot, whatever newer queries have left", () =>
     withPacked(async (opened) => {
       const { things, database } = opened;
@@ -172,6 +216,55 @@ describe.each<TransactionOptions>([
     }),
   );
 });
+
+const failing = (): boolean => {
+  throw new KvsError("QUERY_TOO_COMPLEX", "the test gave up", { outcome: "none" });
+};
+const filterOf = (answer: boolean) =>
+  ({ filter: { matches: () => answer, sizeBytes: 0 } }) as unknown as Partial<PackedQuery>;
+
+test.each<[string, boolean, object, Partial<PackedQuery>]>([
+  ["a match that the filter accepts", true, { tag: "red" }, filterOf(true)],
+  ["a match that the filter rejects", false, { tag: "red" }, filterOf(false)],
+  ["a match outside the partial filter", false, { tag: "red", isOn: false }, {}],
+  ["a document too long to test", true, { text: "x".repeat(CONFLICT_TEST_BYTES_MAX) }, {}],
+  ["a document whose test fails", true, {}, { matches: failing }],
+  ["the only match", true, {}, { matches: (members) => memberOf(members, "_id") === 9 }],
+])("a serializable search is in conflict with %s: %s", (_what, conflicts, members, query) =>
+  withThings(newStorage(), async ({ things, database }) => {
+    await things.createIndex({ tag: 1 }, { partialFilter: { isOn: true } });
+    probe.query = query;
+    const tx = await database.begin({ mode: "optimistic" });
+    await tx.put("reds", (await search(thingsOf(tx), "red")).length);
+
+    await things.insert({ _id: 9, tag: "blue", isOn: true, ...members });
+
+    const [{ status }] = await Promise.allSettled([tx.commit()]);
+    expect(status).toBe(conflicts ? "rejected" : "fulfilled");
+  }),
+);
+
+test("a kind scans only its own rows, in either direction and up to a limit", () =>
+  withPacked(async (opened) => {
+    const ranges: PackedRange[] = [
+      {},
+      { gte: new Uint8Array(0) },
+      { gte: Uint8Array.of(0, 4) },
+      { reverse: true, limit: 4 },
+    ];
+    const firstBytes: string[] = [];
+    probe.beforePack = async ({ rows }) => {
+      for (const range of ranges) {
+        const entries = (await collect(rows.scan(range))).flat();
+        firstBytes.push(entries.map(({ key }) => key[0]).join(""));
+      }
+    };
+
+    await opened.things.insert({ _id: 3, tag: "red" });
+    await untilPacked(opened);
+
+    expect(firstBytes).toEqual(["111222", "111222", "111222", "2221"]);
+  }));
 
 test("write skew through a search is refused", () =>
   withPacked(async ({ things, database }) => {

@@ -45,6 +45,77 @@ test("a large set stays in the cache, as memory of requests, until a request wai
     expect(await search(things, "large")).toEqual([0]);
   }));
 
+test.each([
+  { othersMiB: 60, derived: 1 },
+  { othersMiB: 65, derived: 2 },
+])("a large set is dropped when most memory of requests is in use: $othersMiB MiB", (sizes) =>
+  new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (given) => {
+    const memory = new MemoryBudget(150 << 20);
+    const things = await writtenIn(await engineWith(given, { memory }), "default", "large");
+    await search(things, "large");
+
+    memory.charge(sizes.othersMiB << 20);
+    await sleep(given.clock, 1000);
+    await search(things, "large");
+
+    expect(probe.derived).toBe(sizes.derived);
+  }),
+);
+
+test.each([
+  { tag: "medium", othersMiB: 0, heldMiB: 2 },
+  { tag: "medium", othersMiB: 29, heldMiB: 1 },
+  { tag: "medium", othersMiB: 31, heldMiB: 0 },
+  { tag: "small", othersMiB: 0, heldMiB: 0 },
+])(
+  "searches that share a $tag set beside $othersMiB of 40 MiB hold $heldMiB MiB until the last ends",
+  ({ tag, othersMiB, heldMiB }) =>
+    new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (given) => {
+      const memory = new MemoryBudget(40 << 20);
+      const things = await writtenIn(await engineWith(given, { memory }), "default", tag);
+      const releases: (() => void)[] = [];
+      probe.query = { onEnd: (release) => releases.push(release) };
+      memory.charge(othersMiB << 20);
+      const beforeBytes = memory.usedBytes;
+      const held = (): number => Math.round((memory.usedBytes - beforeBytes) / 2 ** 20);
+
+      for (const count of [2, 1]) {
+        for (let left = count; left > 0; left--) await search(things, tag);
+        for (const release of releases.splice(0)) {
+          expect(held()).toBe(heldMiB);
+          release();
+        }
+        expect(memory.usedBytes).toBe(beforeBytes);
+      }
+    }),
+);
+
+test.each([
+  { shareOwner: undefined, subject: "this server", admitted: 5, limitBytes: 12 << 20 },
+  { shareOwner: "ada", subject: "ada", admitted: 2, limitBytes: 4 << 20 },
+])("$subject may search again once an open search has given its set back", (owner) =>
+  new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (given) => {
+    const { shareOwner, subject, admitted, limitBytes } = owner;
+    const engine = await engineWith(given, { memory: new MemoryBudget(12 << 20) });
+    const things = await writtenIn(engine, "default", "small");
+    await things.insert({ _id: 1, tag: "medium" });
+    const releases: (() => void)[] = [];
+    probe.query = { shareOwner, onEnd: (release) => releases.push(release) };
+    const searchNewSet = () => things.insert({ tag: "small" }).then(() => search(things, "medium"));
+    for (let left = admitted; left > 0; left--) await searchNewSet();
+
+    await expect(searchNewSet()).rejects.toMatchObject({
+      code: "MEMORY_LIMIT",
+      outcome: "none",
+      details: { limitBytes },
+      message: expect.stringContaining(`the open searches of ${subject} would hold more than`),
+    });
+    releases[0]!();
+
+    expect(await searchNewSet()).toEqual([1]);
+  }),
+);
+
 test("the sets of one database do not push out those of another", () =>
   new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (given) => {
     const engine = await engineWith(given, { indexCaches: new IndexCaches(60_000) });

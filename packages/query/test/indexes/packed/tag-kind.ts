@@ -9,7 +9,12 @@ import { afterAll, beforeAll, beforeEach } from "vitest";
 import { refused } from "../../../src/indexes/index-keys.ts";
 import type { IndexKind, IndexSearch } from "../../../src/indexes/index-kind.ts";
 import { INDEX_KINDS } from "../../../src/indexes/index-kinds.ts";
-import { type PackedIndex, openPacked } from "../../../src/indexes/packed/packed-view.ts";
+import {
+  type PackedIndex,
+  type PackedQuery,
+  type PackedView,
+  openPacked,
+} from "../../../src/indexes/packed/packed-view.ts";
 import type { PackContext, PackedWrite, Packing } from "../../../src/indexes/packed/packing.ts";
 import type { StoredDocument } from "../../../src/language/sort/sorted-runs.ts";
 import { collect } from "../../fixture.ts";
@@ -23,6 +28,10 @@ interface Probe {
   /** The number of documents in each call of `pack`. */
   packed: number[];
   beforePack: ((context: PackContext) => Promise<void>) | undefined;
+  /** What searches add to their query. */
+  query: Partial<PackedQuery>;
+  /** The index as the latest search saw it. */
+  opened: PackedView<string> | undefined;
 }
 
 /** Lists the kind for the tests of one file. */
@@ -32,6 +41,8 @@ export function useTagKind(): Probe {
     maintained: 0,
     packed: [],
     beforePack: undefined,
+    query: {},
+    opened: undefined,
   });
   const probe = fresh();
   const kinds = INDEX_KINDS as IndexKind[];
@@ -67,11 +78,16 @@ function tagKind(probe: Probe): IndexKind {
       };
     },
     parseOperator: (_operator, operand) =>
-      search(kind, memberOf(operand as never, "$search") as string),
+      search(kind, probe, memberOf(operand as never, "$search") as string),
   };
   return kind;
 }
 
+/** The memory that some tags claim to take while they are pending. */
+const SIZES = new Map([
+  ["large", 50 << 20],
+  ["medium", 2 << 20],
+]);
 const DIRTY = Uint8Array.of(3);
 const NOTHING = new Uint8Array(0);
 const entryKey = (tag: Uint8Array, idKey: Uint8Array) => Uint8Array.of(1, ...tag, 0, ...idKey);
@@ -84,7 +100,7 @@ function packing(probe: Probe): Packing<string> {
       probe.derived++;
       return memberOf(members, "tag") as string | undefined;
     },
-    sizeOf: (tag) => (tag === "large" ? 50 << 20 : tag.length),
+    sizeOf: (tag) => SIZES.get(tag) ?? tag.length,
     async pack(context, documents) {
       await probe.beforePack?.(context);
       probe.packed.push(documents.length);
@@ -125,7 +141,7 @@ function packing(probe: Probe): Packing<string> {
   };
 }
 
-function search(kind: IndexKind, tag: string): IndexSearch {
+function search(kind: IndexKind, probe: Probe, tag: string): IndexSearch {
   const missingIndex = () => new Error("there is no index of tags");
   return {
     kind,
@@ -141,7 +157,9 @@ function search(kind: IndexKind, tag: string): IndexSearch {
       const opened = await openPacked(view, index as PackedIndex<string>, {
         turns,
         matches: (members) => memberOf(members, "tag") === tag,
+        ...probe.query,
       });
+      probe.opened = opened;
       const gte = entryKey(encodeUtf8(tag), NOTHING);
       const rows = (
         await collect(opened.rows.scan({ gte, lt: Uint8Array.of(...gte, 0xff) }))
