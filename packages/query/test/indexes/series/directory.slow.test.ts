@@ -5,7 +5,11 @@ import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { openEngine } from "../../../src/index.ts";
-import { presenceKey } from "../../../src/indexes/series/directory-rows.ts";
+import {
+  decodeMetas,
+  isSeriesRowKey,
+  presenceKey,
+} from "../../../src/indexes/series/directory-rows.ts";
 import { seriesOf } from "../../../src/indexes/series/series-rows.ts";
 import { FIRST_SPACE, rowRange } from "../../../src/rows/rows.ts";
 import { SMALL, collect, newStorage } from "../../fixture.ts";
@@ -84,6 +88,20 @@ test("an end of each series takes one bucket for each, however long the history 
       expect(keysExamined).toBeLessThanOrEqual(9);
     }
   }));
+
+test("distinct meta values, and groups without accumulators, take one bucket for each series", () =>
+  withPoints(
+    range(8).map((n) => ({ at: hour(n), m: { id: n % 2, one: n < 4 ? 1 : 1n } })),
+    async ({ things }) => {
+      const ends = { first: { $first: "$at" }, last: { $last: "$at" } };
+      const readBy = async (...pipeline: object[]) =>
+        (await queryOf(things, pipeline)).buckets!.read;
+
+      expect(await readBy({ $group: { _id: "$m.id" } })).toBe(2);
+      expect(await readBy({ $sort: { at: 1 } }, { $group: { _id: "$m.id", ...ends } })).toBe(4);
+      expect(await readBy({ $group: { _id: "$at" } })).toBe(8);
+    },
+  ));
 
 test("the latest point of a series takes one bucket also where its window has many", () =>
   withPoints(
@@ -268,6 +286,36 @@ test("the directory forgets the series whose points are deleted, moved or expire
     await sleep(environment.clock, 20_000);
     expect(await rows()).toEqual([]);
   }));
+
+const fields = (count: number) => Object.fromEntries(range(count).map((n) => [`k${10 + n}`, n]));
+/** Values that compare as equal, and so share a series, but differ in their encoding. */
+const equalValues = (count: number) =>
+  [1, 1n, new Double(1)].flatMap((a) => [1, 1n].map((b) => ({ a, b }))).slice(0, count);
+
+test.each<[string, { listed: number; labels: number }, unknown[]]>([
+  ["a missing value", { listed: 1, labels: 0 }, [undefined]],
+  ["an array and a scalar", { listed: 1, labels: 2 }, [{ a: [1, 2], b: { c: 1 } }]],
+  ["16 fields", { listed: 1, labels: 16 }, [fields(16)]],
+  ["17 fields", { listed: 1, labels: 1 }, [fields(17)]],
+  ["1,024 bytes", { listed: 1, labels: 1 }, ["x".repeat(1021)]],
+  ["1,025 bytes", { listed: 0, labels: 1 }, ["x".repeat(1022)]],
+  ["four encodings", { listed: 4, labels: 2 }, equalValues(4)],
+  ["six encodings", { listed: 0, labels: 1 }, equalValues(6)],
+])("a series with %s has %j in the directory", (_what, expected, metas) =>
+  withPoints([], async (opened) => {
+    for (const m of [...metas, metas[0]]) {
+      await opened.things.insert({ at: hour(0), m });
+      await untilPacked(opened);
+    }
+
+    const rows = await collect(
+      opened.store.scan(rowRange(FIRST_SPACE, Uint8Array.of(0, 8), undefined)),
+    );
+    const listed = decodeMetas(rows.find(({ key }) => isSeriesRowKey(key))!.value).length;
+    // The other two are the series row and the presence row.
+    expect({ listed, labels: rows.length - 2 }).toEqual(expected);
+  }),
+);
 
 test("a check finds a bucket that the directory lacks", () =>
   withThings(newStorage(), async (opened) => {

@@ -222,6 +222,107 @@ test("a query reads only the buckets that its times, series, bounds and limit le
     expect(await bucketsOf({ sort: { at: -1 }, limit: 1 })).toEqual({ read: 1, skipped: 2 });
   }));
 
+const firstBy = (sort: object) => [
+  { $sort: sort },
+  { $group: { _id: "$sensor", v: { $first: "$v" } } },
+];
+
+test("the plan of a query names its bounds, its direction and whether it sorts", () =>
+  withThings(newStorage(), async (opened) => {
+    await create(opened, [{ at: minute(1), sensor: 1 }]);
+    const index = (bounds: object, isReverse = false) => ({
+      type: "index",
+      reads: [{ index: "buckets", bounds: { at: "all", ...bounds }, isReverse }],
+    });
+    const scan = { type: "scan", reads: [] };
+    const matching = (filter: object) => [{ $match: filter }];
+    const cases: [object[], object, boolean?][] = [
+      [matching({ v: 1 }), scan],
+      [[{ $sort: { at: -1 } }], scan],
+      [[{ $sort: { v: 1 } }], scan, true],
+      [matching({ at: { $gt: minute(0) } }), index({ at: "1 range" })],
+      [matching({ $expr: { $lt: ["$at", minute(9)] } }), index({ at: "1 range" })],
+      [matching({ sensor: 1 }), index({ sensor: "1 value" })],
+      [[...matching({ sensor: 1 }), { $sort: { at: -1 } }], index({ sensor: "1 value" }, true)],
+      [matching({ sensor: { $in: [1, 2] } }), index({ sensor: "2 values" })],
+      [matching({ sensor: { $gt: 0 } }), index({ sensor: "1 range" })],
+      [matching({ $expr: { $eq: ["$sensor.id", 1] } }), index({ "sensor.id": "1 value" })],
+      [firstBy({ at: -1 }), index({}), true],
+      [firstBy({ v: 1, at: -1 }), scan, true],
+    ];
+
+    for (const [pipeline, plan, sortsDocuments = false] of cases) {
+      const { query } = await opened.things.aggregate(pipeline).explain();
+      const { type, reads, sortsDocuments: sorts } = query!.plan;
+      expect([pipeline, { type, reads }, sorts]).toEqual([pipeline, plan, sortsDocuments]);
+    }
+  }));
+
+test("a query examines only the points that its times, series and limit leave", () =>
+  withThings(newStorage(), async (opened) => {
+    // In each of three hours, two sensors have a bucket with the minutes 10, 20 and 30.
+    const points = [10, 20, 30, 70, 80, 90, 130, 140, 150].flatMap((n) =>
+      ["a", "b"].map((sensor) => ({ at: minute(n), sensor, n })),
+    );
+    await create(opened, points);
+    const things: Things = (await opened.database.begin()).collection("things");
+    await things.insertMany([200, 210, 220].map((n) => ({ at: minute(n), sensor: "c", n })));
+    const between = (from: number, to: number) => ({ $gte: minute(from), $lte: minute(to) });
+    const cases: [object, read: number, skipped: number, points: number, keys: number][] = [
+      [{}, 6, 0, 21, 6],
+      [{ filter: { at: between(30, 70) } }, 4, 0, 12, 4],
+      [{ filter: { at: between(31, 69) } }, 0, 4, 0, 4],
+      [{ filter: { at: between(20, 20) } }, 2, 0, 6, 2],
+      [{ filter: { at: between(20, 19) } }, 0, 0, 0, 0],
+      [{ filter: { at: between(190, 200) } }, 0, 0, 1, 0],
+      [{ filter: { at: between(220, 230) } }, 0, 0, 1, 0],
+      [{ filter: { sensor: "a" } }, 3, 0, 9, 3],
+      [{ filter: { sensor: "a" }, sort: { at: 1 }, limit: 3 }, 1, 0, 3, 2],
+      [{ sort: { at: 1 }, limit: 1 }, 1, 1, 6, 6],
+      [{ sort: { at: 1, sensor: 1 }, limit: 1 }, 2, 0, 9, 6],
+      [{ sort: { at: -1 }, limit: 3 }, 0, 0, 3, 6],
+      [{ sort: { at: -1 }, limit: 4 }, 1, 1, 6, 6],
+    ];
+
+    for (const [query, ...counts] of cases) {
+      const { buckets, documentsExamined, keysExamined } = await things.find(query).explain();
+      const found = [buckets!.read, buckets!.skipped, documentsExamined, keysExamined];
+      expect([query, found]).toEqual([query, counts]);
+    }
+  }));
+
+test.each([
+  [1, [10, 11, 12]],
+  [-1, [19, 18, 17]],
+] as const)(
+  "a sort by time %i with a limit finds the best of points that only tests admit",
+  (at, best) =>
+    withThings(newStorage(), async (opened) => {
+      const pointOf = (n: number) => ({ at: minute(n), sensor: n % 3, word: `w${n}`, n });
+      await create(opened, [12, 13, 14, 15, 16, 17, 19].map(pointOf));
+      const things: Things = (await opened.database.begin()).collection("things");
+      await things.insertMany([14, 15, 16, 11, 18, 10].map(pointOf));
+      const filter = { word: { $ne: "none" } };
+
+      const found = await things.find({ filter, sort: { at }, limit: 3 }).toArray();
+
+      expect(found.map(({ n }) => n)).toEqual(best);
+    }),
+);
+
+test("a hint for the reverse natural order gives the latest points first", () =>
+  withThings(newStorage(), async (opened) => {
+    const pointOf = (n: number) => ({ at: minute(n), n });
+    await create(opened, [1, 2, 61, 62].map(pointOf));
+    const things: Things = (await opened.database.begin()).collection("things");
+    await things.insertMany([121, 122].map(pointOf));
+    const numbersOf = async ($natural: 1 | -1) =>
+      (await things.find({ hint: { $natural } }).toArray()).map(({ n }) => n);
+
+    expect(await numbersOf(1)).toEqual([1, 2, 61, 62, 121, 122]);
+    expect(await numbersOf(-1)).toEqual([122, 121, 62, 61, 2, 1]);
+  }));
+
 test("groups that outgrow their memory in the middle of a bucket lose no point", () =>
   withThings(newStorage(), async (opened) => {
     await create(
@@ -268,5 +369,12 @@ test("a hint must name an index, and an operator that needs one is refused", () 
     await expect(things.find({ hint: "other" }).toArray()).rejects.toMatchObject({
       code: "QUERY_BAD_HINT",
     });
-    await expect(things.count({ place: { $near: [0, 0] } })).rejects.toThrow("time series");
+    for (const [filter, mongoCode] of [
+      [{ place: { $near: [0, 0] } }, 291],
+      [{ $text: { $search: "word" } }, 27],
+    ] as const)
+      await expect(things.count(filter)).rejects.toMatchObject({
+        message: expect.stringContaining("is not supported on a time series"),
+        details: { mongoCode },
+      });
   }));

@@ -1,4 +1,4 @@
-import { ObjectId } from "@kvs/codec";
+import { ObjectId, encodeDocument } from "@kvs/codec";
 import { sleep } from "@kvs/env";
 import type { CreateCollectionOptions } from "@kvs/protocol";
 import { describe, expect, test } from "vitest";
@@ -30,6 +30,12 @@ function point(n: number, sensor: unknown = "a"): Record<string, unknown> {
 
 function points(count: number, from = 0): Record<string, unknown>[] {
   return Array.from({ length: count }, (_, at) => point(from + at));
+}
+
+/** The point with a text that brings its encoding to this length, which exceeds 64 KiB. */
+function padded(given: Record<string, unknown>, bytes: number): Record<string, unknown> {
+  const others = encodeDocument({ ...given, text: "" }).length + 4;
+  return { ...given, text: "x".repeat(bytes - others) };
 }
 
 async function numbersOf(things: Things): Promise<unknown[]> {
@@ -162,6 +168,47 @@ test("points that trickle in end in full buckets, and late ones join them", () =
     // Each of the two series has three rows in the directory.
     expect(await rowsOf(opened)).toEqual({ buckets: [1000, 1000, 160, 1], others: 6 });
     expect(await opened.things.count()).toBe(2161);
+  }));
+
+test("new points take in the open buckets that are at most twice as large as what they gathered", () =>
+  withSeries(async (opened) => {
+    // The window is not over, so no sweep merges the buckets.
+    const at = new Date(opened.environment.clock.wallMs() + 5 * HOUR_MS);
+    // The series has three rows in the directory, and a mark while it has several open buckets.
+    const steps: [added: number, buckets: number[], others: number][] = [
+      [9, [9], 3],
+      [4, [9, 4], 4],
+      [1, [9, 4, 1], 4],
+      [1, [15], 3],
+      [900, [915], 3],
+      [84, [915, 84], 4],
+      [1, [1000], 3],
+      [1, [1000, 1], 3],
+    ];
+
+    for (const [added, buckets, others] of steps) {
+      await opened.things.insertMany(points(added).map(() => ({ ...point(0), at })));
+      await untilPacked(opened);
+      expect(await rowsOf(opened)).toEqual({ buckets, others });
+    }
+  }));
+
+test("a bucket is full at 256 KiB of points", () =>
+  withSeries(async (opened) => {
+    await opened.things.insertMany(points(5).map((each) => padded(each, 128 << 10)));
+    await untilPacked(opened);
+
+    expect((await rowsOf(opened)).buckets).toEqual([2, 2, 1]);
+  }));
+
+test("a point may have 4 MiB and no more", () =>
+  withSeries(async ({ things }) => {
+    await things.insert(padded(point(0), 4 << 20));
+
+    await expect(things.insert(padded(point(1), (4 << 20) + 1))).rejects.toMatchObject({
+      message: expect.stringContaining("can have at most 4194304 bytes, but got 4194305"),
+      details: { mongoCode: 10_334 },
+    });
   }));
 
 test("a bucket that would spill a little into a second page leaves those points to the next", () =>
