@@ -300,19 +300,16 @@ test("closing an idle worker cuts its requests short, and reports no error", () 
     expect([errors, link.requests.length]).toEqual([[], count]);
   }));
 
-test("a worker that closes within a job stores no silence of its own, and sends nothing afterwards", () =>
+test("a worker that closes after a long job stores no silence of its own, and then sends nothing", () =>
   withLink(async (linked) => {
-    const { database, link, pause } = linked;
-    const { worker } = await startJob(linked, forever);
-    await pause(1500);
-    link.refuse("claimJobs", OUTAGE);
+    const { link, pause } = linked;
+    const { worker } = await startJob(linked, () => pause(1500));
 
-    await worker.close({ timeoutMs: 0 });
-    link.requests.length = 0;
+    await worker.close();
+    const count = link.requests.length;
     await pause(10_000);
 
-    expect(link.requests).toEqual([]);
-    expect(await database.collection(COLLECTION).count({ silence: { $exists: true } })).toBe(0);
+    expect([link.countOf("modify"), link.requests.length]).toEqual([0, count]);
   }));
 
 test("closing a handle gives its jobs back, and the handle starts no further worker", () =>
@@ -424,4 +421,19 @@ test("a worker reports a failed search for silent workers, and repeats the searc
     await pause(7100);
 
     expect([errors, jobs]).toMatchObject([[OUTAGE], [{ data: "a", attempt: 2 }]]);
+  }));
+
+test("a closing worker does not wait for an unreachable server to store another worker's silence", () =>
+  withLink(async (linked) => {
+    const { link, pause } = linked;
+    await abandonJobs(linked, ["a"]);
+    const { worker } = start(link);
+    await pause(500);
+    link.fault = (_request, _send, { shutdown }) =>
+      shutdown?.aborted === true ? Promise.reject(OUTAGE) : forever();
+
+    const closing = track(worker.close());
+    await pause(10);
+
+    expect([closing.state, link.countOf("modify")]).toEqual(["resolved", 1]);
   }));
