@@ -1,3 +1,4 @@
+import { Double } from "@kvs/codec";
 import { type Environment, MemoryBudget, sleep } from "@kvs/env";
 import { type FindQuery, type HostedDatabase, type RequestContext } from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim";
@@ -296,6 +297,8 @@ test.for<[FindQuery, string]>([
   [{ filter: { $sampleRate: 0.5 } }, "cannot use $rand"],
   [{ projection: { r: { $rand: {} } } }, "cannot use $rand"],
   [{ filter: { $expr: "$$t" }, let: { t: "$$NOW" } }, "cannot use $$NOW"],
+  [{ filter: { $nor: [{ $expr: "$$CLUSTER_TIME" }] } }, "cannot use $$CLUSTER_TIME"],
+  [{ projection: { r: { $concatArrays: [[1], ["$$NOW.a"]] } } }, "cannot use $$NOW"],
   [{ filter: { a: "x".repeat(300_000) } }, "use shorter arrays"],
   [{ filter: { a: { $nope: 1 } } }, "$nope"],
 ])("query %# is refused", ([query, message]) =>
@@ -366,3 +369,164 @@ test.each([
     expect(reader.documents).toEqual((await follow({ ...query, limit: 8 })).documents);
   }),
 );
+
+test.for<FindQuery>([
+  { filter: { a: "$$NOW" } },
+  { filter: { $expr: { $eq: ["$a", { $literal: "$$NOW" }] } } },
+  { filter: { $expr: { $ne: ["$a", "not $$NOW"] } } },
+])("a query that only mentions $$NOW is accepted (%#)", (query) =>
+  withWorld(async ({ c, follow }) => {
+    await c.insertOne({ _id: 1, a: "$$NOW" });
+
+    expect((await follow(query)).ids).toEqual([1]);
+  }),
+);
+
+const ENGLISH = { locale: "en", strength: 1 };
+
+// oxfmt-ignore
+test.for<[string, object | undefined, FindQuery, boolean, object?]>([
+  ["no index", undefined, { sort: { a: -1 } }, true],
+  ["descending ids", undefined, { sort: { _id: -1 } }, true],
+  ["an index that gives the order", { a: 1, b: -1 }, { sort: { a: 1 } }, true],
+  ["an index that is read backwards", { a: 1, b: -1 }, { sort: { a: -1 } }, true],
+  ["an index on other fields", { b: -1 }, { filter: { b: { $gte: 0 } }, sort: { a: 1 } }, true],
+  ["an index with a fixed field", { a: 1, b: 1 }, { filter: { a: 1 }, sort: { b: -1 } }, true],
+  ["merged ranges of an index", { a: 1, b: 1 }, { filter: { a: { $in: [0, 1] } }, sort: { b: -1 } }, true],
+  ["merged branches", { a: 1, b: 1 }, { filter: { $or: [{ a: 0 }, { a: 1, b: { $gt: 0 } }] }, sort: { b: -1 } }, true],
+  ["an index of a nested field", { "c.d": 1 }, { hint: { "c.d": 1 } }, true],
+  ["an index with a collation", { text: 1 }, { hint: { text: 1 } }, true, { collation: ENGLISH }],
+  ["a hashed index and a sort by _id", { a: "hashed" }, { hint: { a: "hashed" }, sort: { _id: 1 } }, true],
+  ["a hashed index", { a: "hashed" }, { hint: { a: "hashed" } }, false],
+  ["an index of arrays", { list: 1 }, { hint: { list: 1 } }, false],
+  ["a partial index", { a: 1 }, { hint: { a: 1 } }, false, { partialFilterExpression: { b: 1 } }],
+])("a query with %s keeps the order of a fresh query", ([, key, query, placesAll, options]) =>
+  withWorld(async ({ c, engine, follow }) => {
+    const documents = [7, 2, 9, 4, 11, 0, 5, 10, 3, 8, 1, 6].map((_id, at) => ({
+      _id,
+      a: at % 2,
+      b: at % 3,
+      c: { d: at % 4 },
+      list: [at % 5, at % 3],
+      text: "aBAb"[at % 4]!,
+    }));
+    if (key !== undefined) await c.createIndex(key as never, options);
+    await c.insertMany(documents.slice(0, 6));
+    const reader = await follow(query);
+
+    for (const document of documents.slice(6)) await c.insertOne(document);
+    await c.updateOne({ _id: 2 }, { $set: { b: 2 } });
+    await reader.catchUp();
+
+    expect(reader.documents).toEqual(await c.find(query).toArray());
+    expect(engine.liveFigures().reruns === 0).toBe(placesAll);
+  }),
+);
+
+test.for<[FindQuery, string[]]>([
+  [{}, ["b", "d", "a", "c"]],
+  [{ sort: { $natural: -1 } }, ["c", "a", "d", "b"]],
+])("%j places documents by their order of insertion without another run", ([query, ids]) =>
+  withWorld(async ({ database, engine, follow }) => {
+    await database.createCollection("log", { insertionOrder: true });
+    const log = database.documents("log");
+    await log.insertMany(["b", "d", "a"].map((_id) => ({ _id })));
+    const reader = await follow(query, "log");
+
+    await log.insertOne({ _id: "c" });
+    await log.updateOne({ _id: "d" }, { $set: { n: 1 } });
+    await reader.catchUp();
+
+    expect([reader.ids, engine.liveFigures().reruns]).toEqual([ids, 0]);
+  }),
+);
+
+test("a query has the collation of its collection", () =>
+  withWorld(async ({ database, follow }) => {
+    await database.createCollection("names", { collation: ENGLISH });
+    const names = database.documents("names");
+    await names.insertOne({ _id: 1, team: "RED", name: "B" });
+    const reader = await follow({ filter: { team: "red" }, sort: { name: 1 } }, "names");
+
+    await names.insertOne({ _id: 2, team: "Red", name: "a" });
+    await reader.catchUp();
+
+    expect(reader.ids).toEqual([2, 1]);
+  }));
+
+test("a query fails when the index of its hint is dropped, and ignores the indexes of other collections", () =>
+  withWorld(async ({ database, c, engine, follow }) => {
+    await c.createIndex({ a: 1 });
+    const reader = await follow({ hint: "a_1" });
+    await database.documents("d").createIndex({ a: 1 });
+    await reader.catchUp();
+    const { reruns } = engine.liveFigures();
+
+    const polled = reader.poll(5000).catch((error: unknown) => String(error));
+    await c.dropIndex("a_1");
+
+    expect([reruns, await polled]).toEqual([0, expect.stringContaining("QUERY_BAD_HINT")]);
+  }));
+
+test.for([
+  { limit: 1, spare: 16 },
+  { limit: 20, spare: 20 },
+  { limit: 300, spare: 256 },
+])("a query with the limit $limit holds $spare spare documents", ({ limit, spare }) =>
+  withWorld(async ({ c, engine, follow }) => {
+    await c.insertMany(numbered(limit + spare + 5));
+    const reader = await follow({ skip: 2, limit });
+    const reruns: number[] = [];
+
+    for (const count of [spare, spare + 1]) {
+      await c.deleteMany({ n: { $lt: count } });
+      await reader.catchUp();
+      reruns.push(engine.liveFigures().reruns);
+    }
+
+    expect([reruns, reader.ids[0], reader.ids.length]).toEqual([[0, 1], spare + 3, limit]);
+  }),
+);
+
+test("a step has only the edits of its commit, also for a document that moves behind the limit", () =>
+  withWorld(async ({ c, follow }) => {
+    await c.insertMany(numbered(30));
+    const reader = await follow({ sort: { n: 1 }, limit: 5 });
+
+    await c.updateOne({ _id: 1 }, { $set: { n: 100 } });
+    await c.updateOne({ _id: 4 }, { $set: { n: -1 } });
+    const steps = [...(await reader.poll(10)).steps, ...(await reader.poll(10)).steps];
+
+    expect(steps.map(({ edits }) => edits.length)).toEqual([2, 2]);
+    expect(reader.ids).toEqual([4, 0, 2, 3, 5]);
+  }));
+
+test.for<[string, number, unknown]>([
+  ["null", 0, null],
+  ["a Double", 0, new Double(1)],
+  ["an object", 1, { a: 1 }],
+])("%s as a sort key counts as %i documents", ([, count, at]) =>
+  withWorld(async ({ c, engine, follow }) => {
+    await c.insertOne({ at, pad: "x".repeat(100_000) } as never);
+
+    await follow({ sort: { at: -1 }, projection: { n: 1 } });
+
+    expect(Math.round(engine.liveFigures().memoryBytes / 100_000)).toBe(count);
+  }),
+);
+
+test("a collection is followed again after its last query has gone, beside one that has stayed", () =>
+  withWorld(async ({ database, c, engine, follow }) => {
+    await database.createCollection("d");
+    const staying = await follow({}, "d");
+    await follow({});
+    for (let count = 0; count < 3; count++) await staying.poll(10_000);
+    const { queries } = engine.liveFigures();
+    const renewed = await follow({});
+
+    await c.insertOne({ _id: 1 });
+    await database.documents("d").insertOne({ _id: 2 });
+    for (const reader of [renewed, staying]) await reader.catchUp();
+
+    expect([queries, renewed.ids, staying.ids]).toEqual([1, [1], [2]]);
+  }));
