@@ -428,7 +428,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     { collection }: RequestOf<"validate">,
     { signal }: RequestContext,
   ): Promise<Answers["validate"]> {
-    return validateCollection(this.documents.source(collection), signal);
+    return validateCollection(this.documents.source(collection), this.#deps.spaces, signal);
   }
 
   async stats(): Promise<DatabaseStats> {

@@ -32,7 +32,9 @@ import { checkOrder } from "../../indexes/natural/check-order.ts";
 import { checkSeries } from "../../indexes/series/check-series.ts";
 import { PackedSnapshot } from "../../indexes/packed/packed-snapshot.ts";
 import type { PackedIndex } from "../../indexes/packed/packed-view.ts";
+import type { SpaceList } from "../../indexes/space-list.ts";
 import { ownerOfSpace } from "./describe-position.ts";
+import { openIfExists } from "./query-statistics.ts";
 
 /**
  * Compares each index that is ready with the documents of its collection, as of one moment. Writes may go on.
@@ -202,9 +204,10 @@ function rowsAt(
  */
 export async function validateCollection(
   source: DocumentSource,
+  spaces: SpaceList,
   signal: CancelSignal | undefined,
 ): Promise<Answers["validate"]> {
-  const view = await source.open();
+  const view = await openIfExists(source, spaces);
   if (view === undefined) {
     const message =
       `cannot validate collection ${showValue(source.collection)} because it does not exist; ` +

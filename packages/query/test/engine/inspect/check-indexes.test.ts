@@ -1,8 +1,16 @@
 import { ByteWriter } from "@kvs/codec";
-import { type Mutation, encodeBatch } from "@kvs/txn";
+import { CancelSource } from "@kvs/env";
+import {
+  type CollectionDescription,
+  type HostedDatabase,
+  hostedExecutor,
+  protocolError,
+} from "@kvs/protocol";
+import { type Mutation, type Store, encodeBatch } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { rowRange } from "../../../src/rows/rows.ts";
-import { checkIndexes } from "../../../src/index.ts";
+import { FIRST_SPACE, rowRange } from "../../../src/rows/rows.ts";
+import { checkIndexes, checkSomeIndexes, indexAdvice } from "../../../src/index.ts";
+import { Catalog, catalogKey } from "../../../src/indexes/catalog.ts";
 import { collect, newStorage } from "../../fixture.ts";
 import { catalogOf, withThings } from "../../indexes/fixture.ts";
 
@@ -33,3 +41,103 @@ test.each(DAMAGE)("an index is reported that %s", (problem, damage) =>
     expect(await checkIndexes(store)).toEqual([`the index "n_1" ${problem}`]);
   }),
 );
+
+async function validate(database: HostedDatabase, context = {}): Promise<unknown> {
+  return hostedExecutor(database).execute({ type: "validate", collection: "things" }, context);
+}
+
+async function lastKeyOf(store: Store, space: number): Promise<Uint8Array> {
+  return (await collect(store.scan(rowRange(space, undefined, undefined)))).at(-1)!.key;
+}
+
+test("a wrong insertion order is reported beside the indexes, and not as one of them", () =>
+  withThings(newStorage(), async ({ things, database, store }) => {
+    await database.createCollection("things", { insertionOrder: true });
+    await things.createIndex("n");
+    await things.insertMany([{ _id: "a", n: [1, 2] }, { _id: "b" }]);
+    const healthy = {
+      documentCount: 2,
+      damagedCount: 0,
+      indexes: [{ name: "n_1", entryCount: 3 }],
+    };
+    expect(await validate(database)).toEqual(healthy);
+
+    const [{ id }] = (await database.collections()) as [CollectionDescription];
+    const { order } = new Catalog(id, await store.getEntry(catalogKey(id)));
+    await store.batch([{ type: "delete", key: await lastKeyOf(store, order!.space) }]);
+
+    const problem = 'is missing the document "b"';
+    expect(await validate(database)).toEqual({
+      ...healthy,
+      indexes: [...healthy.indexes, { name: "$natural", entryCount: 2, problem }],
+    });
+    expect((await database.verify()).indexFindings).toEqual([
+      {
+        database: "default",
+        collection: "things",
+        problem: `the insertion order index ${problem}`,
+      },
+    ]);
+  }));
+
+test("validate counts damaged documents, then checks no index, and leaves no snapshot open", () =>
+  withThings(newStorage(), async ({ things, database, store }) => {
+    await things.createIndex("n");
+    await things.insertMany([{ _id: "a" }, { _id: "b" }]);
+    const key = await lastKeyOf(store, FIRST_SPACE);
+    await store.batch([{ type: "put", key, value: Uint8Array.of(99) }]);
+    const { openSnapshots } = store.stats();
+    const stop = new CancelSource();
+    stop.cancel(new Error("enough"));
+
+    expect(await validate(database)).toEqual({ documentCount: 2, damagedCount: 1, indexes: [] });
+
+    await expect(validate(database, { signal: stop.signal })).rejects.toThrow("enough");
+    await expect(checkIndexes(store)).rejects.toThrow();
+    expect((await database.verify()).indexFindings[0]!.problem).toContain("cannot be decoded");
+    expect(store.stats().openSnapshots).toBe(openSnapshots);
+  }));
+
+test("validate does not find a dropped collection, also where the first format keeps its space", () =>
+  withThings(newStorage(), async ({ things, database }) => {
+    await things.insert({});
+
+    await things.drop();
+
+    await expect(validate(database)).rejects.toThrow("COLLECTION_NOT_FOUND");
+  }));
+
+test("validate counts the points of a time series", () =>
+  withThings(newStorage(), async ({ things, database }) => {
+    await database.createCollection("things", { timeseries: { timeField: "t" } });
+    await things.insertMany([1, 2, 3].map((ms) => ({ t: new Date(ms) })));
+
+    expect(await validate(database)).toEqual({ documentCount: 3, damagedCount: 0, indexes: [] });
+  }));
+
+test("a check reports all bytes that it reads, in pieces, and ends with what its pause throws", () =>
+  withThings(newStorage(), async ({ things, store, environment }) => {
+    await things.createIndex("n");
+    await things.insertMany(Array.from({ length: 100 }, (_, n) => ({ n, text: "x".repeat(1000) })));
+    const check = (pause: (bytes: number) => undefined) =>
+      checkSomeIndexes(environment, store, { from: 0, bytesMax: Infinity, pause });
+    const pieces: number[] = [];
+
+    const { bytes, next } = await check((count) => void pieces.push(count));
+
+    expect([pieces.length, pieces[0]! + pieces[1]!, next]).toEqual([2, bytes, undefined]);
+    expect(bytes).toBeGreaterThan(100_000);
+    const stopped = check(() => {
+      throw protocolError("SHUTTING_DOWN", "enough");
+    });
+    await expect(stopped).rejects.toThrow("enough");
+  }));
+
+test("the advice is to rebuild a wrong index, and to restore a collection for any other finding", () => {
+  const place = { database: "app", collection: "c", problem: "" };
+
+  expect(indexAdvice({ ...place, index: "n_1" })).toMatch(
+    /^Drop the index "n_1" of collection "c" of database "app"/u,
+  );
+  expect(indexAdvice(place)).toMatch(/^Restore collection "c"/u);
+});
