@@ -1,6 +1,12 @@
+import { type HostedDatabase, aggregateRequest, hostedExecutor } from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { DeletionNames, type NamedDeletion, openEngine } from "../../../src/index.ts";
+import {
+  DeletionNames,
+  type NamedDeletion,
+  type WatchedKeys,
+  openEngine,
+} from "../../../src/index.ts";
 import { SMALL, newStorage } from "../../fixture.ts";
 
 test("drops, replacements and deletions are named, and other commits are not", () =>
@@ -82,3 +88,98 @@ test("a deletion keeps its name if the collection is dropped before it is descri
       "drop shop.orders",
     ]);
   }));
+
+interface Stream {
+  readonly db: HostedDatabase;
+  readonly names: DeletionNames;
+  /** Describes the commits that some work makes. Earlier ones are left out. */
+  readonly named: (work: () => Promise<unknown>) => Promise<string[]>;
+}
+
+function withStream(body: (stream: Stream) => Promise<void>, watched?: WatchedKeys): Promise<void> {
+  return new InstantWorld(newStorage()).run(async (environment) => {
+    const options = { ...SMALL, path: "data", commitStream: { holdBytes: 1 << 30 } };
+    const { store, engine } = await openEngine(environment, options);
+    await store.commitStream!.start();
+    const names = new DeletionNames(store, watched);
+    const named: Stream["named"] = async (work) => {
+      const lastTs = store.publishedTs;
+      await work();
+      const found = await store.commitStream!.after(lastTs, Infinity);
+      if (found.type !== "commits") throw new Error("the stream has a gap");
+      const notes: NamedDeletion[] = [];
+      for (const { batch } of found.commits) notes.push(...((await names.describe(batch)) ?? []));
+      return notes.map(({ kind, name, count }) => `${kind} ${name} ${count}`);
+    };
+    await body({ db: engine.database("shop"), names, named });
+  });
+}
+
+test("the deletion of ten keys or points counts by itself, and that of nine as part of a series", () =>
+  withStream(async ({ db, named }) => {
+    const keys = Array.from({ length: 19 }, (_, key) => key);
+    await db.kv.batch(keys.map((key) => ({ type: "put", key, value: 1 })));
+    const points = db.collection("points");
+    const deleteKeys = (some: number[]) => () =>
+      db.kv.batch(some.map((key) => ({ type: "delete", key })));
+
+    const notes = [
+      await named(deleteKeys(keys.slice(0, 9))),
+      await named(deleteKeys(keys.slice(9))),
+      await named(() => db.createCollection("points", { timeseries: { timeField: "t" } })),
+      await named(() => points.insertMany(keys.map((ms) => ({ t: new Date(ms) })))),
+      await named(() => points.deleteMany({ t: { $lt: new Date(10) } })),
+    ];
+
+    expect(notes).toEqual([
+      ["series shop (keys) 9"],
+      ["delete shop (keys) 10"],
+      [],
+      [],
+      ["delete shop.points 10"],
+    ]);
+  }));
+
+test("an $out in a single commit is a replacement, not a deletion", () =>
+  withStream(async ({ db, named }) => {
+    await db.collection("source").insert({ _id: "new" });
+    await db.collection("copy").insert({ _id: "old" });
+    const request = aggregateRequest("source", { pipeline: [{ $out: "copy" }] });
+
+    const notes = await named(async () => hostedExecutor(db).execute(request, {}));
+
+    expect(notes).toEqual(["replace shop.copy 0"]);
+  }));
+
+test("after a reload, deletions are named in a collection whose creation was left out", () =>
+  withStream(async ({ db, names, named }) => {
+    await names.load();
+    await db.collection("orders").insertMany([{ _id: "a" }, { _id: "b" }]);
+    expect(await named(() => db.collection("orders").delete("a"))).toEqual([]);
+
+    await names.reload();
+
+    expect(await named(() => db.collection("orders").delete("b"))).toEqual([
+      "series shop.orders 1",
+    ]);
+  }));
+
+test("the put of a watched key can be noted, also as the first commit that is described", () => {
+  const describe: WatchedKeys["describe"] = (key, readValue) =>
+    readValue() === "drop" ? { kind: "drop", name: key as string, count: 0 } : undefined;
+  return withStream(
+    async ({ db, named }) => {
+      await db.kv.put("a", "keep");
+
+      const notes = [
+        await named(() => db.kv.put("a", "drop")),
+        await named(() => db.kv.put("a", "keep")),
+        await named(() => db.collection("c").insert({ _id: "a" })),
+        await named(() => db.kv.delete("a")),
+      ];
+
+      expect(notes).toEqual([["drop a 0"], [], [], ["series shop (keys) 1"]]);
+    },
+    { database: "shop", describe },
+  );
+});

@@ -36,7 +36,14 @@ test.each([false, true])("a rotten page that nobody reads is reported: readOnly 
 
     expect(await database.verify()).toMatchObject({
       verdict: "failed",
-      copies: [{ state: "damaged", damagedPages: [page], damagedPageCount: 1 }],
+      copies: [
+        {
+          state: "damaged",
+          reason: expect.stringContaining("PAGER_CORRUPT_PAGE"),
+          damagedPages: [page],
+          damagedPageCount: 1,
+        },
+      ],
       advice: [expect.stringContaining("restore a backup")],
     });
   });
@@ -59,11 +66,11 @@ test("a lost index entry and a document that cannot be decoded are findings, ste
     const step = (from: number) =>
       checkSomeIndexes(environment, store, { from, bytesMax: 1, pause: () => undefined });
 
-    const { verdict, indexFindings } = await database.verify();
+    const { verdict, indexFindings, advice, copies } = await database.verify();
     const first = await step(0);
     const second = await step(first.next!);
 
-    expect(verdict).toBe("failed");
+    expect([verdict, copies[0]!.state, advice.length]).toEqual(["failed", "agrees", 2]);
     expect(indexFindings).toMatchObject([
       { database: "default", collection: "things", index: "n_1" },
       { database: "other", collection: "more" },

@@ -3,6 +3,7 @@ import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { DatabaseEngine, engineDependenciesOf } from "../../../src/index.ts";
 import { SMALL, newStorage } from "../../fixture.ts";
+import { withThings } from "../../indexes/fixture.ts";
 
 function withEngine(body: (engine: DatabaseEngine) => Promise<void>): Promise<void> {
   return new InstantWorld(newStorage()).run(async (environment) => {
@@ -45,4 +46,19 @@ test("long rows behind many short ones are estimated within a tenth", () =>
     const bytes = await engine.storageBytes("app");
 
     expect(Math.abs(bytes / (3000 * 500 + 6000 * 16) - 1)).toBeLessThan(0.1);
+  }));
+
+test("an empty collection counts, an index no longer once it is dropped, and no snapshot stays open", () =>
+  withThings(newStorage(), async ({ things, database, engine, store }) => {
+    await database.createCollection("things");
+    expect(await engine.storageBytes("default")).toBeGreaterThanOrEqual(100);
+    await things.insertMany(
+      Array.from({ length: 50 }, (_, n) => ({ text: String(n).repeat(100) })),
+    );
+    const plain = await engine.storageBytes("default");
+    await things.dropIndex(await things.createIndex("text"));
+    const { openSnapshots } = store.stats();
+
+    expect((await engine.storageBytes("default")) / plain).toBeCloseTo(1, 1);
+    expect(store.stats().openSnapshots).toBeLessThanOrEqual(openSnapshots);
   }));
