@@ -9,6 +9,7 @@ import {
 import { expect, test } from "vitest";
 import { StoppedCommits } from "../../src/entries/backup.ts";
 import { type ReplicatedDatabase } from "../../src/replication/replicated-database.ts";
+import { withReplicas } from "../replicas/replica-world.ts";
 import { type ClusterWorld, withNodes } from "../replication/cluster-world.ts";
 import { withSites } from "../standby/sites-world.ts";
 
@@ -369,6 +370,21 @@ test("where the log does not reach back, the store still has the prepared transa
   ]);
 });
 
+test("where the log does not reach back, a transaction prepared in the log is exported once", async () => {
+  const { changes } = await divergence(
+    (app) => app.kv.put("shared", 1),
+    async (app, world) => {
+      await app.kv.put("early", 1);
+      await fill(world, 200);
+      await prepare(app, "late");
+      await world.node("n1").store.checkpoint();
+    },
+    { isLogCut: true },
+  );
+
+  expect(changes).toMatchObject([{ key: "early" }, { op: "prepare", globalId: "late" }]);
+});
+
 test("accounts are exported by name and rights, and nothing else of the cluster's own", async () => {
   const secret = new Uint8Array(32).fill(7);
   const verifier = {
@@ -432,6 +448,41 @@ test.each([1, 2])(
     });
   },
 );
+
+test("an export tells whose log it has read, and where that log ends", () =>
+  withNodes({}, async (world) => {
+    const leader = await world.leader();
+    const name = leader === "n3" ? "n2" : "n3";
+    const { kv } = await world.app(leader);
+    const { version: forkTs } = await kv.put("shared", 0);
+    await kv.put("late", 1);
+    await world.sleep(5000);
+    await world.node(name).store.checkpoint();
+    const { lastIndex, term } = world.node(name).raft.core;
+
+    const { logEnd, changes } = await exportFrom(world, name, forkTs);
+
+    expect(logEnd).toEqual({
+      nodeName: name,
+      voters: 3,
+      lastTerm: term,
+      lastIndex,
+      isDamaged: false,
+    });
+    expect(changes).toEqual([{ op: "put", database: "app", key: "late", value: 1 }]);
+  }));
+
+test("a witness has nothing to export", () =>
+  withReplicas(
+    { names: ["n1", "n2"], spares: ["n3"], membership: { replicationFactor: 2 } },
+    async (world) => {
+      await world.join("n3", { token: await world.token(), seeds: ["n1", "n2"] });
+      await world.until(() => world.node("n3").status().role === "witness");
+      await world.sleep(2000);
+
+      await expect(exportFrom(world, "n3", 0)).rejects.toThrow("belongs to a witness");
+    },
+  ));
 
 test("a fenced cluster has noted the fork, and a standby node that was ahead of it exports its rows", async () => {
   await withSites({ a: 1, b: 3 }, async (sites) => {

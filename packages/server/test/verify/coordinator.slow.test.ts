@@ -2,9 +2,9 @@ import { KvsError } from "@kvs/env";
 import { expect, test, vi } from "vitest";
 import { type ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { RIGHT, fill, prepare } from "../repair/repair-world.ts";
-import { rotPage } from "../repair/spoil.ts";
+import { rotPage, spoilRow } from "../repair/spoil.ts";
 import { fillUp } from "../replication/ballast.ts";
-import { withNodes } from "../replication/cluster-world.ts";
+import { type ClusterWorldOptions, withNodes } from "../replication/cluster-world.ts";
 import { withSites } from "../standby/sites-world.ts";
 import { SMALL, healthOf, put, summary, verify } from "./verify-world.ts";
 
@@ -269,4 +269,121 @@ test("a switch of sites during a run ends that run, and the new primary verifies
 
     await expect(verify(sites, { hosts: ["a1"], runId: id })).rejects.toThrow(/standby|fenced/);
     expect(summary(await verify(sites, { hosts: ["b1"], runId: id }))).toEqual(["ok"]);
+  }));
+
+test("a repair takes over the running verification, and only one node is repaired at a time", () =>
+  withNodes(SMALL, async (world) => {
+    const { leader, odd, other } = await prepare(world);
+    const { verifier } = world.node(leader);
+    const { id } = (await verifier.verify(START)).report;
+
+    const ids = [(await verifier.repair(odd)).id, (await verifier.repair(odd)).id];
+
+    await expect(verifier.repair(other)).rejects.toThrow("CLUSTER_CHANGING");
+    await expect(verifier.repair("n9")).rejects.toThrow("the nodes with data are n1, n2, n3");
+    const { copies } = await verify(world, { runId: id });
+    expect(ids).toEqual([id, id]);
+    expect(copies.filter(({ oldFilesPath }) => oldFilesPath).map(({ name }) => name)).toEqual([
+      odd,
+    ]);
+  }));
+
+test("a caller gets the verdict of its run even after the next run has ended", () =>
+  withNodes({}, async (world) => {
+    const { verifier } = world.node(await world.leader());
+    const [first, second] = [await verify(world), await verify(world)];
+
+    const answers = [
+      await verifier.verify({ ...START, runId: first.id }),
+      await verifier.verify({ ...START, runId: second.id }),
+      await verifier.verify({ ...START, runId: "unknown" }),
+    ];
+
+    expect(answers).toMatchObject([
+      { report: first, isPoll: true },
+      { report: second, isPoll: true },
+      { report: { isScheduled: false }, isPoll: false },
+    ]);
+  }));
+
+test("a quarantined node that is down is still reported as quarantined, and as a wrong leader", () =>
+  withNodes(SMALL, async (world) => {
+    const { leader, kv } = await prepare(world);
+    await spoilRow(world.node(leader), "alter", RIGHT, () => kv.put("a", 1));
+    await verify(world);
+    world.kill(leader);
+
+    const report = await verify(world);
+
+    expect(summary(report)).toEqual(["incomplete", `${leader} not-compared quarantined`]);
+    expect(report.advice.at(-1)).toContain(`${leader} was the leader while its data was wrong`);
+  }));
+
+test("the leader logs the start of a run, its actions and its verdict", async () => {
+  const lines: string[] = [];
+  const onTrace: ClusterWorldOptions["onTrace"] = ({ level, component, message, fields }) => {
+    if (component === "server.verify")
+      lines.push([level, message, fields["verdict"], fields["nodes"]].filter(Boolean).join(": "));
+  };
+  await withNodes({ onTrace }, async (world) => {
+    const { odd } = await prepare(world, "alter");
+
+    await verify(world, { repair: odd });
+    await spoilRow(world.node(odd), "alter", RIGHT, () => put(world));
+    await verify(world);
+
+    expect(lines).toEqual([
+      "info: a verification has started",
+      `warn: a node quarantine was requested: ${odd}`,
+      `warn: a node repair was requested: ${odd}`,
+      `info: a node release was requested: ${odd}`,
+      "info: a verification has ended: ok",
+      "info: a verification has started",
+      `warn: a node quarantine was requested: ${odd}`,
+      `error: a verification has ended: failed: ${odd}: differs`,
+    ]);
+  });
+});
+
+test("a repair that the node cannot carry out is reported with its cause", () =>
+  withNodes({ knobs: { storage: { totalBytes: 24 << 20 } } }, async (world) => {
+    const { odd } = await prepare(world, "alter");
+    await verify(world);
+    fillUp(world, odd);
+
+    const report = await verify(world, { repair: odd });
+
+    expect(summary(report)).toEqual(["failed", `${odd} differs quarantined`]);
+    expect(report.advice[0]).toMatch(/was not repaired: .*free/);
+  }));
+
+test("a node stops reporting damage once its pages have been read again without any", () =>
+  withNodes({}, async (world) => {
+    const { odd } = await prepare(world);
+    const [node, { storage }] = [world.node(odd), world.simulation.host(odd)];
+    await rotPage(node, storage, RIGHT);
+    await verify(world);
+    expect(node.verifier.isDamaged).toBe(true);
+
+    await rotPage(node, storage, `u${RIGHT.slice(1)}`); // flips the bit back
+
+    expect(summary(await verify(world))).toEqual(["ok"]);
+    expect(node.verifier.isDamaged).toBe(false);
+  }));
+
+test("a node gives up a throttled step, with its snapshot, once no leader has asked for a minute", () =>
+  withNodes({ verify: { intervalMs: 3000, bytesPerSecond: 1 } }, async (world) => {
+    const { leader, odd, other } = await prepare(world);
+    const app = await world.app(leader);
+    // The check of each collection is followed by a rest of two seconds.
+    for (let at = 0; at < 40; at++) await app.collection(`c${at}`).createIndex("n");
+    const { verifier, store } = world.node(odd);
+    while (verifier.status().running?.progress.phase !== "indexes") await world.sleep(500);
+    for (const name of [leader, other]) world.kill(name);
+
+    await world.sleep(55_000);
+    expect(store.stats().openSnapshots).toBeGreaterThan(0);
+    await world.sleep(10_000);
+
+    expect(store.stats().openSnapshots).toBe(0);
   }));

@@ -1,15 +1,17 @@
 import { expect, test } from "vitest";
 import { OpenStep } from "../../src/verify/open-step.ts";
+import { type NodeReport, type Task } from "../../src/verify/verify-messages.ts";
+import { REPORT } from "./runs.ts";
 
-const REPORT = {
-  name: "",
-  store: "1-0",
-  isQuarantined: false,
-  isStalled: false,
-  feedsStandby: false,
-  advance: 0,
-  doneBytes: 0,
-};
+const PAGES = { type: "pages", from: 0, count: 1 } as const;
+const REPAIR = { type: "repair", runId: "run" } as const;
+
+/** A committed step of the node n1 and the standby node s1. */
+function stepOf(task: Task, copies = ["n1", "s1"]): OpenStep {
+  const open = new OpenStep({ id: "now", task, copies, bytesPerSecond: 0 }, 4000, ["s1"]);
+  open.isCommitted = true;
+  return open;
+}
 
 test("a step waits for the copies that make progress, and takes no outcome of another step", () => {
   const copies = ["slow", "lagging", "hung", "replaying", "dead"];
@@ -70,4 +72,96 @@ test.each([
   open.take("s1", { ...REPORT, stepId: "now", outcome });
 
   expect(JSON.stringify(open.outcomes.get("s1")).slice(0, 100)).toMatch(/failed.*larger than/);
+});
+
+test("a node of the cluster may report a long text, and as many parts as it was asked for", () => {
+  const open = stepOf({ type: "rows", partBytes: 1, partsMax: 1 });
+  const long = { type: "failed", reason: "\0".repeat(16_384) } as const;
+  const rows = {
+    type: "rows",
+    parts: [{ ...PART, hash: "00".repeat(20_000) }],
+    isEnd: false,
+  } as const;
+
+  open.take("n1", { ...REPORT, stepId: "now", outcome: long });
+  open.take("s1", { ...REPORT, stepId: "now", outcome: rows });
+
+  expect([...open.outcomes.values()]).toEqual([long, rows]);
+});
+
+test.for<
+  [string, Task, string, (second: number) => Partial<NodeReport> | undefined, number, string]
+>([
+  ["is silent", PAGES, "n1", () => undefined, 5, "did not respond"],
+  ["stands still before the step", PAGES, "n1", () => ({}), 5, "no progress"],
+  ["stands still within the step", PAGES, "n1", () => ({ stepId: "now" }), 5, "no progress"],
+  [
+    "reaches the step late",
+    PAGES,
+    "n1",
+    (at) => (at < 3 ? {} : { stepId: "now" }),
+    8,
+    "no progress",
+  ],
+  ["never stops catching up", PAGES, "n1", (advance) => ({ advance }), 604, "lagging"],
+  ["copies nothing", REPAIR, "n1", () => ({ stepId: "now" }), 604, "no progress"],
+  [
+    "stops copying",
+    REPAIR,
+    "s1",
+    (at) => ({ stepId: "now", doneBytes: Math.min(at, 700) }),
+    1304,
+    "no progress",
+  ],
+])("a copy that %s is given up in time", ([, task, id, reportAt, seconds, reason]) => {
+  const open = stepOf(task, [id]);
+  let second = 0;
+
+  for (; open.awaits(id) && second < 5000; second++) {
+    const report = reportAt(second);
+    if (report !== undefined) open.take(id, { ...REPORT, ...report });
+    open.age(1000);
+  }
+
+  expect([second, open.outcomes.get(id)]).toEqual([
+    seconds,
+    { type: "failed", reason: expect.stringContaining(reason) },
+  ]);
+});
+
+test("no time counts before the step is committed", () => {
+  const open = stepOf(PAGES);
+  open.isCommitted = false;
+
+  open.age(1_000_000);
+
+  expect(open.outcomes.size).toBe(0);
+});
+
+test("a copy keeps its first outcome, and one that takes no part gets none", async () => {
+  const open = stepOf({ type: "release" });
+  const done = { ...REPORT, stepId: "now", outcome: { type: "release" }, isStalled: true } as const;
+
+  open.take("n1", { ...done, outcome: { type: "quarantine" } });
+  for (const id of ["n1", "other"]) open.take(id, done);
+  open.take("n1", { ...done, outcome: { type: "failed", reason: "late" } });
+  for (const id of ["n1", "other", "s1"]) open.forget(id);
+  open.age(5000);
+
+  await open.ended;
+  expect([...open.outcomes]).toEqual([
+    ["n1", done.outcome],
+    ["s1", { type: "failed", reason: "its standby was removed" }],
+  ]);
+});
+
+test("the progress of a step is that of its slowest copy that has reached it", () => {
+  const open = stepOf(PAGES, ["n1", "n2", "n3"]);
+  open.take("n1", { ...REPORT, stepId: "old", doneBytes: 1 });
+  expect(open.doneBytes).toBe(0);
+
+  open.take("n2", { ...REPORT, stepId: "now", doneBytes: 7 });
+  open.take("n3", { ...REPORT, stepId: "now", doneBytes: 5 });
+
+  expect(open.doneBytes).toBe(5);
 });

@@ -18,14 +18,33 @@ test.each([
     { led: 0.5, passed: 1, state: "not-compared" },
     "run",
   ],
+  [
+    "an incomplete run is not repeated earlier",
+    { led: 0.5, passed: 0.9, state: "not-compared" },
+    undefined,
+  ],
   ["a schedule that is off starts nothing", { led: 9, passed: 9, interval: 0 }, undefined],
 ])("%s", (_, days: { led: number; passed?: number; state?: string; interval?: number }, due) => {
   const { led, passed, state = "agrees", interval = 7 } = days;
   let nowMs = 0;
   const schedule = new Schedule({ monotonicMs: () => nowMs, wallMs: () => 0 } as Clock);
-  const last = { copies: [{ state }] } as unknown as VerifyReport;
+  const last = { copies: [{ state: "agrees" }, { state }] } as unknown as VerifyReport;
 
   nowMs = led * DAY_MS;
 
   expect(schedule.due(interval * DAY_MS, passed && -passed * DAY_MS, last)).toBe(due);
+});
+
+test("the interval counts from the end of the leader's last run", () => {
+  let nowMs = 0;
+  const schedule = new Schedule({ monotonicMs: () => nowMs, wallMs: () => 0 } as Clock);
+  nowMs = 5000;
+  schedule.noteRun();
+
+  const due = [5999, 6000].map((atMs) => {
+    nowMs = atMs;
+    return schedule.due(1000, 0, undefined);
+  });
+
+  expect(due).toEqual([undefined, "run"]);
 });
