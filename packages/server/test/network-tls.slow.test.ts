@@ -140,7 +140,11 @@ test("a node is heard only as the member that its certificate names", async () =
 });
 
 test.each([
-  ["a user's", simulatedCertificate({ commonName: "n2" }), "the certificate is not a node's"],
+  [
+    "a user's",
+    simulatedCertificate({ commonName: "n2" }),
+    "the certificate is not a node certificate",
+  ],
   [
     "another authority's",
     nodeCertificate("n2", { issuer: "other" }),
