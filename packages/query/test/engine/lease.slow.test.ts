@@ -2,7 +2,7 @@
 import { CancelSource } from "@kvs/env";
 import { type Database, type Lease } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { Link, type Linked, errorOf, track, withLink } from "./link.ts";
+import { Link, type Linked, errorOf, track, watchedSignal, withLink } from "./link.ts";
 
 const LEASES = "_kvs.leases";
 /** A renewal is due each second, a request is repeated after 250 ms, and the lease is lost after 6 s. */
@@ -335,3 +335,21 @@ test.for<[string, unknown, (lease: Lease) => unknown]>([
     expect(error).toBe(lost(lease) ?? thrown);
   }),
 );
+
+test("a signal that outlives its calls keeps none of their listeners", () =>
+  withLink(async ({ database, pause }) => {
+    const signal = watchedSignal();
+    const first = await database.lease("a", { signal });
+    void pause(100).then(() => first.release());
+
+    await database.lease("a", { signal });
+
+    expect(signal.listeners.size).toBe(0);
+  }));
+
+test("a handle checks only once that the collection of leases is not a user's", () =>
+  withLink(async ({ link }) => {
+    for (const name of ["a", "b"]) await link.database.lease(name);
+
+    expect(link.countOf("find")).toBe(1);
+  }));

@@ -1,4 +1,4 @@
-import { KvsError, type KvsErrorOptions, sleep } from "@kvs/env";
+import { type CancelSignal, KvsError, type KvsErrorOptions, sleep } from "@kvs/env";
 import {
   type DataRequest,
   type Database,
@@ -105,4 +105,16 @@ export function track<T>(promise: Promise<T>): { state: string; value?: T; error
     (error: unknown) => Object.assign(tracked, { state: "rejected", error }),
   );
   return tracked;
+}
+
+/** A signal that is never aborted. It shows the listeners that a call has left on it. */
+export function watchedSignal(): CancelSignal & { readonly listeners: ReadonlySet<unknown> } {
+  const listeners = new Set<unknown>();
+  return {
+    aborted: false,
+    reason: undefined,
+    listeners,
+    addEventListener: (_type, listener) => void listeners.add(listener),
+    removeEventListener: (_type, listener) => void listeners.delete(listener),
+  };
 }

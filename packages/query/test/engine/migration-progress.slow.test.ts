@@ -442,3 +442,71 @@ test("a user's document with the id of the record is left alone", () =>
 
     await expect(migrationStatus(database)).rejects.toThrow("COLLECTION_EXISTS");
   }));
+
+test("a program that has a breaking migration can start again, and can withdraw the flag", () =>
+  withLink(async ({ database }) => {
+    const app = (breaking: boolean, run: Run): DatabaseDefinition => ({
+      collections: {},
+      migrations: [{ name: "m1", breaking, run }],
+    });
+    const begin: Run = (step) => step.transaction(idle);
+    await expect(
+      migrate(
+        database,
+        app(true, (step) => begin(step).then(fail)),
+      ),
+    ).rejects.toThrow("broken");
+
+    await migrate(database, app(false, begin));
+
+    expect(await migrate(database, { collections: {} })).toEqual({ revision: 1, applied: [] });
+  }));
+
+test("step.alter can run transactions under rules, and decide prepared ones", () =>
+  withLink(async ({ database }) => {
+    await database.collection("notes").setRules({ write: {} });
+    const alter = async (db: Database): Promise<void> => {
+      await db.as({ sub: "ada" }).transaction((tx) => tx.collection("notes").insert({}));
+      const tx = await db.begin();
+      await tx.collection("notes").insert({});
+      await tx.prepare("name");
+      await db.commitPrepared("name");
+    };
+
+    await migrate(
+      database,
+      appOf((step) => step.alter(alter)),
+    );
+
+    expect(await database.collection("notes").count()).toBe(2);
+  }));
+
+test("a walk may update its collection through tx if it returns update operators", () =>
+  withLink(async ({ database }) => {
+    await insertThings(database, 1);
+    const count = { $inc: { n: 1 } };
+    const run: Run = (step) =>
+      step.walk("things", (_, tx) =>
+        tx
+          .collection("things")
+          .updateOne({}, count)
+          .then(() => count),
+      );
+
+    await migrate(database, appOf(run));
+
+    expect(await database.collection("things").count({ n: 2 })).toBe(1);
+  }));
+
+test("a walk that conflicts locks a document that does not fit the new schema yet", () =>
+  withLink(async ({ database }) => {
+    await insertThings(database, 1);
+    const conflicts = [errorOf("TXN_CONFLICT", { retryable: true })];
+    const change = async (): Promise<object> =>
+      conflicts.length > 0 ? Promise.reject(conflicts.pop()) : { $set: { n: 1 } };
+    const run: Run = (step) => step.walk("things", change, { batchSize: 1 });
+
+    await migrate(database, appOf(run, { things: NEEDS_N }));
+
+    expect(await database.collection("things").find().toArray()).toEqual([{ _id: 0, n: 1 }]);
+  }));

@@ -2,7 +2,7 @@
 import { CancelSource } from "@kvs/env";
 import { type DataRequest, type JoiningCursor, type ReadOptions } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { type Link, errorOf, track, withLink } from "../link.ts";
+import { type Link, errorOf, track, watchedSignal, withLink } from "../link.ts";
 
 const FAILURE = errorOf("FORBIDDEN");
 
@@ -383,4 +383,17 @@ test("a signal ends a single query between two steps of one answer", () =>
     ending.cancel();
 
     expect([(await results.next()).done, link.countOf("live")]).toEqual([true, 2]);
+  }));
+
+test("loops that have ended leave no listener on their signal", () =>
+  withLink(async ({ database }) => {
+    const signal = watchedSignal();
+    const find = () => database.collection("a").find();
+
+    for (const loop of [find().live({ signal }), database.live({ a: find() }, { signal })]) {
+      await loop.next();
+      await loop.return();
+    }
+
+    expect(signal.listeners.size).toBe(0);
   }));

@@ -15,7 +15,7 @@ import { expect, test } from "vitest";
 import { type DatabaseEngine } from "../../../src/engine/database-engine.ts";
 import { openEngine } from "../../../src/engine/open/open-database.ts";
 import { newStorage } from "../../fixture.ts";
-import { errorOf, track } from "../link.ts";
+import { errorOf, track, watchedSignal } from "../link.ts";
 import { Reader } from "./reader.ts";
 
 interface World {
@@ -154,22 +154,27 @@ test("a query pauses four times as long as its last run, and shows its former re
     expect(engine.liveFigures().reruns).toBe(2);
   }));
 
-test("a run that exceeds its time limit closes the query, and a faster one does not", () =>
-  withWorld(async (world) => {
-    const { engine, pause, slowRuns, follow } = world;
-    const limit = { liveRunMsMax: 500 };
-    slowRuns(400);
-    const reader = await follow(NUMBERED, limit);
-    await pause(2000);
-    const { queries } = engine.liveFigures();
+test.for<RequestContext>([{}, { claims: {} }])(
+  "a run that exceeds its time limit closes the query, and a faster one does not (%j)",
+  (context) =>
+    withWorld(async (world) => {
+      const { db, engine, pause, slowRuns, follow } = world;
+      const limited = { ...context, liveRunMsMax: 500 };
+      for (const name of ["c", "cold"]) await db.collection(name).setRules({ read: {} });
+      slowRuns(400);
+      const reader = await follow(NUMBERED, limited);
+      await pause(2000);
+      const { queries } = engine.liveFigures();
 
-    const polled = track(reader.poll(5000, limit));
-    await forceSlowRun(world, 600);
-    await pause(1000);
+      await forceSlowRun(world, 600);
+      await pause(10);
+      const polled = track(reader.poll(5000, limited));
+      await pause(1000);
 
-    expect([queries, polled.error]).toMatchObject([1, { code: "OPERATION_KILLED" }]);
-    expect(engine.liveFigures()).toMatchObject({ queries: 0, memoryBytes: 0 });
-  }));
+      expect([queries, polled.error]).toMatchObject([1, { code: "OPERATION_KILLED" }]);
+      expect(engine.liveFigures()).toMatchObject({ queries: 0, memoryBytes: 0 });
+    }),
+);
 
 test.for([
   { reader: "has left", context: { liveRunMsMax: 9000 }, leavesMs: 100, queries: 8 },
@@ -223,14 +228,16 @@ test.for<RequestContext>([{}, { claims: {} }])(
     withWorld(async (world) => {
       await forceRun(world);
       const reader = await world.follow(NUMBERED, context);
+      const signal = watchedSignal();
 
       for (let count = 0; count < 4; count++) {
-        const polled = track(reader.poll(60_000, context));
+        const polled = track(reader.poll(60_000, { ...context, signal }));
         await world.pause(9900);
         const early = polled.state;
         await world.pause(3000);
 
         expect([early, polled.value]).toMatchObject(["pending", { isWhole: false, steps: [] }]);
+        expect(signal.listeners.size).toBe(0);
       }
     }),
 );
@@ -405,24 +412,25 @@ async function groupWithPause(world: World) {
   return group;
 }
 
-test("a group reads a query that lags on its own, which counts as a run and holds no memory afterwards", () =>
+test("a group reads a query that lags on its own, which counts as a run and holds nothing afterwards", () =>
   withWorld(async (world) => {
     const { db, c, engine, pause } = world;
     const group = await groupWithPause(world);
     await c.createIndex({ other: 1 });
-    await c.insertOne({ _id: 1, n: 1 });
-    await db.collection("d").insert({});
-    await pause(10);
-    const before = engine.liveFigures();
 
-    const results = track(group.next());
-    await pause(500);
+    for (let n = 1; n <= 9; n++) {
+      await c.replaceOne({ _id: 1 }, { n }, { upsert: true });
+      await db.documents("d").replaceOne({ _id: 1 }, { n }, { upsert: true });
+      await pause(10);
+      const before = engine.liveFigures();
 
-    expect(results.value?.value).toMatchObject({
-      slow: { documents: [{ n: 1 }] },
-      fast: { documents: [{}] },
-    });
-    expect(engine.liveFigures()).toEqual({ ...before, reruns: before.reruns + 1 });
+      const results = track(group.next());
+      await pause(500);
+
+      const result = { documents: [{ n }] };
+      expect(results.value?.value).toMatchObject({ slow: result, fast: result });
+      expect(engine.liveFigures()).toEqual({ ...before, reruns: before.reruns + 1 });
+    }
   }));
 
 test("a group fails if the collection of a query that lags has become a time series", () =>
@@ -437,4 +445,50 @@ test("a group fails if the collection of a query that lags has become a time ser
     await pause(3000);
 
     expect(String(results.error)).toContain('not supported on the time series "c"');
+  }));
+
+test("a group of one query is answered as soon as its shared run has ended", () =>
+  withWorld(async (world) => {
+    const { db, c, engine, pause } = world;
+    const group = db.live({ c: db.collection("c").find(NUMBERED) });
+    await group.next();
+    await forceSlowRun(world, 3000);
+    await c.insertOne({ n: 1 });
+
+    const results = track(group.next());
+    await pause(3100);
+
+    expect(results.value?.value).toMatchObject({ c: { documents: [{ n: 1 }] } });
+    expect(engine.liveFigures().reruns).toBe(1);
+  }));
+
+test("a group throws the error of its shared query without another run", () =>
+  withWorld(async ({ db, engine }) => {
+    const group = db.live({ c: db.collection("c").find({ filter: { $nope: 1 } }) });
+
+    await expect(group.next()).rejects.toThrow("QUERY_UNKNOWN_OPERATOR");
+
+    expect(engine.liveFigures().reruns).toBe(0);
+  }));
+
+test("a ruled poll fails if the query that follows its lookup does", () =>
+  withWorld(async ({ db, follow }) => {
+    const teams = { from: "members", match: {}, field: "team" };
+    await db.collection("c").setRules({ let: { teams }, read: { team: { $in: "$$teams" } } });
+    await db.collection("members").insertMany(Array.from({ length: 300 }, () => ({ team: "red" })));
+
+    const refused = follow(NUMBERED, { claims: {}, memoryBytes: 100_000 });
+
+    await expect(refused).rejects.toThrow("the result of the live query");
+  }));
+
+test("commits that are delivered give their room in the queue back", () =>
+  withWorld(async ({ c, engine, follow }) => {
+    const reader = await follow({ filter: { _id: "other" } });
+
+    for (let n = 0; n < 9; n++)
+      await c.replaceOne({ _id: 1 }, { n, bytes: new Uint8Array(1 << 20) }, { upsert: true });
+    await reader.catchUp();
+
+    expect(engine.liveFigures().reruns).toBe(0);
   }));

@@ -271,19 +271,63 @@ test.for([
     }),
 );
 
-test("a worker that is closing leaves new jobs to the others at once", () =>
+test.for(["is closing", "has failed"])(
+  "a worker that %s leaves new jobs to the others at once",
+  (how) =>
+    withLink(async (linked) => {
+      const { database, link, pause } = linked;
+      const ending = await startJob(linked, forever, { concurrency: 2 });
+      const other = start(new Link(database));
+      await pause(10);
+
+      if (how === "is closing") void ending.worker.close();
+      else link.refuse("claimJobs", errorOf("FORBIDDEN"));
+      await pause(1100);
+      await database.queue("mail").add(null);
+      await pause(10);
+
+      expect([ending.jobs.length, other.jobs.length]).toEqual([1, 1]);
+    }),
+);
+
+test("closing a worker does not cut short a request that carries a result", () =>
   withLink(async (linked) => {
-    const { database, pause } = linked;
-    const closing = await startJob(linked, forever, { concurrency: 2 });
-    const other = start(new Link(database));
-    await pause(10);
+    const { database, link, pause } = linked;
+    const { worker } = await startJob(linked, () => pause(100));
+    link.fault = (_request, send, { shutdown }) =>
+      shutdown?.aborted === true ? Promise.reject(OUTAGE) : send();
 
-    void closing.worker.close();
-    await pause(10);
-    await database.queue("mail").add(null);
-    await pause(10);
+    await worker.close();
 
-    expect([closing.jobs.length, other.jobs.length]).toEqual([1, 1]);
+    expect(await database.collection(COLLECTION).count()).toBe(0);
+  }));
+
+test.for([
+  { attempt: 2, error: "its worker stored no heartbeat", together: 2 },
+  { attempt: 3, error: "its worker stored no heartbeat", together: 1 },
+  { attempt: 3, error: "broken", together: 2 },
+])(
+  "attempt $attempt after $error is one of $together jobs that run",
+  ({ attempt, error, together }) =>
+    withLink(async ({ database, link, pause }) => {
+      await database.queue("mail").addMany(["a", "b"].map((key) => ({ key, data: null })));
+      await database.collection(COLLECTION).update("a", { $set: { attempt: attempt - 1, error } });
+
+      const { jobs } = start(link, forever, { concurrency: 2 });
+      await pause(500);
+
+      expect(jobs.map(({ key }) => key)).toEqual(["a", "b"].slice(0, together));
+    }),
+);
+
+test("finish does not run its body for a job that was removed", () =>
+  withLink(async (linked) => {
+    const { jobs } = await startJob(linked, forever);
+    await linked.database.collection(COLLECTION).delete("a");
+
+    const finishing = jobs[0]!.finish(() => Promise.reject(new Error("the body has run")));
+
+    await expect(finishing).rejects.toThrow("LEASE_LOST");
   }));
 
 test("closing an idle worker cuts its requests short, and reports no error", () =>

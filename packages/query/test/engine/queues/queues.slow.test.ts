@@ -1,6 +1,6 @@
 /** How the leader answers the requests of workers, in virtual time. */
 import { decodeDocument } from "@kvs/codec";
-import { CancelSource } from "@kvs/env";
+import { CancelSource, sleep } from "@kvs/env";
 import {
   type ClaimAnswer,
   type HostedDatabase,
@@ -8,8 +8,11 @@ import {
   type RequestOf,
   hostedExecutor,
 } from "@kvs/protocol";
+import { type DiskCall, type DiskVerdict, InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { errorOf, track, withLink } from "../link.ts";
+import { openDatabase } from "../../../src/index.ts";
+import { SMALL, newStorage } from "../../fixture.ts";
+import { errorOf, track, watchedSignal, withLink } from "../link.ts";
 
 const collection = "_kvs.queue.mail";
 
@@ -159,22 +162,65 @@ test("the jobs of a renamed queue go to the workers of its new name", () =>
     expect([waiting.value, dataOf(await claim(database, renamed))]).toEqual(["due", ["letter"]]);
   }));
 
-test("a queue that was idle for minutes still wakes its waiters, and so does one in use", () =>
+test("the sweep of unused queues after five minutes does not end a wait", () =>
   withLink(async ({ database, pause }) => {
-    const idle = { collection: "_kvs.queue.idle" };
-    for (const name of ["idle", "mail"]) await database.queue(name).add(null, { delayMs: 900_000 });
-    wait(database, { waitMs: 0 });
+    await claim(database, { collection: "_kvs.queue.other" });
     await pause(295_000);
-    await claim(database, idle);
-    const inUse = wait(database);
+    const signal = watchedSignal();
+    const waiting = wait(database, {}, { signal });
     await pause(6000);
 
-    const resumed = wait(database, idle);
-    await pause(10);
-    for (const name of ["idle", "mail"]) await database.queue(name).add(null);
+    await database.queue("mail").add(null);
     await pause(10);
 
-    expect([inUse.value, resumed.value]).toEqual(["due", "due"]);
+    expect([waiting.value, signal.listeners.size]).toEqual(["due", 0]);
+  }));
+
+test("the first waiter of a queue is woken by a job whose commit was already under way", () => {
+  const delays: DiskVerdict[] = [];
+  const onCall = ({ operation }: DiskCall): DiskVerdict | undefined =>
+    operation === "writeDurableAt" ? delays.shift() : undefined;
+  return new InstantWorld(newStorage(), { answers: "in-turn", disk: { onCall } }).run(
+    async (environment) => {
+      const database = await openDatabase(environment, "data", SMALL);
+      await database.queue("mail").add(null, { delayMs: 60_000 });
+      delays.push({ type: "delay", micros: 100_000 });
+      const adding = database.queue("mail").add(null);
+      await sleep(environment.clock, 10);
+
+      const waiting = wait(database);
+      await adding;
+      await sleep(environment.clock, 10);
+
+      expect([delays, waiting.value]).toEqual([[], "due"]);
+    },
+  );
+});
+
+test("a database that was opened read-only counts its jobs, and refuses a worker", () =>
+  new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (environment) => {
+    const writable = await openDatabase(environment, "data", SMALL);
+    await writable.queue("mail").add(null);
+    await writable.close();
+
+    const database = await openDatabase(environment, "data", { readOnly: true });
+
+    expect(await database.queue("mail").stats()).toMatchObject({ ready: 1 });
+    await expect(database.queue("mail").work(() => {}).closed).rejects.toThrow(
+      "a worker needs a database that was opened for writing",
+    );
+  }));
+
+test("a change feed reports a claim as the replacement of its job", () =>
+  withLink(async ({ database }) => {
+    await database.queue("mail").add(null, { key: "a" });
+    await using feed = database.collection(collection).watch({ _id: "a" });
+    await feed.token();
+
+    await claim(database);
+
+    const { value } = await feed[Symbol.asyncIterator]().next();
+    expect(value).toMatchObject({ changes: [{ type: "replace", id: "a" }] });
   }));
 
 test("claims that overlap get different jobs, and each gets its count", () =>
