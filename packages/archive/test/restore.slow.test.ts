@@ -1,15 +1,15 @@
 import { crc32, encodeUtf8 } from "@kvs/codec";
-import { type Environment, type KvsError, createRandom } from "@kvs/env";
+import { CancelSource, type Environment, type KvsError, createRandom } from "@kvs/env";
 import { InstantWorld, SimStorage } from "@kvs/sim";
-import { Store } from "@kvs/txn";
-import { describe, expect, test } from "vitest";
+import { Store, timestampToMs } from "@kvs/txn";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import {
   type RestoreProgress,
   readRestoreWindow,
   restoreBackup,
   verifyBackup,
 } from "../src/index.ts";
-import { encodeSegment } from "../src/layout.ts";
+import { type Manifest, encodeSegment, nameOf } from "../src/layout.ts";
 import { TargetClient } from "../src/target-client.ts";
 import { MemoryObjectStore } from "../src/testing/index.ts";
 import { HOUR_MS, SMALL, type Scene, codeIs, contentIn, withScene } from "./fixture.ts";
@@ -223,7 +223,105 @@ test("a restore raises the format as the log did, and refuses one that it does n
     await expect(scene.restore()).rejects.toEqual(codeIs("ARCHIVE_UNKNOWN_VERSION"));
   }));
 
+test("a restore reports its progress, and returns its moment and the damage that it did without", () =>
+  withScene(async (scene) => {
+    const { environment, reading, database } = scene;
+    await backUp(scene);
+    const lost = scene.names("parts/").at(-1)!;
+    scene.target.objects.delete(lost);
+    await environment.disk.makeDirectory("new/lost+found");
+    const told: RestoreProgress[] = [];
+
+    const restored = await restoreBackup(environment, {
+      ...reading,
+      path: "new",
+      store: SMALL,
+      onProgress: (progress) => void told.push(progress),
+    });
+
+    const version = database.versions.at(-1)!;
+    expect(restored).toMatchObject({
+      version,
+      timeMs: timestampToMs(version),
+      timeline: 1,
+      isEncrypted: false,
+      problems: [{ object: lost }],
+    });
+    const [{ bytes }, total] = [(await scene.window()).fullBackups[0]!, scene.names("log/").length];
+    const parts = Array.from({ length: Math.ceil(bytes / 40_000) }, (_, at) => 40_000 * (at + 1));
+    expect(told).toEqual([
+      ...parts.map((done) => ({ phase: "full-backup", done: Math.min(done, bytes), total: bytes })),
+      ...scene.names("log/").map((_, at) => ({ phase: "log", done: at + 1, total })),
+    ]);
+  }));
+
+test.each([true, false])(
+  "a restore keeps the parts on the disk unless the target is local: %s",
+  (isLocal) =>
+    withScene(async (scene) => {
+      await backUp(scene);
+      const open = vi.spyOn(scene.environment.disk, "open");
+
+      await scene.restore({ target: Object.assign(scene.reading.target, { isLocal }) });
+
+      expect(open.mock.calls.some(([path]) => path.includes("/parts/"))).toBe(!isLocal);
+    }),
+);
+
+test("a full backup that holds later commits than its manifest says is refused", () =>
+  withScene(async (scene) => {
+    await scene.work(3);
+    await scene.start().close();
+    const [name, version] = [scene.names("manifests/")[0]!, scene.database.versions[0]!];
+    const client = new TargetClient(scene.environment, scene.reading);
+    const manifest = (await client.readRecord<Manifest>(name))!;
+    for (const each of [name, ...scene.names("hashes/")]) scene.target.objects.delete(each);
+    await client.createRecord(name, manifest, { ...manifest, version });
+
+    await expect(scene.restore({ at: { version } })).rejects.toMatchObject({
+      message: expect.stringContaining("contains commits that are newer than its recorded version"),
+      details: { object: name },
+    });
+  }));
+
+test("a restore stops at an end marker in the middle of the log", () =>
+  withScene(async (scene) => {
+    await backUp(scene);
+    const name = scene.names("log/").at(-2)!;
+    const client = new TargetClient(scene.environment, scene.reading);
+    const origin = (await client.fetchObject(name))!;
+    scene.target.objects.delete(name);
+    await client.createEndMarker(name, origin);
+
+    await expect(scene.restore()).rejects.toThrow(`${name} marks the end of its timeline`);
+  }));
+
 describe("an interrupted restore", () => {
+  test("goes on with the full backup that it has restored, although a newer one has come", () =>
+    withScene(async (scene) => {
+      const { environment, target } = scene;
+      const writer = scene.start({ segmentBytes: 1 });
+      await writer.flush();
+      await scene.work(5, 0);
+      await writer.flush();
+      const [cancel, reason] = [new CancelSource(), new Error("enough")];
+      const options = { target, path: "new", store: SMALL };
+      const onProgress = ({ phase }: RestoreProgress) =>
+        void (phase === "log" && cancel.cancel(reason));
+      await expect(
+        restoreBackup(environment, { ...options, signal: cancel.signal, onProgress }),
+      ).rejects.toBe(reason);
+      expect(await environment.disk.list("new/restore.partial")).toEqual(["progress", "store"]);
+      await writer.takeFullBackup();
+      await writer.close();
+      const read = vi.spyOn(target, "read");
+
+      await restoreBackup(environment, options);
+
+      expect(read.mock.calls.filter(([name]) => name.startsWith("parts/"))).toEqual([]);
+      expect(await contentIn(environment, "new")).toEqual(scene.database.contentAt());
+    }));
+
   test("after a power cut at any change of a name, the folder has no store or the right one, and the same call finishes", async () => {
     const keyProvider = testProvider();
     const { objects, content } = await withScene(
@@ -310,6 +408,67 @@ describe("verification", () => {
       });
       expect(lastProofMs).toBeUndefined();
     }));
+
+  test("it closes and removes its store, also if the hashes differ", () =>
+    withScene(async (scene) => {
+      await backUp(scene);
+      const name = scene.names("hashes/").at(-1)!;
+      const client = new TargetClient(scene.environment, scene.reading);
+      const origin = (await client.fetchObject(name))!;
+      const close = vi.spyOn(Store.prototype, "close");
+      onTestFinished(() => close.mockRestore());
+
+      const { version, timeMs, hash } = await verify(scene);
+      expect(await client.readRecord(name)).toMatchObject({ hash });
+      scene.target.objects.delete(name);
+      await client.createRecord(name, origin, { hash: "0" });
+
+      await expect(verify(scene)).rejects.toMatchObject({
+        code: "ARCHIVE_PROOF_FAILED",
+        details: { version },
+      });
+      expect(timeMs).toBe(timestampToMs(version));
+      expect(close).toHaveBeenCalledTimes(2);
+      expect(await scene.environment.disk.list("scratch")).toEqual([]);
+    }));
+
+  test("it reads the older backups too unless told otherwise, and finds objects of another database", () =>
+    withScene(async (scene) => {
+      await backUp(scene);
+      const name = nameOf("deletions", 1, 999);
+      const origin = { timelineId: "0123456789abcdef", writerId: "0123456789abcdef" };
+      await new TargetClient(scene.environment, scene.reading).createRecord(name, origin, {});
+      const problemsOf = async (checksAll: boolean | undefined) => {
+        const options = { ...scene.reading, scratchPath: "scratch", store: SMALL, checksAll };
+        return (await verifyBackup(scene.environment, options)).window.problems;
+      };
+
+      expect(await problemsOf(false)).toEqual([]);
+      expect(await problemsOf(undefined)).toMatchObject([
+        { object: name, message: expect.stringContaining("belongs to another database") },
+      ]);
+    }));
+
+  test.each([
+    [0, "proved"],
+    [1, "DISK_FULL"],
+  ])("it needs twice the full backup's length: with %i bytes less it has %s", (less, result) =>
+    withScene(async (scene) => {
+      await scene.start().close();
+      const freeBytes = 2 * (await scene.window()).fullBackups[0]!.bytes - less;
+      vi.spyOn(scene.environment.disk, "space").mockResolvedValue({
+        freeBytes,
+        totalBytes: 1 << 30,
+      });
+
+      const outcome = await verify(scene).then(
+        () => "proved",
+        ({ code, retryable }: KvsError) => retryable && code,
+      );
+
+      expect(outcome).toBe(result);
+    }),
+  );
 
   test("it fails if the source's stream has left out a change", () =>
     withScene(async (scene) => {

@@ -1,18 +1,19 @@
-import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { type Environment, type KvsError, sleep } from "@kvs/env";
+import { ByteWriter, decodeUtf8, encodeUtf8, toHex } from "@kvs/codec";
+import { CancelSource, type Environment, type KvsError, sleep } from "@kvs/env";
 import { InstantWorld, SimStorage, forEachSeedAsync } from "@kvs/sim";
-import { Store, type Timestamp } from "@kvs/txn";
+import { Store, type Timestamp, replaceFile } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 import {
   BackupWriter,
+  hashContents,
   openStoreSource,
   readRestoreWindow,
   restoreBackup,
   verifyBackup,
 } from "../src/index.ts";
 import { MemoryObjectStore } from "../src/testing/index.ts";
-import { SMALL, contentIn } from "./fixture.ts";
+import { SMALL, contentIn, withScene } from "./fixture.ts";
 
 test("through power cuts and a faulty target, the backup of a store has no gap and every answered commit", () =>
   forEachSeedAsync({ seeds: repeats(4) }, async ({ random }) => {
@@ -91,4 +92,55 @@ test("through power cuts and a faulty target, the backup of a store has no gap a
       }
       await verifyBackup(environment, { target, scratchPath: "scratch", store: SMALL });
     });
+  }));
+
+test("a store is a source only with a commit stream, and its state survives anything but damage", () =>
+  withScene(async ({ environment, database }) => {
+    const options = { path: "data", identity: "data" };
+    const store = await Store.open(environment, {
+      ...SMALL,
+      ...options,
+      commitStream: { holdBytes: 1 },
+    });
+    const source = await openStoreSource(environment, store, options);
+
+    await Promise.all(
+      ["a", "b"].map((text) => source.updateState((state) => (state ?? "") + text)),
+    );
+    expect(await source.readState()).toBe("ab");
+    await replaceFile(environment, "data", "data/backup", Uint8Array.of(0xff));
+    expect(await source.readState()).toBeUndefined();
+
+    await expect(openStoreSource(environment, database.store, options)).rejects.toThrow(
+      "was opened with commitStream",
+    );
+  }));
+
+// A later release must compute the hash that an earlier one has recorded in the target.
+test("the hash of a store chains runs of 256 KiB of its rows, with their trees and versions", () =>
+  withScene(async ({ environment, database }) => {
+    const { store } = database;
+    await database.commit({ a: "x".repeat(200_000), b: "y".repeat(100_000) });
+    const version = await database.commit({ c: "z" });
+    const hashes = environment.hashes!;
+    const run = new ByteWriter();
+    let hash = hashes.sha256(encodeUtf8("KVS contents 1"));
+    for (const tree of [...store.trees().values()].toSorted((a, b) => a - b)) {
+      for await (const row of store.scan({ tree })) {
+        run.varint(tree);
+        for (const bytes of [row.key, row.value]) run.varBytes(bytes);
+        run.u64(row.version);
+        if (decodeUtf8(row.key) !== "b") continue;
+        hash = hashes.sha256(hash, run.view());
+        run.reset();
+      }
+    }
+    const canceled = new CancelSource();
+    canceled.cancel(new Error("enough"));
+
+    expect(await hashContents(environment, store)).toEqual({
+      version,
+      hash: toHex(hashes.sha256(hash, run.view())),
+    });
+    await expect(hashContents(environment, store, canceled.signal)).rejects.toThrow("enough");
   }));
