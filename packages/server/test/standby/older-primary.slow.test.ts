@@ -85,6 +85,8 @@ test("if the newest node has not seen the rollback, the others need the word to 
     await sites.restart("b3");
 
     await expect(sites.promote("b3", true)).rejects.toThrow(/b1: .*standby discard/);
+    // After a rollback the timelines do not show which commits are shared, so all must be saved.
+    expect(sites.status("b1")).toMatchObject({ state: "diverged", forkVersion: 0 });
     await sites.sleep(20_000);
 
     expect(await sites.site("b3").discardDiverged()).toBe(true);
@@ -173,6 +175,10 @@ test.each(["rolled back", "restored"])(
       await fenceFor(sites, "b1");
       await goBack(sites, putBack, fate);
       await untilDiverged(sites, ["b1"]);
+      expect(sites.status("b1")!.cause).toContain("has commits that the primary lacks");
+      await expect(sites.promote("b1")).rejects.toThrow(
+        /because the standby cannot replicate from it/,
+      );
       sites.cut();
       await sites.until(() => sites.status("b1")!.state === "connecting");
 

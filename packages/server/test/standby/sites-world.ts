@@ -1,3 +1,4 @@
+import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
 import { type Environment, createRandom, hashesOf, isKvsError, sleep } from "@kvs/env";
 import { type HostedDatabase, type StandbyStatus, scramVerifier } from "@kvs/protocol";
 import {
@@ -5,16 +6,23 @@ import {
   type DiskVerdict,
   SimStorage,
   Simulation,
+  type TraceLine,
   simulatedCertificate,
   simulatedCredentials,
 } from "@kvs/sim";
 import { expect } from "vitest";
+import {
+  type PeerAnswer,
+  type PeerRequest,
+  type PeerState,
+} from "../../src/calls/site-messages.ts";
 import { NodeSource } from "../../src/follow/node-source.ts";
 import { ReplicatedNode, type ReplicatedNodeOptions } from "../../src/nodes/replicated-node.ts";
 import { type RoleNode, SiteNode } from "../../src/nodes/site-node.ts";
 import { Server } from "../../src/server/server.ts";
 import { type OtherSite } from "../../src/standby/other-site.ts";
 import { type SiteControl } from "../../src/standby/site-control.ts";
+import { FIRST_EPOCH } from "../../src/timelines/site-record.ts";
 import { NetworkTls } from "../../src/tls/network-tls.ts";
 import { amongNodes } from "../../src/tls/node-network.ts";
 
@@ -39,9 +47,13 @@ export async function withSites(
   options: SitesOptions,
   body: (sites: Sites) => Promise<void>,
 ): Promise<void> {
-  const simulation = new Simulation({ seed: options.seed ?? 1 });
+  const log: TraceLine[] = [];
+  const onTrace = (line: TraceLine): void => {
+    if (line.component === "server.standby" && line.level !== "debug") log.push(line);
+  };
+  const simulation = new Simulation({ seed: options.seed ?? 1, onTrace });
   let isDone = false;
-  const sites = new Sites(simulation, options);
+  const sites = new Sites(simulation, options, log);
   simulation.addHost("body", {
     main: async (environment) => {
       await sites.begin(environment);
@@ -69,6 +81,7 @@ export class Sites {
   /** Called before each call of a node's disk. */
   onDiskCall: ((host: string, call: DiskCall) => DiskVerdict | undefined) | undefined;
   readonly #options: SitesOptions;
+  readonly #log: readonly TraceLine[];
   readonly #running = new Map<string, SiteNode>();
   readonly #servers = new Map<string, Server>();
   /** Hosts that start with the flag. */
@@ -77,8 +90,9 @@ export class Sites {
   /** The keys whose writes were acknowledged. */
   readonly written: string[] = [];
 
-  constructor(simulation: Simulation, options: SitesOptions) {
+  constructor(simulation: Simulation, options: SitesOptions, log: readonly TraceLine[]) {
     this.simulation = simulation;
+    this.#log = log;
     this.#options = options;
     for (const site of ["a", "b"]) simulation.network.place(site, this.hosts(site));
     for (const host of this.hosts("b")) this.#flagged.add(host);
@@ -142,6 +156,27 @@ export class Sites {
 
   status(host: string): StandbyStatus | undefined {
     return this.node(host)?.site?.status();
+  }
+
+  /** What a host has logged about the role of its site. */
+  logOf(host: string): TraceLine[] {
+    return this.#log.filter((line) => line.host === host);
+  }
+
+  /** Sends a node the request of a peer. A peer that is only named has no news for it. */
+  async tell(
+    host: string,
+    peer: PeerState | string,
+    request: PeerRequest = { type: "state" },
+  ): Promise<PeerAnswer> {
+    const role = { clusterId: 0, nodeId: 0, members: [], site: FIRST_EPOCH };
+    const from = typeof peer === "string" ? { name: peer, role } : peer;
+    const post = { method: "POST", body: encodeUtf8(JSON.stringify({ from, request })) };
+    const { body } = await this.environment.network.request(
+      `http://${host}:${PORT}/cluster/site`,
+      post,
+    );
+    return JSON.parse(decodeUtf8(body!)) as PeerAnswer;
   }
 
   app(host: string): Promise<HostedDatabase> {

@@ -1,5 +1,15 @@
 import { describe, expect, it } from "vitest";
-import { type History, beginTimeline, forkOf, isAncestor } from "../../src/timelines/history.ts";
+import {
+  type History,
+  beginTimeline,
+  continues,
+  forkOf,
+  isAncestor,
+  leadsTo,
+  mayDiscardFor,
+  supersede,
+  supersedes,
+} from "../../src/timelines/history.ts";
 
 const FIRST: History = [{ id: "a", forkTs: 0 }];
 const PROMOTED: History = [...FIRST, { id: "b", forkTs: 100 }];
@@ -34,4 +44,67 @@ describe("a history", () => {
     expect(begun(PROMOTED, 60)).toEqual(RESTORED);
     expect(begun([], 60)).toEqual([{ id: "c", forkTs: 0 }]);
   });
+
+  it.each<[History, History, boolean]>([
+    [PROMOTED, FIRST, true],
+    [FIRST, FIRST, false],
+    [FIRST, PROMOTED, false],
+    [FIRST, [], false],
+    [PROMOTED, RESTORED, false],
+    [[...FIRST, { id: "b", forkTs: 100, replaces: ["x", "c"] }], RESTORED, true],
+    [[...FIRST, { id: "b", forkTs: 100, replaces: ["a"] }], RESTORED, false],
+    [[{ id: "y", forkTs: 0, replaces: ["z"] }], OTHER, false],
+  ])(
+    "supersedes one that it extends, or a related one that it replaces (%#)",
+    (later, earlier, does) => {
+      expect(supersedes(later, earlier)).toBe(does);
+    },
+  );
+
+  it("of a promoted standby keeps the timelines that it has not reached, and names each rival once", () => {
+    expect(supersede({ history: PROMOTED, timestamp: 80 }, "d", ["b", "c", "c"])).toStrictEqual([
+      ...FIRST,
+      { id: "b", forkTs: 80 },
+      { id: "d", forkTs: 80, replaces: ["c"] },
+    ]);
+    expect(supersede({ history: [], timestamp: 80 }, "d", [])).toStrictEqual([
+      { id: "d", forkTs: 0 },
+    ]);
+  });
+
+  it.each<[History, History, boolean]>([
+    [FIRST, PROMOTED, true],
+    [FIRST, RESTORED, false],
+    [[], [], true],
+    [[], FIRST, false],
+    [FIRST, [], false],
+  ])(
+    "continues its ancestors, and data without timelines if it has none (%#)",
+    (own, source, does) => {
+      expect(continues({ history: own, timestamp: 80 }, source)).toBe(does);
+    },
+  );
+
+  it("leads a store only forward, and only on its own branch", () => {
+    const reaches = (history: History, timestamp: number) =>
+      leadsTo({ history: FIRST, timestamp: 80 }, { history, timestamp });
+
+    expect([reaches(FIRST, 80), reaches(FIRST, 79), reaches(RESTORED, 90)]).toEqual([
+      true,
+      false,
+      false,
+    ]);
+  });
+
+  it.each([
+    [true, undefined, true],
+    [true, "b", true],
+    [true, "c", false],
+    [false, "b", false],
+  ])(
+    "may replace diverged commits if permitted (%s) for its timeline %s",
+    (mayDiscard, discardsFor, may) => {
+      expect(mayDiscardFor({ mayDiscard, discardsFor }, PROMOTED)).toBe(may);
+    },
+  );
 });
