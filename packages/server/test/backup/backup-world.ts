@@ -6,7 +6,7 @@ import {
 } from "@kvs/archive/core";
 import { MemoryObjectStore, type ObjectStoreFaults } from "@kvs/archive/testing";
 import { encodeUtf8 } from "@kvs/codec";
-import { type Environment, MemoryDisk, isKvsError } from "@kvs/env";
+import { type Environment, MemoryDisk, type Trace, isKvsError } from "@kvs/env";
 import { Store } from "@kvs/txn";
 import { expect } from "vitest";
 import { type ClusterBackupOptions, clusterBackup } from "../../src/entries/backup.ts";
@@ -24,11 +24,13 @@ const [MARK] = encodeUtf8("~");
 export interface BackupWorldOptions extends ClusterWorldOptions {
   readonly objects?: Map<string, Uint8Array>;
   readonly writer?: Partial<ClusterBackupOptions>;
+  /** Gets the level and the message of each line that a node logs about its backup. */
+  readonly log?: string[];
 }
 
 /** A cluster whose logs are truncated every few writes, and whose nodes all back up into one target in memory. */
 export async function withBackups(
-  { objects = new Map(), writer, ...options }: BackupWorldOptions,
+  { objects = new Map(), writer, log, ...options }: BackupWorldOptions,
   body: (backups: Backups, world: ClusterWorld) => Promise<void>,
 ): Promise<void> {
   const targets = new Targets(objects);
@@ -36,13 +38,20 @@ export async function withBackups(
     {
       raft: { snapshotEntries: 10, keptEntries: 2 },
       store: { ...SMALL, checkpointIntervalMs: 1000 },
-      backup: (host, environment) =>
-        clusterBackup({
+      backup: (host, environment) => {
+        const start = clusterBackup({
           target: targets.open(host, environment),
           holdBytes: 200_000,
           segmentBytes: 5000,
           ...writer,
-        }),
+        });
+        if (log === undefined) return start;
+        const event: Trace["event"] = (level, component, message) => {
+          if (component === "server.backup") log.push(`${level}: ${message}`);
+        };
+        const trace = { isEnabled: () => true, event };
+        return (deps) => start({ ...deps, environment: { ...deps.environment, trace } });
+      },
       ...options,
     },
     (world) => body(new Backups(world, targets), world),

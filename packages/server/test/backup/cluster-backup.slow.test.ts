@@ -109,9 +109,11 @@ test("every node keeps its log while the target is down, and a new leader contin
 });
 
 test("a target that is down for longer than the hold stops no write, and gets a new timeline after the gap", async () => {
-  await withBackups({ writer: { holdBytes: 50_000 } }, async (backups, world) => {
+  const log: string[] = [];
+  await withBackups({ writer: { holdBytes: 50_000 }, log }, async (backups, world) => {
     await backups.write(20);
     await backups.untilArchived();
+    expect(log).toEqual([]);
 
     backups.faults = { isDown: true };
     await backups.write(200, { bytes: 2000, pauseMs: 50 });
@@ -122,6 +124,9 @@ test("a target that is down for longer than the hold stops no write, and gets a 
     await backups.untilArchived();
 
     expect(Math.max(...held)).toBeLessThan(150_000);
+    expect(log).toEqual(
+      NAMES.map(() => expect.stringMatching(/^warn: log entries .* were dropped/)),
+    );
     expect((await backups.status()).lastGapMs).toBeDefined();
     expect(await backups.checkedRanges()).toMatchObject([
       { timeline: 1 },
@@ -452,6 +457,72 @@ test.each([
 
     expect((await backups.status()).lastGapMs).toBeDefined();
     expect(await backups.newestVersion()).toBe(node(await leader()).store.publishedTs);
+  });
+});
+
+test.each([
+  { waitMs: 0, reports: 0 },
+  { waitMs: 6000, reports: 1 },
+])(
+  "a leader that loses its majority $waitMs ms into a slow upload reports that $reports times",
+  async ({ waitMs, reports }) => {
+    const left: string[] = [];
+    const writer = { onIncomplete: ({ message }: Error) => void left.push(message) };
+    await withBackups({ writer }, async (backups, { node, leader, kill, sleep, until }) => {
+      await backups.untilArchived();
+      await sleep(2000);
+      const last = node(await leader());
+      backups.faults = { delayMs: 1e9 };
+      await backups.write(1, { pauseMs: waitMs });
+      const taking = last.takeBackup()!.next().catch(String);
+
+      for (const name of NAMES) if (name !== last.name) kill(name);
+      await until(() => !last.isLeading);
+      await last.close();
+
+      expect(await taking).toContain("NOT_LEADER");
+      expect(left).toHaveLength(reports);
+      for (const message of left) expect(message).toMatch(/had been waiting [67] s for upload/);
+    });
+  },
+);
+
+test.each([
+  [false, []],
+  [true, [expect.stringMatching(/^error: the newest commits are not in the backup yet/)]],
+])(
+  "a leader uploads its commits before it hands over, or logs that the target is down: %s",
+  async (isDown, lines) => {
+    const log: string[] = [];
+    const writer = { uploadIntervalMs: 60_000, segmentBytes: 1 << 20 };
+    await withBackups({ writer, log }, async (backups, { node, leader, sleep }) => {
+      await backups.untilArchived();
+      await sleep(2000);
+      backups.faults = { isDown };
+      await backups.write(1);
+      const old = node(await leader());
+      const { publishedTs } = old.store;
+
+      await old.handOver();
+
+      expect((await backups.newestVersion())! >= publishedTs).toBe(!isDown);
+      expect(log).toEqual(lines);
+    });
+  },
+);
+
+test("the archived position is saved once a sixteenth of the hold has been uploaded", async () => {
+  const options = { ...ALONE, raft: {}, writer: { holdBytes: 1_600_000 } };
+  await withBackups(options, async (backups, { node }) => {
+    await backups.untilArchived();
+    const held: number[] = [];
+
+    for (let count = 0; count < 7; count++) {
+      await backups.write(1, { bytes: 30_000, pauseMs: 2000 });
+      held.push(Math.round(node("n1").backupStatus()!.heldBytes / 30_000));
+    }
+
+    expect(held).toEqual([1, 2, 3, 0, 1, 2, 3]);
   });
 });
 

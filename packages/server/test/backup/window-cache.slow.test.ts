@@ -40,3 +40,68 @@ test("a target that fails keeps no caller waiting, and the last window stays", (
       windowError: { code: expect.stringMatching(/^TARGET_/) },
     });
   }));
+
+test("the window is listed again after a full backup, after five minutes, and soon after a failure", () =>
+  withBackups({ seed: 1, names: ["n1"] }, async (backups, { node, sleep }) => {
+    await backups.untilArchived();
+    let { window } = (await node("n1").backupOverview())!;
+    const isListedAfter = async (pauseMs: number): Promise<unknown> => {
+      await sleep(pauseMs);
+      const [before, overview] = [window!.listedMs, (await node("n1").backupOverview())!];
+      ({ window } = overview);
+      return overview.windowError?.code ?? window!.listedMs > before;
+    };
+
+    await node("n1").takeBackup()!.next();
+    expect([await isListedAfter(10), window!.fullBackups.length]).toEqual([true, 2]);
+    expect([await isListedAfter(299_000), await isListedAfter(2000)]).toEqual([false, true]);
+    await node("n1").takeBackup()!.next();
+    backups.faults = { isRefusing: true };
+    expect(await isListedAfter(10)).toBe("TARGET_DENIED");
+    backups.faults = {};
+    expect([await isListedAfter(9000), await isListedAfter(2000)]).toEqual(["TARGET_DENIED", true]);
+  }));
+
+test("callers share a slow listing, which a closing node cancels", () =>
+  withBackups({ seed: 1, names: ["n1"] }, async (backups, { node, sleep }) => {
+    await backups.untilArchived();
+    await sleep(5000);
+    backups.faults = { delayMs: 1e9 };
+    const before = backups.requestsOf("n1");
+
+    const overviews = [await node("n1").backupOverview(), await node("n1").backupOverview()];
+
+    expect(overviews.map((each) => each!.window)).toEqual([undefined, undefined]);
+    expect(backups.requestsOf("n1")).toBe(before + 1);
+    await node("n1").close();
+  }));
+
+test("the overview has the target, the lag and the failure, and extends no range that has ended", () => {
+  const objects = new Map<string, Uint8Array>();
+  return withBackups({ seed: 1, names: ["n1"], objects }, async (backups, { node, sleep }) => {
+    await backups.untilArchived();
+    await backups.write(3, { pauseMs: 1000 });
+    objects.delete([...objects.keys()].filter((name) => name.startsWith("log/")).at(-2)!);
+    const { window } = (await node("n1").backupOverview())!;
+    await backups.write(1, { pauseMs: 1000 });
+    backups.faults = { isRefusing: true };
+    await backups.write(1, { pauseMs: 0 });
+    await sleep(3000);
+
+    const overview = (await node("n1").backupOverview())!;
+
+    expect(overview).toMatchObject({
+      state: "failing",
+      target: "memory://backups",
+      isEncrypted: false,
+      error: { code: "TARGET_DENIED", message: expect.stringMatching(/^the backup target/) },
+      window,
+    });
+    expect([Number.isInteger(overview.lagMs), Math.round(overview.lagMs! / 1000)]).toEqual([
+      true,
+      3,
+    ]);
+    expect(window!.ranges).toMatchObject([{ isNewest: false }]);
+    expect(window!.ranges[0]!.toMs).toBeLessThan(window!.listedMs - 2000);
+  });
+});
