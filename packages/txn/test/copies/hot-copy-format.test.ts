@@ -14,8 +14,9 @@ import {
   encodeBegin,
   encodeEnd,
   readFrames,
+  wholeCopy,
 } from "../../src/copies/hot-copy-format.ts";
-import { inPieces } from "../copy-fixture.ts";
+import { copyOf, inPieces } from "../copy-fixture.ts";
 import { codeIs } from "../fixture.ts";
 
 const BEGIN = {
@@ -90,4 +91,29 @@ test("a frame that lies about its length is refused before anything is allocated
     for await (const _ of readFrames(inPieces(writer.toBytes())));
   };
   await expect(read()).rejects.toThrow(codeIs("TXN_DAMAGED_COPY"));
+});
+
+test.each([
+  ["a kind before the first", 8, 0, "frame 1 has an invalid header"],
+  ["a kind behind the last", 8, FRAME_END + 1, "frame 1 has an invalid header"],
+  ["a payload of more than 1 MiB", 6, 0x10, "frame 1 has an invalid header"],
+  ["a position beyond 2^53", 22, 0x20, "frame 1 has an invalid header"],
+  ["another number", 12, 2, "frame 1 has an invalid header"],
+  ["another payload", 24, 9, "frame 1 has a wrong checksum"],
+  ["a longer payload", 4, 2, "it is truncated in frame 1"],
+])("a second frame with %s is named as the damage", async (_what, at, byte, cause) => {
+  const sealer = new FrameSealer();
+  const first = sealer.frame(FRAME_BEGIN, new Uint8Array(1));
+  const second = sealer.frame(FRAME_END, new Uint8Array(1)).with(at, byte);
+
+  await expect(copyOf(wholeCopy(inPieces(Uint8Array.of(...first, ...second))))).rejects.toThrow(
+    `the backup is damaged: ${cause}`,
+  );
+  await expect(copyOf(wholeCopy(inPieces(second.with(12, 1))))).rejects.toThrow("not a KVS backup");
+});
+
+test("a frame of more than 1 MiB is never written", () => {
+  expect(() => new FrameSealer().frame(FRAME_LOG, new Uint8Array(2 ** 20 + 1))).toThrow(
+    "a frame has at most 1 MiB of payload",
+  );
 });

@@ -1,8 +1,10 @@
-import { createRandom, isKvsError } from "@kvs/env";
-import { type SimStorage } from "@kvs/sim";
+import { createRandom, isKvsError, sleep } from "@kvs/env";
+import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
 import { repeats, seeds } from "../../../../tools/toolchain/seeds.ts";
+import { FRAME_PAGES, readFrames } from "../../src/copies/hot-copy-format.ts";
+import { writeCopy } from "../../src/copies/hot-copy.ts";
 import { type Store, restoreCopy } from "../../src/index.ts";
 import { copyOf, inPieces, restoreInto, restored } from "../copy-fixture.ts";
 import {
@@ -145,6 +147,68 @@ test("a slow copy keeps to its rate", async () => {
   });
 });
 
+test("a copy that was held up makes up for 200 ms and no more, and is read only once", async () => {
+  await withStore(newStorage(), async (store, { clock }) => {
+    await fill(store);
+    const copy = store.hotCopy({ bytesPerSecond: 100_000 });
+    await sleep(clock, 10_000);
+    const startMs = clock.monotonicMs();
+
+    const { length } = await copyOf(copy);
+
+    expect(Math.abs(clock.monotonicMs() - startMs - (length / 100 - 200))).toBeLessThan(5);
+    await expect(copyOf(copy)).rejects.toThrow("a copy is read once");
+    expect(() => store.hotCopy({ bytesPerSecond: 0 })).toThrow(/bytesPerSecond|makes progress/);
+  });
+});
+
+test("a copy takes a checkpoint only after much log, and has each page once", async () => {
+  await withStore(
+    newStorage(),
+    async (store) => {
+      const keys = Array.from({ length: 40 }, (_, at) => `row ${at}`);
+      for (const key of keys) await store.batch([put(key, "x".repeat(40_000))]);
+      const measure = async (): Promise<{ checkpoints: number; pages: number }> => {
+        const before = store.stats().checkpointCount;
+        let pages = 0;
+        for await (const { kind, payload } of readFrames(store.hotCopy()))
+          if (kind === FRAME_PAGES) pages += payload.length / 4096;
+        return { checkpoints: store.stats().checkpointCount - before, pages };
+      };
+
+      const full = await measure();
+      await store.batch([put("one", "more")]);
+      const again = await measure();
+
+      expect([full.checkpoints, again.checkpoints]).toEqual([1, 0]);
+      expect(full.pages).toBeGreaterThan(400);
+      expect(full.pages).toBeLessThan(430);
+    },
+    { store: { checkpointLogBytes: 1 << 30, memoryBytes: 4 << 20, segmentBytes: 1 << 20 } },
+  );
+});
+
+test("a file of a copy is synced after each 64 MiB and at its end, and a failed one is removed", async () => {
+  const calls: string[] = [];
+  const onCall = ({ operation }: DiskCall): undefined => void calls.push(operation);
+  const storage = newStorage();
+  async function* chunks(...lengths: number[]): AsyncGenerator<Uint8Array> {
+    for (const length of lengths) yield new Uint8Array(length);
+    if (lengths.length === 1) throw new Error("the store is gone");
+  }
+
+  await new InstantWorld(storage, { disk: { onCall } }).run(async (environment) => {
+    await expect(writeCopy(environment, chunks(1), "failed")).rejects.toThrow("is gone");
+    expect(storage.files()).toEqual([]);
+    calls.length = 0;
+    await writeCopy(environment, chunks((64 << 20) - 1, 1, 1), "copy");
+  });
+
+  expect(calls.join(" ")).toBe(
+    "stat open truncate writeAt writeAt datasync writeAt datasync close rename syncDirectory",
+  );
+});
+
 test("a page that the disk lost and memory has is made whole by the log", async () => {
   const storage = newStorage();
   const { copy, content } = await withStore(
@@ -231,6 +295,37 @@ test("a copy is not restored over a store", async () => {
   await withStore(storage, async (store) => {
     expect(await contentOf(store)).toEqual({ precious: "data" });
   });
+});
+
+test.each(["store/log/segment", "store/keys"])("a copy is not restored beside %s", async (path) => {
+  const copy = await smallCopy();
+
+  await new InstantWorld(newStorage()).run(async (environment) => {
+    await environment.disk.makeDirectory("store/log");
+    await (await environment.disk.open(path, { create: true })).close();
+
+    await expect(restoreCopy(environment, inPieces(copy), "store")).rejects.toMatchObject({
+      code: "TXN_STORE_EXISTS",
+      details: { path: "store" },
+    });
+  });
+});
+
+test("a restore removes the keys and the log that an interrupted one has left", async () => {
+  const encrypted = await withStore(
+    newStorage(),
+    (store) => fill(store).then(() => copyOf(store.hotCopy())),
+    {
+      store: ENCRYPTED,
+    },
+  );
+  const [storage, plain] = [newStorage(), await smallCopy()];
+  await expect(restoreInto(storage, encrypted.subarray(0, -1))).rejects.toThrow("truncated");
+  expect(storage.files()).toContain("store/keys");
+
+  await restoreInto(storage, plain);
+
+  expect(storage.files()).toEqual((await restored(plain)).files());
 });
 
 test("a crash at any moment of a restore leaves no half store, and a second try succeeds", async () => {

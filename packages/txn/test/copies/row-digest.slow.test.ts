@@ -1,3 +1,4 @@
+import { ByteWriter } from "@kvs/codec";
 import { expect, test } from "vitest";
 import {
   type DigestOptions,
@@ -84,3 +85,39 @@ test.each([
 
   expect(after).not.toEqual(before);
 });
+
+// Nodes of different releases compare these hashes.
+test("the hash of a part chains runs of 256 KiB of its rows, beginning with zeros", () =>
+  withStore(newStorage(), async (store, environment) => {
+    // Each row takes 14 bytes beside its value, so the first two end a run exactly.
+    await store.batch([
+      put("a", "x".repeat(131_058)),
+      put("b", "y".repeat(131_058)),
+      put("c", "z"),
+    ]);
+    const runs = [new ByteWriter(), new ByteWriter()];
+    let count = 0;
+    for await (const { key, value, version } of store.scan()) {
+      const run = runs[count++ >> 1]!;
+      run.varint(MAIN_TREE);
+      for (const bytes of [key, value]) run.varBytes(bytes);
+      run.u64(version);
+    }
+    const options = {
+      snapshot: store.snapshot(),
+      after: undefined,
+      partBytes: 1 << 20,
+      pause: () => undefined,
+    };
+
+    const { parts } = await digestRows(environment, store, { ...options, partsMax: 1 });
+
+    const hash = runs.reduce<Uint8Array>(
+      (before, run) => environment.hashes!.sha256(before, run.view()),
+      new Uint8Array(32),
+    );
+    expect(parts).toMatchObject([{ rowCount: 3, bytes: (256 << 10) + 13, hash }]);
+    await expect(digestRows(environment, store, { ...options, partsMax: 0 })).rejects.toThrow(
+      "a digest has room for a part",
+    );
+  }));
