@@ -106,7 +106,10 @@ test("a cluster keeps answered writes while it moves to Vault, and that rotates 
   await during(refused);
 
   const { exitCode, stdout, stderr } = await refused;
-  expect([exitCode, stderr]).toEqual([1, expect.stringContaining("Vault is sealed); unseal it")]);
+  expect([exitCode, stderr]).toEqual([
+    1,
+    expect.stringContaining("Vault is sealed); unseal Vault"),
+  ]);
   expect(stdout + stderr).not.toContain(token);
   const values: unknown[] = [];
   for await (const { value } of database.kv.scan({ prefix: ["row"] })) values.push(value);

@@ -59,7 +59,7 @@ test("a quarantined leader ends its transactions, hands over, and is not handed 
     for (let round = 0; round < 2; round++) {
       const next = world.node(await world.leader(leader));
       await world.sleep(200);
-      await expect(next.transferLeadership(leader)).rejects.toThrow("withdrawn");
+      await expect(next.transferLeadership(leader)).rejects.toThrow("out of service");
       expect(await next.transferLeadership(undefined)).not.toBe(leader);
     }
   }));

@@ -220,6 +220,8 @@ test("a match before the last line feed does not include it", () => {
 });
 
 test("a pattern that would take seconds to compile is refused before that", () => {
-  expect(problem(`(?i)${"[B-\u{1E942}]".repeat(600)}`)).toContain("more than 16 ranges");
+  expect(problem(`(?i)${"[B-\u{1E942}]".repeat(600)}`)).toContain(
+    "more than 16 case-insensitive ranges",
+  );
   expect(isFound("[\u3040-\u30FF\u4E00-\u9FFF]a", "\u4E01A", "i")).toBe(true);
 });
