@@ -1,6 +1,12 @@
 import { encodeDocument } from "@kvs/codec";
 import { KvsError, sleep } from "@kvs/env";
-import { type AggregateIntoRequest, Encoded, aggregateRequest } from "@kvs/protocol";
+import { subjectOwner } from "@kvs/env/internal";
+import {
+  type AggregateIntoRequest,
+  Encoded,
+  ExecutorCollection,
+  aggregateRequest,
+} from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim";
 import { describe, expect, test } from "vitest";
 import { type LocalDatabase, checkIndexes, openEngine } from "../../../src/index.ts";
@@ -425,6 +431,29 @@ describe("when two slices are pending", () => {
       );
     }));
 });
+
+test.each([
+  ["documents", tagged(2, "red")],
+  ["bytes", long(1)],
+])("a subject whose %s fill an eighth of a slice waits, and others do not", (_unit, documents) =>
+  withIndex(async ({ things, database, environment }) => {
+    const insertAs = async (subject: string, own: readonly object[]): Promise<void> => {
+      const options = { isolation: "snapshot", shareOwner: subjectOwner(subject, "app") } as const;
+      const tx = await (database as LocalDatabase).executor.begin(options);
+      await new ExecutorCollection<object, unknown>(tx, "things").insertMany(own);
+      await tx.execute({ type: "commit" }, {});
+    };
+    const packer = holdPacker();
+    await insertAs("bob", documents);
+
+    const writes = ["bob", "ada"].map((_id) => insertAs(_id, [{ _id, tag: "blue" }]));
+    await sleep(environment.clock, 1000);
+
+    expect(await search(things, "blue")).toEqual(["ada"]);
+    packer.release();
+    await Promise.all(writes);
+  }),
+);
 
 test("checkIndexes reports what the kind finds wrong", () =>
   withIndex(async (opened) => {

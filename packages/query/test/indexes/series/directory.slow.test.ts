@@ -10,7 +10,7 @@ import {
   isSeriesRowKey,
   presenceKey,
 } from "../../../src/indexes/series/directory-rows.ts";
-import { seriesOf } from "../../../src/indexes/series/series-rows.ts";
+import { isBucketKey, seriesOf } from "../../../src/indexes/series/series-rows.ts";
 import { FIRST_SPACE, rowRange } from "../../../src/rows/rows.ts";
 import { SMALL, collect, newStorage } from "../../fixture.ts";
 import { type Opened, type Things, catalogOf, withThings } from "../fixture.ts";
@@ -89,7 +89,7 @@ test("an end of each series takes one bucket for each, however long the history 
     }
   }));
 
-test("distinct meta values, and groups without accumulators, take one bucket for each series", () =>
+test("a group by the meta value takes one bucket for each end of a series that it needs", () =>
   withPoints(
     range(8).map((n) => ({ at: hour(n), m: { id: n % 2, one: n < 4 ? 1 : 1n } })),
     async ({ things }) => {
@@ -102,6 +102,18 @@ test("distinct meta values, and groups without accumulators, take one bucket for
       expect(await readBy({ $group: { _id: "$at" } })).toBe(8);
     },
   ));
+
+test("distinct meta values are found without reading the earlier buckets of a series", () =>
+  withPoints(readings(1, 2), async ({ things, store }) => {
+    const rows = await collect(store.scan(rowRange(FIRST_SPACE, undefined, undefined)));
+    const { key, value } = rows.find((row) => isBucketKey(row.key))!;
+    await store.batch([{ type: "put", key, value: Uint8Array.of(0) }]);
+
+    expect(await things.distinct("m.site")).toEqual(["s0"]);
+    await expect(things.distinct("n")).rejects.toMatchObject({ code: "SERIES_BUCKET_DAMAGED" });
+
+    await store.batch([{ type: "put", key, value }]);
+  }));
 
 test("the latest point of a series takes one bucket also where its window has many", () =>
   withPoints(

@@ -78,3 +78,26 @@ test("the buckets that a write rewrites count as its memory", () =>
     await expect(remove("request")).rejects.toMatchObject({ details: { memoryBytes: 100_000 } });
     expect(await remove("document")).toMatchObject({ deleted: 8 });
   }));
+
+// The terms are the stored rows, the appended points that wait for their window, and the points of the latest step.
+test.each([
+  { isPacked: true, query: {}, kilobytes: 400 + 200 },
+  { isPacked: false, query: {}, kilobytes: 400 + 400 },
+  { isPacked: false, query: { sort: { at: 1 } as const }, kilobytes: 400 + 400 + 200 },
+])(
+  "an open cursor counts the rows and points that it holds: %j",
+  ({ isPacked, query, kilobytes }) =>
+    withSeries(async ({ things, database, environment }) => {
+      const text = (n: number) => String(n).repeat(50_000);
+      await things.insertMany(
+        Array.from({ length: 8 }, (_, n) => ({ at: new Date((n >> 2) * HOUR_MS), text: text(n) })),
+      );
+      if (isPacked) await sleep(environment.clock, 3000);
+      const request = { type: "find", collection: "things", query } as const;
+      const batches = await hostedExecutor(database).execute(request, {});
+
+      const { heldBytes } = await batches.next(1, 1 << 20);
+
+      expect(Math.round(heldBytes! / 10_000) * 10).toBe(kilobytes);
+    }),
+);
