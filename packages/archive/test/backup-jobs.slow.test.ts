@@ -4,7 +4,7 @@ import { KvsError, type Trace, sleep } from "@kvs/env";
 import { timestampToMs } from "@kvs/txn";
 import { describe, expect, test, vi } from "vitest";
 import { type BackupSource } from "../src/index.ts";
-import { nameOf } from "../src/layout.ts";
+import { nameOf, timelineOf } from "../src/layout.ts";
 import { parseObject } from "../src/object-format.ts";
 import { targetError } from "../src/object-store.ts";
 import { HOUR_MS, ModelDatabase, SMALL, type Scene, codeIs, withScene } from "./fixture.ts";
@@ -546,6 +546,82 @@ test("a full backup that loses a part before its manifest gets none, and is take
     expect(await scene.window()).toMatchObject({ fullBackups: { length: 1 }, problems: [] });
     expect(new Set(scene.names("parts/").map((name) => name.slice(0, -16))).size).toBe(1);
   }));
+
+test("a full backup waits for a log that fails, and is not taken again", () =>
+  withScene(async (scene) => {
+    const source = scene.database.source();
+    const copy = vi.fn<BackupSource["copy"]>(async function* () {
+      yield* source.copy();
+      await scene.database.commit({ during: "the copy" });
+    });
+    const { restore } = refuse(scene, "create", "log/");
+    const writer = scene.start({ source: { ...source, copy } });
+    await scene.pause(20_000);
+    expect(scene.names("manifests/")).toEqual([]);
+
+    restore();
+    await scene.pause(6000);
+
+    expect([writer.status().state, copy.mock.calls.length]).toEqual(["ok", 1]);
+  }));
+
+test("a full backup does not count if the log behind it loses a segment before its manifest arrives", () =>
+  withScene(async (scene) => {
+    const writer = scene.start();
+    await writer.flush();
+    const create = scene.target.create.bind(scene.target);
+    const [reached, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    vi.spyOn(scene.target, "create").mockImplementation(async (name, bytes) => {
+      if (name.startsWith("manifests/")) await (reached.resolve(), resumed.promise);
+      return create(name, bytes);
+    });
+    const taking = writer.takeFullBackup();
+    await reached.promise;
+    for (const key of ["a", "b"])
+      await scene.database.commit({ [key]: "1" }).then(() => scene.pause(1000));
+    scene.target.objects.delete(scene.names("log/")[0]!);
+
+    const flushing = writer.flush();
+    await scene.pause(1000);
+    resumed.resolve();
+    await Promise.all([flushing, taking]);
+
+    expect(await scene.restore()).toEqual(scene.database.contentAt());
+  }));
+
+test.each(["copy", "hash"] as const)(
+  "a %s that outlasts its timeline leaves nothing in the next",
+  (step) =>
+    withScene(async (scene) => {
+      const source = scene.database.source();
+      let isFirst = true;
+      const loseTimeline = async (): Promise<void> => {
+        if (!isFirst) return;
+        isFirst = false;
+        scene.target.objects.clear();
+        await scene.pause(31_000);
+        await scene.database.commit({ late: "1" });
+        await scene.pause(2000);
+      };
+      const slow: Pick<BackupSource, "copy" | "hash"> = {
+        copy: async function* () {
+          await loseTimeline();
+          yield* source.copy();
+        },
+        hash: (signal) => source.hash(signal).finally(loseTimeline),
+      };
+
+      await scene.start({ source: { ...source, [step]: slow[step] } }).flush();
+
+      const timelines = ["parts/", "manifests/"].flatMap((folder) =>
+        scene.names(folder).map(timelineOf),
+      );
+      expect(new Set(timelines)).toEqual(new Set([2]));
+      expect(scene.names("hashes/")).toEqual([
+        nameOf("hashes", 2, scene.database.versions.at(-1)!),
+      ]);
+    }),
+);
 
 test("an encrypted store is not backed up without a key", () =>
   withScene(

@@ -143,4 +143,5 @@ test("the hash of a store chains runs of 256 KiB of its rows, with their trees a
       hash: toHex(hashes.sha256(hash, run.view())),
     });
     await expect(hashContents(environment, store, canceled.signal)).rejects.toThrow("enough");
+    expect(store.stats().openSnapshots).toBe(0);
   }));

@@ -8,6 +8,7 @@ import {
 } from "../src/index.ts";
 import { nameOf } from "../src/layout.ts";
 import { archivedObject, targetError } from "../src/object-store.ts";
+import { TargetClient } from "../src/target-client.ts";
 import {
   type BuiltTarget,
   START_MS,
@@ -128,6 +129,13 @@ describe("the restore window", () => {
       });
       expect(window).toMatchObject({ fullBackups, lastProofMs: 70, problems: { length: 100 } });
       expect(window).not.toHaveProperty("notes");
+    }));
+
+  test("is empty, and no sign of a wrong key, if the only manifest is damaged", () =>
+    withTarget([NEWEST], async (built) => {
+      built.target.damage(manifestName(0));
+
+      expect(await windowOf(built)).toEqual([`${manifestName(0)} failed its checksum`]);
     }));
 
   test("ends before an end marker that later segments contradict", () =>
@@ -255,6 +263,21 @@ describe("a restore", () => {
           `${missing(partName(4, 1))}; the target has no complete full backup`,
         ),
         details: { object: partName(4, 1) },
+      });
+    }));
+
+  test("that meets a part under an unknown master key fails with that cause", () =>
+    withTarget([{ ...NEWEST, keyProvider: testProvider() }], async (built) => {
+      const { environment, target } = built;
+      const other = new TargetClient(environment, {
+        target,
+        keyProvider: testProvider({ old: 2 }),
+      });
+      built.remove(partName(0, 0));
+      await other.create(partName(0, 0), originOf(1), Uint8Array.of(0));
+
+      await expect(restore(built, { keyProvider: testProvider() })).rejects.toMatchObject({
+        code: "KEY_UNKNOWN_MASTER",
       });
     }));
 

@@ -256,7 +256,11 @@ describe("checks of the target", () => {
       listing.release();
       await scene.pause(5000);
 
-      expect(slow.status().error).toEqual(codeIs("ARCHIVE_TARGET_IN_USE"));
+      expect(scene.errors).toMatchObject([{ code: "ARCHIVE_TARGET_IN_USE", retryable: true }]);
+      expect(slow.status().error).toMatchObject({
+        code: "ARCHIVE_TARGET_IN_USE",
+        retryable: false,
+      });
       expect(scene.names("timelines/")).toHaveLength(1);
       expect(await scene.restore()).toEqual(other.contentAt());
     }));
