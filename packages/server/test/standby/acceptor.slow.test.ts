@@ -153,6 +153,27 @@ test("a catch-up to commits that nobody sends outlasts its vote, and fails after
     expect(after.obstacle).toMatch(/^this node did not catch up: the connection was refused/);
   }));
 
+test.each(["a cancellation", "fifteen seconds"])(
+  "a promotion that a silent node may have accepted is completed by %s",
+  (cause) =>
+    withPeer(async ({ sites, version, ask, promotionAt }) => {
+      const { diskId, role } = await ask({ type: "state" });
+      const founders = [{ id: role.nodeId, diskId: diskId! }, ...role.site.standby!.disks];
+      await ask(accept(1, { ...promotionAt(version), founders }));
+      sites.cut();
+      await sites.restart("b3");
+
+      const canceling =
+        cause === "a cancellation" && sites.site("b3").cancelPromotion(version, [diskId!]);
+
+      expect(await Promise.resolve(canceling).catch(String)).toEqual(
+        canceling && expect.stringContaining("the standby has already been promoted"),
+      );
+      await sites.untilPrimary("b");
+      expect(sites.status("b3")!.history.at(-1)!.id).toBe("new");
+    }),
+);
+
 test("a node remembers the latest disk of each peer, and tells it with its own", () =>
   withPeer(async ({ sites, ask }) => {
     const [own, ...others] = sites.status("b1")!.disks!;

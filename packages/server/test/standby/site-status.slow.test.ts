@@ -140,8 +140,11 @@ describe("a primary", () => {
 
   test("that finds another primary names the way out, and keeps taking writes", () =>
     withRelay(async (sites, use) => {
+      const asked = new Set<string>();
+      use((_host, { type }, passOn) => (asked.add(type), passOn()));
       await fence(sites);
       await sites.promote("a1");
+      expect(asked).not.toContain("fence");
       const { history } = sites.status("a1")!;
       const cases: [StandbyStatus["history"], string][] = [
         [[{ id: "unrelated", forkTs: 0 }], "its data is unrelated to this cluster's"],
@@ -359,4 +362,21 @@ test("the permission to discard commits ends once the nodes follow the new prima
     expect(sites.logOf("a1").at(-1)).toMatchObject({
       message: "this node is becoming a standby node",
     });
+  }));
+
+test("the first copy of a standby crosses the remote link once", () =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    const { network, random } = sites.simulation;
+    await (await sites.app("a1")).kv.put("large", random.fill(new Uint8Array(300_000)));
+    const hosts = sites.hosts("b");
+    for (const host of hosts) sites.loseDisk(host);
+    const before = hosts.map((host) => network.bytesSent("a1", host));
+
+    await Promise.all(hosts.map((host) => sites.restart(host)));
+    await sites.untilFollowing("b", "a");
+
+    const copied = hosts.filter(
+      (host, at) => network.bytesSent("a1", host) - before[at]! > 300_000,
+    );
+    expect(copied).toEqual(["b1"]);
   }));
