@@ -125,6 +125,35 @@ test("a copy that was given up lets the log go", async () => {
   });
 });
 
+test("a copy and a restore close their files, wherever they end", async () => {
+  let openCount = 0;
+  const onCall = ({ operation }: DiskCall): undefined => {
+    openCount += Number(operation === "open") - Number(operation === "close");
+  };
+  await withStore(
+    newStorage(),
+    async (store, environment) => {
+      await store.batch([put("key", "value")]);
+      const before = openCount;
+      async function* firstChunks(count: number): AsyncGenerator<Uint8Array> {
+        let left = count;
+        for await (const chunk of store.hotCopy()) {
+          if (left-- === 0) return;
+          yield chunk;
+        }
+      }
+
+      let outcome: unknown;
+      for (let count = 1; outcome !== "restored"; count++) {
+        const restoring = restoreCopy(environment, firstChunks(count), `copy ${count}`);
+        outcome = await restoring.then(() => "restored", codeOf);
+        expect([count, openCount]).toEqual([count, before]);
+      }
+    },
+    { world: { disk: { onCall } } },
+  );
+});
+
 test("a copy ends with an error when the store is closed", async () => {
   await withStore(newStorage(), async (store) => {
     await fill(store);
