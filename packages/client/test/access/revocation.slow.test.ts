@@ -223,6 +223,19 @@ test("a read that waits for its node to catch up is checked again; a right that 
     );
   }));
 
+test("a node that lags admits a caller whose first right in the database is new", () =>
+  withAccess({ nodes: THREE }, async (world) => {
+    const [leader, name] = [await world.leader(), await world.follower()];
+    const apiKey = await world.users.createApiKey("k", { roles: [] });
+    await world.until(() => world.node(name).accounts.keys.size === 1);
+    const wire = await world.wire(name);
+    world.simulation.network.override(leader, name, { delayMinMs: 60 });
+
+    await world.users.changeApiKey("k", { grant: ["read"] });
+
+    expect((await wire.ask(helloOf(apiKey))).code).toBe("ok");
+  }));
+
 test("a stranger on a node with an empty disk reads nothing of the time before the accounts", () =>
   withAccess({ isEmpty: true }, async (world) => {
     await world.root.kv.put("k", "secret");

@@ -589,6 +589,16 @@ check("a version mismatch tells her as much as any other caller", async ({ all, 
   expect(failure).toBe(await failureIn(all));
 });
 
+check("she cannot write at a moment of the past", async ({ db, all }) => {
+  await all.setRules({ ...RULES, past: true });
+  const context = { claims: { sub: "ada" }, at: (await db.stats()).version };
+  const request = { type: "remove", collection: "tasks", id: "own" } as const;
+
+  const removing = async () => hostedExecutor(db as HostedDatabase).execute(request, context);
+
+  await expect(removing()).rejects.toThrow("BAD_OPTION");
+});
+
 check("her transaction cannot join one in another database", async ({ db }) => {
   const executor = hostedExecutor(db as HostedDatabase);
   const { id } = await executor.begin({});

@@ -93,6 +93,44 @@ test("a ruled caller's requests have its claims, and a JWT that came without the
     expect(() => claimsOf({ type: "jwt" })).toThrow(/FORBIDDEN.*reconnect/);
   }));
 
+test.each([
+  [false, "none"],
+  [true, "unknown"],
+])("a refused write that is repeated: %s has the outcome %s", (isRepeated, outcome) =>
+  withAccess(async ({ access, ann }) => {
+    const guard = access.guard(answering(String), callerOf({ ...ann, roles: ["read"] }));
+    const write = { session: 1, sequence: 1, floor: 1, isRepeated };
+
+    expect(() => guard.execute(PUT, { write })).toThrow(
+      expect.objectContaining({ code: "FORBIDDEN", outcome }),
+    );
+  }),
+);
+
+test("the guard of a removed user begins no transaction", () =>
+  withAccess(async ({ access, accounts, ann }) => {
+    const guard = access.guard(answering(String), callerOf(ann));
+
+    await accounts.change({ action: "removeUser", name: "ann" }, {});
+
+    await expect(guard.begin({})).rejects.toThrow("UNAUTHENTICATED");
+  }));
+
+test.each([
+  ["read", true],
+  ["write", undefined],
+])("the retryable commit of a caller with the role %s is marked as read-only: %s", (role, is) =>
+  withAccess(async ({ access, ann }) => {
+    const transaction = { id: "1", isOpen: true, ...answering(({ retryable }) => retryable) };
+    const database = { begin: () => Promise.resolve(transaction) } as unknown as DatabaseExecutor;
+    const begun = await access.guard(database, callerOf({ ...ann, roles: [role] })).begin({});
+
+    const seen = await begun.execute({ type: "commit" }, { retryable: {} as never });
+
+    expect(seen).toEqual({ isReadOnly: is });
+  }),
+);
+
 test("a request that rules cannot restrict does not reach the database for a ruled caller", () =>
   withAccess(async ({ access, ann }) => {
     const guard = access.guard(answering(String), callerOf({ ...ann, roles: ["ruled"] }));

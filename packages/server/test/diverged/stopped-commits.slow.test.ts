@@ -8,6 +8,7 @@ import {
 } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { StoppedCommits } from "../../src/entries/backup.ts";
+import { NodeSource } from "../../src/follow/node-source.ts";
 import { type ReplicatedDatabase } from "../../src/replication/replicated-database.ts";
 import { withReplicas } from "../replicas/replica-world.ts";
 import { type ClusterWorld, withNodes } from "../replication/cluster-world.ts";
@@ -18,6 +19,7 @@ const FILLER = "filler";
 interface Exported {
   readonly rowsUpTo: number | undefined;
   readonly logEnd: StoppedCommits["logEnd"];
+  readonly history: StoppedCommits["history"];
   readonly versions: readonly number[];
   /** As JSON gives them back, without their versions. */
   readonly changes: readonly Record<string, unknown>[];
@@ -39,6 +41,7 @@ async function exportFrom(
     const found = {
       rowsUpTo,
       logEnd: stopped.logEnd,
+      history: stopped.history,
       versions: [] as number[],
       changes: [] as never[],
     };
@@ -471,6 +474,28 @@ test("an export tells whose log it has read, and where that log ends", () =>
     });
     expect(changes).toEqual([{ op: "put", database: "app", key: "late", value: 1 }]);
   }));
+
+test.each([
+  ["store", true],
+  ["log", false],
+])("the timelines of a node are found if only its %s has them", async (_place, isLogCut) => {
+  let expected: Exported["history"] = [];
+
+  const { history, rowsUpTo } = await divergence(
+    (app) => app.kv.put("shared", 1),
+    async (_, world) => {
+      const source = new NodeSource(world.environment, { address: "n1:5000" });
+      await source.head().finally(() => source.close()); // the first follower begins a timeline
+      expected = world.node("n1").history;
+      if (isLogCut) await fill(world, 200);
+      else world.crash("n1");
+    },
+    { isLogCut },
+  );
+
+  expect(expected).toHaveLength(1);
+  expect([history, rowsUpTo !== undefined]).toEqual([expected, isLogCut]);
+});
 
 test("a witness has nothing to export", () =>
   withReplicas(

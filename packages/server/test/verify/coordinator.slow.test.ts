@@ -281,8 +281,8 @@ test("a repair takes over the running verification, and only one node is repaire
 
     await expect(verifier.repair(other)).rejects.toThrow("CLUSTER_CHANGING");
     await expect(verifier.repair("n9")).rejects.toThrow("the nodes with data are n1, n2, n3");
-    const { copies } = await verify(world, { runId: id });
-    expect(ids).toEqual([id, id]);
+    const { copies, isScheduled } = await verify(world, { runId: id });
+    expect([ids, isScheduled]).toEqual([[id, id], false]);
     expect(copies.filter(({ oldFilesPath }) => oldFilesPath).map(({ name }) => name)).toEqual([
       odd,
     ]);
@@ -386,4 +386,15 @@ test("a node gives up a throttled step, with its snapshot, once no leader has as
     await world.sleep(10_000);
 
     expect(store.stats().openSnapshots).toBe(0);
+  }));
+
+test("closing stops a throttled step without waiting for its rest", () =>
+  withNodes({ verify: { intervalMs: 3000, bytesPerSecond: 1 } }, async (world) => {
+    const { verifier } = world.node((await prepare(world)).odd);
+    await world.until(() => verifier.status().running !== undefined);
+    await world.sleep(200);
+
+    const first = await Promise.race([verifier.close(), world.sleep(500).then(() => "timer")]);
+
+    expect(first).toBeUndefined();
   }));
