@@ -98,7 +98,7 @@ test("a shape with too many positions, or with too many edges close together, is
   const coordinates = Array.from({ length: POSITIONS_MAX + 1 }, () => [1, 2]);
 
   expect(() => readShape(spiky, false, new WorkLimit(20_000))).toThrow(
-    /GEO_TOO_COMPLEX.* 20000 steps/,
+    /GEO_TOO_COMPLEX.* 20000 processing steps/,
   );
   expect(() => readShape({ type: "LineString", coordinates })).toThrow(
     /GEO_TOO_COMPLEX.* positions/,

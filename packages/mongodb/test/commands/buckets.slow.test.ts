@@ -104,7 +104,9 @@ test("a column that is cut short is refused, and one with flipped bits is read o
   const whole = (data["nested"] as Binary).value();
 
   const cut = whole.subarray(0, -1);
-  await expect(read({ data: { at: times, v: new Binary(cut, 7) } })).rejects.toThrow("not valid");
+  await expect(read({ data: { at: times, v: new Binary(cut, 7) } })).rejects.toThrow(
+    "invalid compressed column",
+  );
   for (let round = 0; round < repeats(100); round++) {
     const bytes = Uint8Array.from(whole);
     bytes[random.below(150)]! ^= 1 << random.below(8);

@@ -103,7 +103,7 @@ test("a result that cannot be copied is reported as applied", async () => {
   await expect(world.settle(node.submit(1))).rejects.toMatchObject({
     code: "RAFT_RESULT_LOST",
     outcome: "applied",
-    message: expect.stringContaining("not an instance of Error"),
+    message: expect.stringContaining("but got an instance of Error"),
   });
 });
 

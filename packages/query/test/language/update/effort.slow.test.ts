@@ -179,7 +179,11 @@ test.each<readonly [string, () => readonly [object, unknown, Options?], RegExp]>
     () => [{ b: nested(99) }, [{ $set: { "c.d": "$b" } }]],
     /^QUERY_TOO_DEEP/,
   ],
-  ["many paths", () => [{}, { $unset: paths(20_001, 1) }], /^QUERY_TOO_LARGE: .* 20000 names/],
+  [
+    "many paths",
+    () => [{}, { $unset: paths(20_001, 1) }],
+    /^QUERY_TOO_LARGE: .* 20000 field names/,
+  ],
   [
     "many values",
     () => [{}, { $pullAll: { a: range(100_001) } }],
