@@ -24,9 +24,9 @@ test.each([
   ["aux", "reserves"],
   ["NUL.kvs", "reserves"],
   ["com1 .tar.gz", "reserves"],
-  ["copy-12:00", "no :"],
-  ["data.", "dot or space"],
-  ["data ", "dot or space"],
+  ["copy-12:00", "does not allow :"],
+  ["data.", "a dot or a space"],
+  ["data ", "a dot or a space"],
   ["\new", "control character"],
 ])("Windows is not given the name %j", (name, words) => {
   expect(problemOfName(name)).toContain(words);
