@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import type { Profiler } from "node:inspector";
 import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
+import { assert } from "@kvs/env";
 import type { BaseCoverageProvider, Reporter, TestModule, Vitest } from "vitest/node";
 import { ROOT } from "./change.ts";
 import { git } from "./line-diff.ts";
@@ -25,7 +26,7 @@ export default class MapReporter implements Reporter {
   }
 
   onTestModuleEnd(module: TestModule): void {
-    this.#durationsMs.set(module.moduleId, module.diagnostic().duration);
+    this.#durationsMs.set(inRoot(module.moduleId), module.diagnostic().duration);
   }
 
   /** Vitest passes only the merged coverage, but its provider still has the result of each file. */
@@ -36,9 +37,11 @@ export default class MapReporter implements Reporter {
       .flatMap((files) => Object.entries(files));
     const map: TestMap = { commit: this.#commit, tests: [], sources: new Map() };
     const texts = new Map<string, readonly string[]>();
-    for (const [testPath, resultPath] of results) {
+    for (const [testFile, resultPath] of results) {
       const bit = testBit(map.tests.length);
-      map.tests.push({ file: inRoot(testPath), durationMs: this.#durationsMs.get(testPath) ?? 0 });
+      const durationMs = this.#durationsMs.get(testFile);
+      assert(durationMs !== undefined, "each test file with coverage has a duration");
+      map.tests.push({ file: testFile, durationMs });
       const { result } = JSON.parse(
         readFileSync(resultPath, "utf8"),
       ) as Profiler.TakePreciseCoverageReturnType;

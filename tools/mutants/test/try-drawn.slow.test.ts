@@ -53,6 +53,7 @@ test("a recorded map leads to the test file that notices a change", async () => 
   const trials = new DrawnTrials(60_000);
 
   expect(tests.map(({ file }) => file)).toEqual([COVERING]);
+  expect(tests[0]!.durationMs).toBeGreaterThan(0);
   expect(await trials.run(change, tests)).toMatchObject({ type: "noticed" });
   expect(await trials.run({ ...change, replace: `${find};` }, tests)).toMatchObject({
     type: "unseen",
