@@ -168,9 +168,10 @@ export class MemoryPages implements PageReader, PageWriter {
 
   apply(frame: Frame): void {
     assert(this.#isMutating, "ops are applied in a mutation");
-    assert(!this.#images.has(frame), "a page is changed by ops or directly, not both");
     const view = this.#pool.point(frame, new PageView());
     this.#pageOps.apply(view, this.ops.view(), this.#opStart);
+    // As in a store, the image of a page includes the effect of its ops.
+    if (this.#images.has(frame)) return this.ops.truncate(this.#opStart);
     this.#opStart = this.ops.position;
     this.#changed.add(frame);
   }

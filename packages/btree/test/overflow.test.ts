@@ -57,17 +57,22 @@ test("a list of pieces under several bitmap pages, in four frames", async () => 
   expect(await roundTrip(700 * PAGE, options)).toBe(700 + 2);
 });
 
-test("a long value that replaces another gives its pages back", async () => {
-  let next = 0;
-  const options = { regions: 3, runPages: 2, pickRegion: () => next++ % 3 };
-  const tree = new TestTree(new MemoryPages(options));
-  for (const length of [5000, 40_000, 20, 1_000_000, 988, 40_000, 3]) {
-    tree.insert(KEY, 1, bytesOf(length));
-    const { rows } = await tree.check();
-    expect(rows).toBe(1);
-    expect(tree.find(KEY)?.value).toEqual(bytesOf(length));
-  }
-});
+test.each([false, true])(
+  "a long value that replaces another gives its pages back (tails: %s)",
+  async (hasTails) => {
+    let next = 0;
+    const options = { regions: 3, runPages: 2, pickRegion: () => next++ % 3 };
+    const tree = new TestTree(new MemoryPages(options), { hasTails });
+    tree.insert(utf8("neighbor"), 1, bytesOf(1500));
+    for (const length of [1500, 5000, 6000, 40_000, 20, 1_000_000, 988, 40_000, 3]) {
+      tree.insert(KEY, 1, bytesOf(length));
+      const { rows } = await tree.check();
+      expect(rows).toBe(2);
+      expect(tree.find(KEY)?.value).toEqual(bytesOf(length));
+    }
+    expect(tree.find(utf8("neighbor"))?.value).toEqual(bytesOf(1500));
+  },
+);
 
 test("neighbours under two bitmap pages are two runs", async () => {
   const options = { regions: 2, firstPage: BITMAP_BITS - 3 };

@@ -38,13 +38,19 @@ export class TestTree {
   readonly pages: MemoryPages;
   readonly state: TreeState;
   readonly writer: TreeWriter;
+  readonly hasTails: boolean;
   readonly #probe = new Probe();
   readonly #finder: RowFinder;
   readonly #descent: Descent;
   readonly #overflow: OverflowWriter;
 
-  constructor(pages: MemoryPages, options: TreeWriterOptions = {}) {
+  /** With `hasTails`, long values are stored as in data format 24. */
+  constructor(
+    pages: MemoryPages,
+    { hasTails = false, ...options }: TreeWriterOptions & { readonly hasTails?: boolean } = {},
+  ) {
     this.pages = pages;
+    this.hasTails = hasTails;
     const rootId = pages.addPage((view, id) => {
       const shape = { id, level: 0, treeId: TREE_ID, next: 0 as PageId, firstChild: 0 as PageId };
       new PageEditor().format(view, shape, new Uint8Array(0));
@@ -164,12 +170,13 @@ export class TestTree {
     if (!isLongValue(key.length, value.length)) {
       return { flags: 0, bytes: value, from: 0, to: value.length };
     }
-    this.#overflow.begin(value);
+    this.#overflow.begin(value, this.hasTails ? key.length : undefined);
     this.#untilDone(() => this.#overflow.step());
+    const { piece } = this.#overflow;
     const descriptor = new ByteWriter();
     writeOverflow(descriptor, this.#overflow.finish());
     const bytes = descriptor.toBytes();
-    return { flags: INFO_OVERFLOW, bytes, from: 0, to: bytes.length };
+    return { flags: INFO_OVERFLOW, bytes, from: 0, to: bytes.length, piece };
   }
 
   #untilDone(step: () => boolean): void {

@@ -9,13 +9,15 @@ interface Walk {
   readonly steps: number;
   readonly checkEvery: number;
   readonly pages?: MemoryPagesOptions;
+  readonly hasTails?: boolean;
 }
 
 /** Random operations on a tree and on a model, which must agree all the time. */
-async function walk({ seed, steps, checkEvery, pages: options = {} }: Walk): Promise<TestTree> {
+async function walk(given: Walk): Promise<TestTree> {
+  const { seed, steps, checkEvery, pages: options = {}, hasTails = false } = given;
   const random = createRandom(seed);
   const pages = new MemoryPages({ ...options, random: random.split("evict") });
-  const tree = new TestTree(pages);
+  const tree = new TestTree(pages, { hasTails });
   const model = new Model();
   const keys: Uint8Array[] = [];
   let horizon = -1;
@@ -60,7 +62,10 @@ function insert(random: Random, { tree, model, keys, version, horizon }: Scene):
   const isOld = keys.length > 0 && random.chance(0.4);
   const key = isOld ? pick(random, keys) : drawKey(random);
   if (!isOld) keys.push(key);
-  const value = drawValue(random, key.length);
+  const value =
+    tree.hasTails && random.chance(0.5)
+      ? random.fill(new Uint8Array(random.below(pick(random, [3000, 12_000, 60_000]))))
+      : drawValue(random, key.length);
   tree.insert(key, version, value, random.chance(0.7) ? horizon : -1);
   model.insert({ key, version, value });
   return horizon;
@@ -107,3 +112,15 @@ test("a tree in four frames agrees with the model", async () => {
     expect(tree.pages.pagesChangedMax).toBeLessThanOrEqual(4);
   }
 });
+
+// In a large file, the tail of a value can lie under another bitmap page than its other pages.
+test.each([{}, { frames: 4 }, { isFragmented: true }])(
+  "a tree whose values have tails in several regions agrees with the model: %j",
+  async (options) => {
+    for (const seed of seeds(3)) {
+      const random = createRandom(seed).split("regions");
+      const pages = { ...options, regions: 3, pickRegion: () => random.below(3) };
+      await walk({ seed, steps: 400, checkEvery: 50, pages, hasTails: true });
+    }
+  },
+);
