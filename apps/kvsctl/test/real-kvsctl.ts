@@ -7,6 +7,13 @@ import { type Ending, bundled } from "@kvs/server-app/testing";
 export const MAIN: string =
   bundled("kvsctl-main.js") ?? fileURLToPath(new URL("../bin/kvsctl.js", import.meta.url));
 
+/** The variables that kvsctl inherits from a test. The last two are set only to inject a mutant. */
+export const INHERITED: NodeJS.ProcessEnv = {
+  NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],
+  NODE_OPTIONS: process.env["NODE_OPTIONS"],
+  SOURCE_CHANGES: process.env["SOURCE_CHANGES"],
+};
+
 export interface RunOptions {
   readonly cwd: string;
   /** Standard input: at once, or as it comes. */
@@ -28,7 +35,7 @@ export async function runKvsctl(words: readonly string[], options: RunOptions): 
     cwd: options.cwd,
     env: {
       PATH: process.env["PATH"],
-      NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],
+      ...INHERITED,
       ...options.variables,
     },
   });

@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import type { Ending } from "@kvs/server-app/testing";
-import { MAIN } from "./real-kvsctl.ts";
+import { INHERITED, MAIN } from "./real-kvsctl.ts";
 
 const HOST = fileURLToPath(new URL("./warm-host.ts", import.meta.url));
 
@@ -21,7 +21,7 @@ export type HostAnswer = Ending;
  */
 export class WarmKvsctl {
   readonly #child: ChildProcess = fork(HOST, [pathToFileURL(MAIN).href], {
-    env: { NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"] },
+    env: INHERITED,
     execArgv: [],
     stdio: ["ignore", "inherit", "inherit", "ipc"],
   });

@@ -40,10 +40,8 @@ export function activeChanges(): readonly Change[] {
  * @param path Absolute.
  * @throws {Error} if a change does not fit the file: tests that pass without it prove nothing.
  */
-export function changeSource(path: string, source: string): string {
-  return activeChanges()
-    .filter(({ file }) => resolve(ROOT, file) === path)
-    .reduce(applyChange, source);
+export function changeSource(changes: readonly Change[], path: string, source: string): string {
+  return changes.filter(({ file }) => resolve(ROOT, file) === path).reduce(applyChange, source);
 }
 
 /** @throws {Error} unless the text to be found occurs exactly once. */

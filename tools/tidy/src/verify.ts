@@ -32,6 +32,9 @@ const TIERS: Readonly<Record<string, Tier>> = {
     folders: [
       "packages/",
       ...["kvsctl", "memory-server", "operator", "server"].map((app) => `apps/${app}/`),
+      ...["layer-arguments/", "react", "replica-mistakes", "switch-user", "tanstack"].map(
+        (test) => `apps/kvsdb/test/${test}`,
+      ),
       ...["conformance", "oracle", "simulator"].map((tool) => `tools/${tool}/`),
     ],
     variables: { BUNDLE_DIR: inRoot("dist"), RELEASE_DIR: inRoot("release") },
