@@ -3,6 +3,7 @@ import { once } from "node:events";
 import {
   cpSync,
   existsSync,
+  mkdirSync,
   readFileSync,
   readdirSync,
   renameSync,
@@ -204,6 +205,14 @@ test("an interrupted restore is not resumed by words that mean a later moment by
     expect(await withServer((live) => live.collection(into).distinct("_id"))).toEqual(["Monday"]);
   }
   expect(scratchFolders()).toEqual([]);
+});
+
+test("an interrupted restore into a directory is not resumed with a relative time", async () => {
+  mkdirSync(join(folder, "half", "restore.partial"), { recursive: true });
+
+  expect(
+    await failure("restore", "--from", "target", "--data-dir", "half", "--at", "now"),
+  ).toContain('half contains an interrupted restore, but "now" now refers to a later time');
 });
 
 test("once the newest commit is unpacked, the advice to resume names its version", () => {

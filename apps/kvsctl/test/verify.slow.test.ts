@@ -125,6 +125,8 @@ test("verify names the node whose document differs, all agree after its repair, 
   expect(interrupted).toMatchObject(
     ended(130, "the verification continues on the server", "stderr"),
   );
+  const { stderr } = await cluster(asked, "verify", "--last");
+  expect(stderr).toMatch(/^kvsctl: a verification has been running since \d{4}-/);
 });
 
 test("a single server is verified while it runs, and a damaged page is found in its folder", async () => {

@@ -102,7 +102,7 @@ test.for([false, true])(
     );
 
     const versions = results.map(({ version }) => version);
-    expect(versions).toEqual(versions.toSorted((a, b) => a - b));
+    expect(versions).toEqual([...new Set(versions)].toSorted((a, b) => a - b));
     expect(await store.get(key, { tree })).toEqual(Uint8Array.of(199));
     expect(publications).toBeLessThan(100);
   },

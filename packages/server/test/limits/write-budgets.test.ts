@@ -74,3 +74,13 @@ test.for([
     expect(await write("bob", 100)).toBe(next);
   },
 );
+
+test("beyond 100,000 callers in a day, those who have written least are forgotten", async () => {
+  const { write } = createBudgets({ writeBytesPerDay: 100 });
+  await write("heavy", 90);
+  await write("light", 1);
+
+  for (let count = 0; count < 99_999; count++) await write(String(count), 2);
+
+  expect([await write("heavy", 11), await write("light", 100)]).toEqual(["QUOTA_EXCEEDED", "ok"]);
+});

@@ -1,4 +1,7 @@
+import { createRandom, sleep as wait } from "@kvs/env";
+import { InstantWorld, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { TimingMonitor } from "../../src/nodes/timing-monitor.ts";
 import { reportHealth } from "../../src/observe/health.ts";
 import { type ClusterWorld, withNodes } from "../replication/cluster-world.ts";
 
@@ -91,3 +94,23 @@ test("a follower whose sync never returns reports a slow disk", async () => {
     expect(NAMES.filter((name) => node(name).status().timing!.isDiskSlow)).toEqual([follower]);
   });
 });
+
+test.each([
+  [500_000, true],
+  [500_001, false],
+])("syncs that take 120 ms for %i bytes each are slow: %s", (bytes, isDiskSlow) =>
+  new InstantWorld(new SimStorage({ random: createRandom(1) })).run(async (environment) => {
+    let groupCount = 0;
+    const stats = () => {
+      groupCount += 2;
+      return { groupCount, writingMs: 120 * groupCount, writtenBytes: bytes * groupCount };
+    };
+    const node = { stats: () => ({}), core: { state: { syncingTicks: 0 } } };
+    const monitor = new TimingMonitor({ environment, node, log: { stats } } as never);
+
+    await wait(environment.clock, 1000);
+    monitor.close();
+
+    expect(monitor.timing).toMatchObject({ syncMs: 120, isDiskSlow });
+  }),
+);

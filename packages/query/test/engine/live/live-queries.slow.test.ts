@@ -1,5 +1,6 @@
 import { Double } from "@kvs/codec";
 import { type Environment, MemoryBudget, sleep } from "@kvs/env";
+import { subjectOwner } from "@kvs/env/internal";
 import { type FindQuery, type HostedDatabase, type RequestContext } from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
@@ -272,6 +273,28 @@ test("an open query may grow while new ones are refused", () =>
 
       expect(reader.ids).toHaveLength(5);
       await expect(follow({ limit: 1 })).rejects.toMatchObject({ code: "MEMORY_LIMIT" });
+    },
+    new MemoryBudget(12 << 20),
+  ));
+
+test("a subject that exceeds its share loses its own steps, and not those of another", () =>
+  withWorld(
+    async ({ database, c, environment }) => {
+      await c.insertMany(numbered(9, { pad: "x".repeat(100_000) }));
+      const [ada, bob] = ["ada", "bob"].map((name, at) => {
+        const shareOwner = subjectOwner(name, "app");
+        const memoryQuota = { shareOwner, hasSpare: () => true, require() {}, add() {} };
+        const poll = (reader: Reader) => reader.poll(0, { memoryQuota });
+        return { poll, reader: new Reader(database, { filter: { n: -1 }, limit: 5 + at }) };
+      });
+      for (const { poll, reader } of [ada!, bob!]) await poll(reader);
+      await c.insertOne({ n: -1 });
+      await sleep(environment.clock, 1);
+
+      await expect(bob!.poll(new Reader(database, {}))).rejects.toThrow("MEMORY_LIMIT");
+
+      const answers = [await ada!.poll(ada!.reader), await bob!.poll(bob!.reader)];
+      expect(answers.map(({ isWhole }) => isWhole)).toEqual([false, true]);
     },
     new MemoryBudget(12 << 20),
   ));

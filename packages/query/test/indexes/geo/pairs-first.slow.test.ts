@@ -135,6 +135,12 @@ const CALLS: Record<string, (opened: Opened, filter: Filter) => Promise<number>>
     return things.count({ "stops.1.n": 1 });
   },
   "a later stage": ({ things }, filter) => lengthOf(things, afterLimit(filter)),
+  "an $elemMatch in a later stage": ({ things }, filter) =>
+    lengthOf(things, [
+      { $project: { stops: [{ at: "$at" }] } },
+      { $match: { stops: { $elemMatch: filter } } },
+      { $group: { _id: null } },
+    ]),
   "a facet": ({ things }, filter) =>
     lengthOf(things, [{ $facet: { found: [{ $match: filter }] } }, { $unwind: "$found" }]),
   "a sub-pipeline": ({ database }, filter) =>

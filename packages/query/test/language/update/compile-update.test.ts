@@ -387,6 +387,7 @@ const MALFORMED: readonly Refusal[] = [
   [{ $bit: { a: { or: 1.5 } } }, "QUERY_BAD_OPERAND", 2, "but got a double"],
   [{ $bit: { a: { not: 1 } } }, "QUERY_BAD_OPERAND", 2, 'unknown $bit operation "not"'],
   [{ $currentDate: { a: 1 } }, "QUERY_BAD_OPERAND", 2, "requires true"],
+  [{ $currentDate: { a: "now" } }, "QUERY_BAD_OPERAND", 2, "but got a string"],
   [{ $pop: { a: 2 } }, "QUERY_BAD_OPERAND", 9, "1 (remove the last element) or -1"],
   [{ $push: { a: { $each: 1 } } }, "QUERY_BAD_OPERAND", 2, "$each must be an array"],
   [
