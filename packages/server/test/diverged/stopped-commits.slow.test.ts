@@ -347,6 +347,10 @@ test("where the log does not reach back, the store still has the prepared transa
     async (app, world) => {
       for (const globalId of ["open", "late", "no"]) await prepare(app, globalId);
       await app.rollbackPrepared("no");
+      // The rollback of an unknown part leaves a row that only bars its id, and is no change.
+      const unknown = { id: "1".repeat(32), secret: "2".repeat(32), participant: 0 };
+      const rollback = { type: "applyDecision", ...unknown, isCommit: false } as const;
+      await hostedExecutor(app).execute({ ...rollback, timeline: undefined }, {});
       await fill(world, 200);
       await app.rollbackPrepared("late");
     },

@@ -1,6 +1,7 @@
 import { KvsError } from "@kvs/env";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { type ReplicatedNode } from "../../src/nodes/replicated-node.ts";
+import { Ledger } from "../../src/verify/ledger.ts";
 import { RIGHT, fill, prepare } from "../repair/repair-world.ts";
 import { rotPage, spoilRow } from "../repair/spoil.ts";
 import { fillUp } from "../replication/ballast.ts";
@@ -397,4 +398,21 @@ test("closing stops a throttled step without waiting for its rest", () =>
     const first = await Promise.race([verifier.close(), world.sleep(500).then(() => "timer")]);
 
     expect(first).toBeUndefined();
+  }));
+
+test("a run that cannot commit tells its callers, tries again each second, and then finishes", () =>
+  withNodes(SMALL, async (world) => {
+    const { verifier } = world.node((await prepare(world)).leader);
+    const { id: runId } = (await verifier.verify(START)).report;
+    const full = new KvsError("WAL_DISK_FULL", "the disk is full", { outcome: "none" });
+    const commit = vi.spyOn(Ledger.prototype, "commit").mockRejectedValue(full);
+    onTestFinished(() => commit.mockRestore());
+
+    await expect(verifier.verify({ ...START, runId, waitMs: 1000 })).rejects.toBe(full);
+    commit.mockClear();
+    await world.sleep(10_000);
+
+    expect(commit.mock.calls.length).toBeOneOf([7, 8, 9, 10]);
+    commit.mockRestore();
+    expect(summary(await verify(world, { runId }))).toEqual(["ok"]);
   }));

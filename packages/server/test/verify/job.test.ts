@@ -1,7 +1,7 @@
 import { type Environment, KvsError, createRandom, sleep } from "@kvs/env";
 import { InstantWorld, SimStorage } from "@kvs/sim";
 import { PAGE_BYTES, Store, storePaths } from "@kvs/txn";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { Job } from "../../src/verify/job.ts";
 import { type Action, type Outcome, type Task } from "../../src/verify/verify-messages.ts";
 
@@ -107,4 +107,11 @@ test("only a vote describes its row", () =>
 
     expect(parts).toMatchObject({ parts: [{ rowCount: 1 }], place: undefined });
     expect(vote).toMatchObject({ parts: [{ rowCount: 1 }], place: { space: "internal" } });
+  }));
+
+test("a bug in a job is thrown, and does not count as a missed step", () =>
+  withStore(async ({ store, jobOf, read }) => {
+    vi.spyOn(store, "scrub").mockRejectedValue(new TypeError("a bug"));
+
+    await expect(read(jobOf(0), FIRST_PAGES)).rejects.toThrow("a bug");
   }));

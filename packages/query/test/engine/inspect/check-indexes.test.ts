@@ -1,5 +1,5 @@
 import { ByteWriter } from "@kvs/codec";
-import { CancelSource } from "@kvs/env";
+import { CancelSource, KvsError } from "@kvs/env";
 import {
   type CollectionDescription,
   type HostedDatabase,
@@ -131,6 +131,12 @@ test("a check reports all bytes that it reads, in pieces, and ends with what its
       throw protocolError("SHUTTING_DOWN", "enough");
     });
     await expect(stopped).rejects.toThrow("enough");
+    // Damage of the store is no finding about an index, although its code is similar.
+    const errors = [new KvsError("BTREE_DAMAGED_PAGE", "it is damaged", { outcome: "none" })];
+    const damaged = check(() => {
+      if (errors.length > 0) throw errors.pop()!;
+    });
+    await expect(damaged).rejects.toThrow("BTREE_DAMAGED_PAGE");
   }));
 
 test("the advice is to rebuild a wrong index, and to restore a collection for any other finding", () => {

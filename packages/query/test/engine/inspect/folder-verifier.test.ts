@@ -1,6 +1,7 @@
 import { CancelSource } from "@kvs/env";
+import { hostedExecutor } from "@kvs/protocol";
 import { PAGE_BYTES } from "@kvs/txn";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { checkSomeIndexes, openDatabase } from "../../../src/index.ts";
 import { rowRange } from "../../../src/rows/rows.ts";
 import { open } from "../../../wiring/index.ts";
@@ -119,4 +120,22 @@ test("a signal ends the wait, closing ends the run, and bad options are refused"
     await database.close();
 
     expect(await verifying).toMatchObject({ code: "TXN_CLOSED" });
+  }));
+
+test("the progress of a run counts the bytes of the pages that it has passed", () =>
+  withThings(newStorage(), async ({ database, store }) => {
+    const step = { ...(await store.scrub(0, 1)), readCount: 7, pendingCount: 2 };
+    const [reached, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    vi.spyOn(store, "scrub")
+      .mockResolvedValueOnce(step)
+      .mockImplementationOnce(() => (reached.resolve(), resumed.promise.then(() => step)));
+    const verifying = database.verify();
+    await reached.promise;
+
+    const request = { type: "verify", runId: undefined, waitMs: 0 } as const;
+    const { report } = await hostedExecutor(database).execute(request, {});
+    resumed.resolve();
+    await verifying;
+
+    expect(report.progress).toMatchObject({ phase: "pages", doneBytes: 9 * PAGE_BYTES });
   }));

@@ -11,6 +11,8 @@ import {
   presenceKey,
 } from "../../../src/indexes/series/directory-rows.ts";
 import { isBucketKey, seriesOf } from "../../../src/indexes/series/series-rows.ts";
+import { planForSource } from "../../../src/indexes/series/sorted-meta.ts";
+import { planOf } from "../../../src/plans/query-plan.ts";
 import { FIRST_SPACE, rowRange } from "../../../src/rows/rows.ts";
 import { SMALL, collect, newStorage } from "../../fixture.ts";
 import { type Opened, type Things, catalogOf, withThings } from "../fixture.ts";
@@ -365,6 +367,13 @@ test("names in any order are one series, which a filter finds in any order", () 
       expect([filter, counts]).toEqual([filter, [2, [1, 2]]]);
     }
   }));
+
+test("a filter keeps its names if the time series is dropped while its plan is made", async () => {
+  const plan = planOf({ filter: { m: UNSORTED } });
+  const dropped = { isSeries: () => true, open: async () => undefined };
+
+  expect(await planForSource(plan, dropped as never)).toBe(plan);
+});
 
 test("a feed finds a meta value by names in any order, also if it waits before the time series exists", () =>
   withThings(newStorage(), async ({ database, things, environment }) => {
