@@ -10,6 +10,7 @@ import {
   verifyBackup,
 } from "../src/index.ts";
 import { type Manifest, encodeSegment, nameOf } from "../src/layout.ts";
+import { targetError } from "../src/object-store.ts";
 import { TargetClient } from "../src/target-client.ts";
 import { MemoryObjectStore } from "../src/testing/index.ts";
 import { HOUR_MS, SMALL, type Scene, codeIs, contentIn, withScene } from "./fixture.ts";
@@ -408,6 +409,21 @@ describe("verification", () => {
       });
       expect(lastProofMs).toBeUndefined();
     }));
+
+  test.each([
+    [targetError("TARGET_DENIED", "memory://", "refuses", "none"), "proved"],
+    [new TypeError("a bug"), "TypeError: a bug"],
+  ])("if its record meets %s, the result is: %s", (error, result) =>
+    withScene(async (scene) => {
+      await backUp(scene);
+      const options = { ...scene.reading, scratchPath: "scratch", store: SMALL };
+      vi.spyOn(options.target, "create").mockRejectedValue(error);
+
+      const verifying = verifyBackup(scene.environment, options);
+
+      expect(await verifying.then(() => "proved", String)).toBe(result);
+    }),
+  );
 
   test("it closes and removes its store, also if the hashes differ", () =>
     withScene(async (scene) => {

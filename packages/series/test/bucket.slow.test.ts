@@ -276,3 +276,9 @@ function expectRoundTrip(points: readonly object[]): Bucket {
   );
   return bucket;
 }
+
+test("the points of a small bucket take a small buffer", () => {
+  const bucket = new Bucket(encodeBucket([encodeDocument({ t: new Date(1) })], "t"));
+
+  expect(bucket.points()[0]!.buffer.byteLength).toBeLessThan(1000);
+});

@@ -107,6 +107,25 @@ test.each([
   }),
 );
 
+test("the guard forgets the transactions that have ended without its knowledge", () =>
+  withAccess(async ({ access, ann }) => {
+    const looks: number[] = [];
+    const begin = async () => {
+      const id = looks.push(0) - 1;
+      return {
+        get isOpen() {
+          looks[id]!++;
+          return false;
+        },
+      };
+    };
+    const guard = access.guard({ begin } as unknown as DatabaseExecutor, callerOf(ann));
+
+    for (let count = 0; count < 256; count++) await guard.begin({});
+
+    expect(new Set(looks)).toEqual(new Set([1]));
+  }));
+
 test("the guard of a removed user begins no transaction", () =>
   withAccess(async ({ access, accounts, ann }) => {
     const guard = access.guard(answering(String), callerOf(ann));

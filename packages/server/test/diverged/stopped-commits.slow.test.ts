@@ -263,6 +263,18 @@ async function prepare(app: HostedDatabase, globalId: string, coordinator = ""):
   await transaction.prepare(globalId, { coordinator });
 }
 
+test("a collection that was renamed before the fork is exported under its new name", async () => {
+  const { changes } = await divergence(
+    async (app) => {
+      await app.collection("drafts").insert({ _id: "old" });
+      await app.renameCollection("drafts", "orders");
+    },
+    (app) => app.collection("orders").insert({ _id: "new" }),
+  );
+
+  expect(changes).toEqual([{ op: "put", ...ORDERS, id: "new", document: { _id: "new" } }]);
+});
+
 test("prepared transactions are exported with their writes, and with what became of them", async () => {
   const { changes } = await divergence(
     async (app) => {

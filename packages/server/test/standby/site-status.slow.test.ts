@@ -90,6 +90,19 @@ describe("a primary", () => {
       expect([result.isPlanned, await sites.promote("a1")]).toEqual([false, result]);
     }));
 
+  test("has a status while its fence is being committed", () =>
+    withSites(ONE_EACH, async (sites) => {
+      await sites.untilFollowing("b", "a");
+      await restartAlone(sites, "a1");
+      sites.simulation.host("a1").configureDisk({ syncMicros: 50_000 });
+
+      const fencing = fence(sites);
+      await sites.sleep(10);
+
+      expect(sites.status("a1")).toMatchObject({ state: "waiting" });
+      await fencing;
+    }));
+
   test("that is fenced leaves discarding to its leader", () =>
     withSites({ a: 3, b: 1 }, async (sites) => {
       const leader = await sites.leader("a");

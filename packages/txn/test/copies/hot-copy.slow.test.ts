@@ -1,6 +1,7 @@
+import { setImmediate } from "node:timers/promises";
 import { createRandom, isKvsError, sleep } from "@kvs/env";
-import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim";
-import { expect, test } from "vitest";
+import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "@kvs/sim";
+import { expect, test, vi } from "vitest";
 
 import { repeats, seeds } from "../../../../tools/toolchain/seeds.ts";
 import { FRAME_PAGES, readFrames } from "../../src/copies/hot-copy-format.ts";
@@ -151,6 +152,41 @@ test("a copy and a restore close their files, wherever they end", async () => {
       }
     },
     { world: { disk: { onCall } } },
+  );
+});
+
+test("a copy opens its files only for reading", () =>
+  withStore(newStorage(), async (store, { disk }) => {
+    await store.batch([put("key", "value")]);
+    const open = vi.spyOn(disk, "open");
+
+    await copyOf(store.hotCopy());
+
+    expect(new Set(open.mock.calls.map(([, options]) => options?.readOnly))).toEqual(
+      new Set([true]),
+    );
+  }));
+
+test("a read that fails ahead of a slow consumer is thrown to it, and is no unhandled rejection", async () => {
+  let isFailing = false;
+  const onCall = ({ operation, position = 0 }: DiskCall): DiskVerdict | undefined =>
+    isFailing && operation === "readAt" && position >= 1 << 20
+      ? { type: "error", code: "DISK_IO" }
+      : undefined;
+  await withStore(
+    newStorage(),
+    async (store) => {
+      await store.batch([put("long", "x".repeat(1_500_000))]);
+      await store.checkpoint();
+      isFailing = true;
+      const consume = async (): Promise<void> => {
+        for await (const _ of store.hotCopy()) await setImmediate();
+      };
+
+      await expect(consume()).rejects.toThrow("DISK_IO");
+      isFailing = false;
+    },
+    { world: { disk: { onCall } }, store: { memoryBytes: 4 << 20, segmentBytes: 1 << 20 } },
   );
 });
 

@@ -455,6 +455,22 @@ test.each([
   }),
 );
 
+test("a search does not trust the pending documents that it found in an earlier generation", () =>
+  withIndex(async ({ things, store }) => {
+    const packer = holdPacker();
+    await things.insert({ _id: 1, tag: "red" });
+    expect(await search(things, "red")).toEqual([1]);
+    await things.update(1, { tag: "blue" });
+    const { space } = (await catalogOf(store)).indexes[0]!;
+
+    // Rows are packed in the order of their keys, which can differ from that of their commits.
+    const { key } = (await collect(store.scan(pendingRange(space)))).at(-1)!;
+    await store.batch([{ type: "delete", key }, stateRow(space, 1000)]);
+
+    expect(await search(things, "blue")).toEqual([1]);
+    packer.release();
+  }));
+
 test("checkIndexes reports what the kind finds wrong", () =>
   withIndex(async (opened) => {
     const { things, store } = opened;

@@ -56,3 +56,17 @@ test("the commits of one owner neither wait behind those of another, nor lose th
     expect(loud.got.map(({ rows }) => rows?.length)).toEqual([1, 1, 1, 1, 1, undefined]);
     expect(loud.got.at(-1)!.timestamp).toBe(20);
   }));
+
+test("a commit counts as delivered before the later ones of a long queue are", () =>
+  new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (environment) => {
+    const { feed, publish } = feedOf(environment);
+    const receive = (): Promise<void> => sleep(environment.clock, 100);
+    const subscriber = { owner: undefined, listKey: Uint8Array.of(100), receive };
+    feed.subscribe(subscriber);
+    feed.setSpace(subscriber, 100);
+
+    for (let count = 0; count < 3; count++) publish(100);
+    await sleep(environment.clock, 150);
+
+    expect(feed.deliveredTs(subscriber)).toBe(1);
+  }));

@@ -1,15 +1,16 @@
 /** How the leader answers the requests of workers, in virtual time. */
-import { decodeDocument } from "@kvs/codec";
+import { decodeDocument, encodeDocument } from "@kvs/codec";
 import { CancelSource, sleep } from "@kvs/env";
 import {
   type ClaimAnswer,
+  Encoded,
   type HostedDatabase,
   type RequestContext,
   type RequestOf,
   hostedExecutor,
 } from "@kvs/protocol";
 import { type DiskCall, type DiskVerdict, InstantWorld } from "@kvs/sim";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { openDatabase } from "../../../src/index.ts";
 import { SMALL, newStorage } from "../../fixture.ts";
 import { errorOf, track, watchedSignal, withLink } from "../link.ts";
@@ -176,6 +177,21 @@ test("the sweep of unused queues after five minutes does not end a wait", () =>
     expect([waiting.value, signal.listeners.size]).toEqual(["due", 0]);
   }));
 
+test("the sweeps end once all queues are forgotten", () =>
+  new InstantWorld(newStorage(), { answers: "in-turn", limitMs: 3_600_000 }).run(
+    async (environment) => {
+      const database = await openDatabase(environment, "data", SMALL);
+      await database.queue("mail").add(null);
+      const schedule = vi.spyOn(environment.clock, "schedule");
+      await claim(database);
+
+      for (let count = 0; count < 20; count++) await sleep(environment.clock, 60_000);
+
+      const sweeps = schedule.mock.calls.filter(([delayMs]) => delayMs === 300_000);
+      expect(sweeps.length).toBeOneOf([1, 2]);
+    },
+  ));
+
 test("the first waiter of a queue is woken by a job whose commit was already under way", () => {
   const delays: DiskVerdict[] = [];
   const onCall = ({ operation }: DiskCall): DiskVerdict | undefined =>
@@ -325,6 +341,15 @@ test.for(["_kvs_runAt", "_kvs_failedAt"])("a queue builds its index %s again", (
 
 test.for<[string, (database: HostedDatabase) => Promise<unknown>]>([
   ["options", (db) => db.createCollection(collection, { capped: true, size: 4096 })],
+  [
+    "an option that needs no index",
+    async (db) => {
+      const options = new Encoded(
+        encodeDocument({ changeStreamPreAndPostImages: { enabled: true } }),
+      );
+      return hostedExecutor(db).execute({ type: "createCollection", collection, options }, {});
+    },
+  ],
   ["a schema", (db) => db.collection(collection).setSchema({ required: ["n"] })],
   ["an index", (db) => db.collection(collection).createIndex("runAt")],
   ["a time field", (db) => db.createCollection(collection, { timeseries: { timeField: "at" } })],

@@ -278,6 +278,22 @@ test("a transaction that holds an appended row keeps neither the packer nor its 
     expect(await numbersOf(things)).toEqual([1, 2]);
   }));
 
+test("the packer does not wait for a bucket that a transaction holds", () =>
+  withSeries(async (opened) => {
+    const { database, things, environment } = opened;
+    await things.insertMany(points(2));
+    await untilPacked(opened);
+    const transaction = await database.begin({ mode: "pessimistic" });
+    await transaction.collection("things").deleteOne({ n: 0 });
+
+    await things.insertMany(points(3, 2));
+    await sleep(environment.clock, 3000);
+
+    expect((await rowsOf(opened)).buckets).toEqual([3, 2]);
+    await transaction.commit();
+    expect(await numbersOf(things)).toEqual([1, 2, 3, 4]);
+  }));
+
 test("retention deletes the windows that have expired, from when it is set until it is off", () =>
   withSeries(async (opened) => {
     const { database, things, environment } = opened;
