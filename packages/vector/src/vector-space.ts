@@ -38,7 +38,8 @@ export class VectorSpace {
   /** The exact distance by the space's similarity. */
   distance(a: Float32Array, b: Float32Array): number {
     if (this.similarity === "euclidean") return this.squaredDistance(a, b);
-    return this.similarity === "cosine" ? 1 - this.cosine(a, b) : 0 - this.dot(a, b);
+    // A score is (1 + cosine) / 2. Rounding that sum first gives equal distances to equal scores, so that they tie.
+    return this.similarity === "cosine" ? 2 - (1 + this.cosine(a, b)) : 0 - this.dot(a, b);
   }
 
   dot(a: Float32Array, b: Float32Array): number {

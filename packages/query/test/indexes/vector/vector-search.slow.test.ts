@@ -265,3 +265,15 @@ test.each<[string, (things: Things) => Promise<unknown>, boolean]>([
     expect(code).toBe(conflicts ? "TXN_CONFLICT" : undefined);
   }),
 );
+
+test("vectors with the same cosine score are ordered by _id, however their lengths are rounded", () =>
+  withVectors(newStorage(), {}, async ({ things }) => {
+    await things.createIndex({ v: "vector" }, { dimensions: 4 });
+    const lengths = [1, 3, 0.5, 5];
+    await things.insertMany(lengths.map((k, _id) => ({ _id, v: [k, 0, 2 * k, 3 * k] })));
+
+    const { hits } = await things.search({ vector: [1.5, -0.5, 1.75, 1.5], limit: 3 });
+
+    expect(new Set(hits.map(({ score }) => score)).size).toBe(1);
+    expect(hits.map(({ document }) => document._id)).toEqual([0, 1, 2]);
+  }));
