@@ -10,7 +10,7 @@ import { type Feature, isSeries } from "../feature.ts";
 import { Draft } from "../state.ts";
 import type { Turn } from "../turn.ts";
 import { WRONG_TYPE, drawUpdate, updated } from "../updates.ts";
-import { type Doc, exactTextOf } from "../values.ts";
+import { type Doc, exactTextOf, textOf } from "../values.ts";
 import { TTL_MS, ignoreLoss, workFenced } from "./leases.ts";
 
 /** A migration is given up after so long. A client that has lost its cluster would wait for the lease without end. */
@@ -37,8 +37,14 @@ async function walk(turn: Turn): Promise<void> {
   draft.replace(modified as Doc[], true);
   if (draft.refusals.size + draft.doubts.size > 0) return;
   const options = { batchSize: pick(random, [3, 10, 500]), exact: random.chance(0.5) };
-  const change = ({ _id }: Doc): object =>
-    (random.chance(0.5) ? draft.rowOf(_id)?.document : undefined) ?? update;
+  const stored = new Draft(setup, draw.state);
+  const change = ({ _id }: Doc): object => {
+    const replacement = random.chance(0.5) ? draft.rowOf(_id)?.document : undefined;
+    const before = stored.rowOf(_id)?.document;
+    // Without `exact`, a replacement keeps the stored type of an equal number, and an operator does not.
+    const mayKeepType = !options.exact && textOf(before) !== exactTextOf(before);
+    return mayKeepType ? update : (replacement ?? update);
+  };
   await runMigration(turn, async (step) => {
     subject.note(() => `walk by ${options.batchSize}: ${exactTextOf(update)}`);
     const send = (): Promise<boolean> => step.walk(setup.name, change, options).then(() => true);
