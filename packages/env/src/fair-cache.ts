@@ -4,12 +4,20 @@ export interface CacheEntry {
   readonly bytes: number;
   /** The database that the entry belongs to, if known. */
   readonly owner: string | undefined;
+  /** The entries that become useless together with this one. */
+  readonly group?: CacheGroup | undefined;
   /**
    * Whether the entry was used recently. Set it on a cache hit, and eviction skips the entry once.
    */
   isUsed?: boolean;
   /** Called when the entry is evicted. It must not call the cache. */
   evict(): void;
+}
+
+/** Is told when one of its entries enters or leaves a cache, so that it can evict them all at once. */
+export interface CacheGroup {
+  add(entry: CacheEntry, cache: FairCache): void;
+  delete(entry: CacheEntry): void;
 }
 
 /** A full cache shrinks to this part, so that it compares its owners once for many entries. */
@@ -50,6 +58,7 @@ export class FairCache {
     let held = this.#held.get(entry.owner);
     if (held === undefined) this.#held.set(entry.owner, (held = { bytes: 0, entries: new Set() }));
     held.entries.add(entry);
+    entry.group?.add(entry, this);
     held.bytes += entry.bytes;
     this.#usedBytes += entry.bytes;
     if (this.#usedBytes > this.limitBytes) this.#shrink();
@@ -61,6 +70,7 @@ export class FairCache {
   remove(entry: CacheEntry): void {
     const held = this.#held.get(entry.owner);
     if (held?.entries.delete(entry) !== true) return;
+    entry.group?.delete(entry);
     held.bytes -= entry.bytes;
     this.#usedBytes -= entry.bytes;
     if (held.entries.size === 0) this.#held.delete(entry.owner);

@@ -352,6 +352,8 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     const tasks = [this.#expiry, this.#answers, this.#indexes, this.#keeper, this.#across];
     await Promise.all(tasks.map((each) => each.stop()));
     await this.#nameSweep?.stop();
+    this.#spaces.catalogs.caches.evictAll();
+    this.past.close();
   }
 }
 

@@ -109,6 +109,7 @@ export class Past {
       const snapshot = this.#deps.rows.snapshot();
       const moment = new Moment(this.#deps, snapshot.timestamp, snapshot);
       moment.enter(snapshot);
+      moment.retire();
       return moment;
     };
     return new HeldBatches(enter, (moment) => open(moment.of(database))) as Batches<T>;
@@ -143,9 +144,15 @@ export class Past {
     if (snapshot === undefined) throw tooOld(at, this.status!);
     const known = this.#moments.find((each) => each.isOf(at, snapshot));
     const moment = known ?? new Moment(this.#deps, at, snapshot);
-    this.#moments = [...this.#moments.filter((each) => each !== known), moment].slice(-MOMENTS_MAX);
+    this.#moments = [...this.#moments.filter((each) => each !== known), moment];
+    if (this.#moments.length > MOMENTS_MAX) this.#moments.shift()!.retire();
     moment.enter(snapshot);
     return moment;
+  }
+
+  /** Frees what is kept for the next reads. */
+  close(): void {
+    for (const moment of this.#moments.splice(0)) moment.retire();
   }
 
   /**
@@ -178,6 +185,7 @@ class Moment {
   readonly #spaces: SpaceList;
   #snapshot: Snapshot;
   #readCount = 0;
+  #isRetired = false;
 
   constructor(deps: PastDependencies, at: Timestamp, snapshot: Snapshot) {
     this.#at = at;
@@ -202,7 +210,15 @@ class Moment {
   }
 
   leave(): void {
-    if (--this.#readCount === 0) this.#snapshot.close();
+    if (--this.#readCount > 0) return;
+    this.#snapshot.close();
+    if (this.#isRetired) this.#spaces.catalogs.caches.evictAll();
+  }
+
+  /** No new read will enter. The moment's cache entries are evicted when the last read has left. */
+  retire(): void {
+    this.#isRetired = true;
+    if (this.#readCount === 0) this.#spaces.catalogs.caches.evictAll();
   }
 
   of(database: string): MomentOfDatabase {

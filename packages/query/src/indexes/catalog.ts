@@ -21,6 +21,7 @@ import { type RowAccess, type RowView } from "../rows/row-access.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import { SPACE_CATALOG, keyOfRow, rowKey, rowRange, spaceOfRow } from "../rows/rows.ts";
 import { ChoiceCache } from "../plans/choice-cache.ts";
+import { CollectionCaches } from "./collection-caches.ts";
 import { CollectionSchema } from "./collection-schema.ts";
 import { ID_INDEX, compileIndex } from "./index-definition.ts";
 import { namesOf } from "./indexed-members.ts";
@@ -202,6 +203,7 @@ export class Catalogs extends ManyFields {
   readonly sequences: Sequences;
   readonly recentlyPacked: RecentlyPacked = new RecentlyPacked();
   readonly shapes: ShapeCache = new ShapeCache();
+  readonly caches: CollectionCaches = new CollectionCaches();
   readonly #rows: RowStore;
   readonly #databaseOf: DatabaseOf;
   #cacheUser: number | undefined;
@@ -234,7 +236,8 @@ export class Catalogs extends ManyFields {
   /** How the indexes of a collection use the caches. A tenant has one database, so that stands for their owner. */
   sharedFor(space: number): Shared {
     const caches = this.#rows.indexCaches;
-    return { caches, owner: this.#databaseOf(space), user: (this.#cacheUser ??= caches.newUser()) };
+    const user = (this.#cacheUser ??= caches.newUser());
+    return { caches, owner: this.#databaseOf(space), group: this.caches.groupOf(space), user };
   }
 
   /** The catalog for a write that is evaluated now. It may be out of date again when a promise of it resolves. */
@@ -292,16 +295,18 @@ export class Catalogs extends ManyFields {
   /** Frees what queries keep of a space that has lost its name. */
   forgetSeen(space: number): void {
     this.#seen.delete(space);
+    this.caches.evict(space);
   }
 
   /** As `forgetSeen`, for all other spaces. A query at an old snapshot may have cached one again. */
   retainSeen(spaces: ReadonlyMap<number, unknown>): void {
     for (const space of this.#seen.keys()) if (!spaces.has(space)) this.#seen.delete(space);
+    this.caches.evictAll(spaces);
   }
 
   /** Frees what is kept of a space whose rows are gone. */
   forget(space: number): void {
-    this.#seen.delete(space);
+    this.forgetSeen(space);
     this.#current.delete(space);
     this.sequences.forget(space);
   }

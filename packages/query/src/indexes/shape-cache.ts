@@ -70,7 +70,7 @@ export class ShapeCache {
   }
 
   #keep(key: string, stored: EncodedShape, figure: Figure, decodedBytes: number): void {
-    const { caches, owner } = stored.shared;
+    const { caches, owner, group } = stored.shared;
     const room = caches.of("searchPages", (limitBytes) => new FairCache(limitBytes));
     const bytes = stored.bytes.length + heapBytesOf(figure);
     // A larger shape would push out nearly everything else of its database.
@@ -81,6 +81,7 @@ export class ShapeCache {
     const entry = {
       bytes,
       owner,
+      group,
       encoded,
       decodedBytes,
       figure,

@@ -60,7 +60,7 @@ export class ChoiceCache {
   }
 
   /** The shape that was decided longest ago makes room. */
-  set(shape: string, index: IndexId, rows: number, { caches, owner }: Shared): void {
+  set(shape: string, index: IndexId, rows: number, { caches, owner, group }: Shared): void {
     const choices = this.#choices;
     this.delete(shape);
     if (choices.size === SHAPES_MAX) this.delete(choices.keys().next().value!);
@@ -71,6 +71,7 @@ export class ChoiceCache {
       usesLeft: USES_MAX,
       bytes,
       owner,
+      group,
       evict: evictor(choices, shape),
     };
     choices.set(shape, choice);

@@ -1,4 +1,5 @@
 import { encodeDocument, encodeKey } from "@kvs/codec";
+import { FairCache } from "@kvs/env";
 import { expect, test } from "vitest";
 import { SpaceList } from "../../src/indexes/space-list.ts";
 import { SPACE_LIST, rowKey } from "../../src/rows/rows.ts";
@@ -67,7 +68,7 @@ test("a damaged list is a typed error", async () => {
   });
 });
 
-test("forgetDropped frees the catalog of a space without a name, and keeps the others", async () => {
+test("forgetDropped frees the catalog and the cache entries of a space without a name, and keeps the others", async () => {
   await withRows(newStorage(), async (rows) => {
     const named = await new SpaceList(rows).ensure("app", "collection", "things");
     const list = new SpaceList(rows, true);
@@ -75,9 +76,16 @@ test("forgetDropped frees the catalog of a space without a name, and keeps the o
     const view = rows.view();
     const kept = await list.catalogs.seenBy(view, named);
     const freed = await list.catalogs.seenBy(view, named + 1);
+    const cache = new FairCache(100);
+    const evicted: number[] = [];
+    for (const space of [named, named + 1]) {
+      const { owner, group } = list.catalogs.sharedFor(space);
+      cache.add({ bytes: 1, owner, group, evict: () => void evicted.push(space) });
+    }
 
     await list.forgetDropped();
 
+    expect([evicted, cache.usedBytes]).toEqual([[named + 1], 1]);
     expect(await list.catalogs.seenBy(view, named)).toBe(kept);
     expect(await list.catalogs.seenBy(view, named + 1)).not.toBe(freed);
   });

@@ -1,4 +1,4 @@
-import { FairCache } from "@kvs/env";
+import { type CacheEntry, FairCache } from "@kvs/env";
 
 /** What the objects around a cached page take. */
 const OVERHEAD_BYTES = 256;
@@ -19,14 +19,17 @@ export interface CachedPage {
 export class PageCache {
   readonly #room: FairCache;
   readonly #owner: string | undefined;
+  readonly #group: CacheEntry["group"];
 
   /**
    * @param room A number of bytes, or the room that it shares with the caches of other owners.
    * @param owner As `CacheEntry.owner`.
+   * @param group As `CacheEntry.group`.
    */
-  constructor(room: number | FairCache = 32 << 20, owner?: string) {
+  constructor(room: number | FairCache = 32 << 20, owner?: string, group?: CacheEntry["group"]) {
     this.#room = typeof room === "number" ? new FairCache(room) : room;
     this.#owner = owner;
+    this.#group = group;
   }
 
   /** Of all owners. */
@@ -41,6 +44,7 @@ export class PageCache {
       bytes: bytes + OVERHEAD_BYTES,
       isUsed: false,
       owner: this.#owner,
+      group: this.#group,
       evict: () => void pages.delete(slot),
     };
     pages.set(slot, page);

@@ -17,6 +17,7 @@
  */
 import type { AnyDocument, Turns } from "@kvs/codec";
 import type { IndexCaches, Random } from "@kvs/env";
+import type { CacheGroup } from "@kvs/env/internal";
 import type { Entry, VersionedValue } from "@kvs/txn";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import type { CollectionView } from "../../plans/collection-view.ts";
@@ -121,6 +122,8 @@ export interface Shared {
   readonly caches: IndexCaches;
   /** As `CacheEntry.owner`. */
   readonly owner: string | undefined;
+  /** As `CacheEntry.group`. Its entries are evicted when the collection is dropped, or its engine closes. */
+  readonly group?: CacheGroup;
   /** From `IndexCaches.newUser`. */
   readonly user: number;
 }

@@ -65,9 +65,9 @@ export function compileSearchIndex(base: IndexBase): SearchIndex {
   };
 }
 
-function pageCacheOf({ caches, owner }: Shared): PageCache {
+function pageCacheOf({ caches, owner, group }: Shared): PageCache {
   const room = caches.of("searchPages", (bytes) => new FairCache(bytes));
-  return new PageCache(room, owner);
+  return new PageCache(room, owner, group);
 }
 
 function packingOf(
