@@ -50,7 +50,7 @@ import { thresholdsOf } from "../rows/thresholds.ts";
 
 /** What sorts may hold where the environment has no budget. */
 const MEMORY_BYTES: number = 64 << 20;
-/** How often a following engine frees dropped collections. A sweep reads at most one row for each name in use. */
+/** How often an engine frees dropped collections. A sweep reads at most one row for each collection in use. */
 const NAME_SWEEP_MS = 30_000;
 
 /** What databases live in: a store of rows, and the commit log that changes it. */
@@ -211,10 +211,8 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       ...prepared,
     });
     engine = new DatabaseEngine(environment, deps, transactions, { log, changes });
-    if (deps.isReadOnly === true) {
-      if (source.isReadOnly !== true) engine.#startNameSweep();
-      return engine;
-    }
+    if (source.isReadOnly !== true) engine.#startNameSweep();
+    if (deps.isReadOnly === true) return engine;
     try {
       for (const part of [engine.#keeper, engine.#expiry, engine.#answers, engine.#indexes])
         await part.start();

@@ -298,10 +298,18 @@ export class Catalogs extends ManyFields {
     this.caches.evict(space);
   }
 
-  /** As `forgetSeen`, for all other spaces. A query at an old snapshot may have cached one again. */
-  retainSeen(spaces: ReadonlyMap<number, unknown>): void {
-    for (const space of this.#seen.keys()) if (!spaces.has(space)) this.#seen.delete(space);
-    this.caches.evictAll(spaces);
+  /**
+   * Calls `forgetSeen` for the dropped collections, which a query at an old snapshot may have cached again.
+   *
+   * @param named Spaces that are known to have a name. Read-only transactions use others without making their names known.
+   */
+  async forgetDropped(named: ReadonlyMap<number, unknown>): Promise<void> {
+    for (const space of new Set([...this.#seen.keys(), ...this.caches.spaces])) {
+      if (named.has(space)) continue;
+      await this.#rows.budget.wait();
+      const row = await this.#rows.read(catalogKey(space));
+      if (row === undefined || entryOf(row).isDropped === true) this.forgetSeen(space);
+    }
   }
 
   /** Frees what is kept of a space whose rows are gone. */

@@ -11,6 +11,11 @@ type Entries = Map<number, Map<CacheEntry, FairCache>>;
 export class CollectionCaches {
   readonly #entries: Entries = new Map();
 
+  /** Those of the collections that have entries. */
+  get spaces(): Iterable<number> {
+    return this.#entries.keys();
+  }
+
   groupOf(space: number): CacheGroup {
     return new CollectionGroup(this.#entries, space);
   }
@@ -23,9 +28,8 @@ export class CollectionCaches {
     }
   }
 
-  /** Evicts the entries of all collections but the `kept` ones. */
-  evictAll(kept?: ReadonlyMap<number, unknown>): void {
-    for (const space of this.#entries.keys()) if (kept?.has(space) !== true) this.evict(space);
+  evictAll(): void {
+    for (const space of this.spaces) this.evict(space);
   }
 }
 

@@ -297,16 +297,16 @@ export class SpaceList {
   }
 
   /**
-   * Frees the names and catalogs of the collections that another engine has dropped or renamed.
+   * Frees what is cached of dropped collections, and the names that another engine has dropped or renamed.
    * Rule 2 alone notices that only for a name that is used again.
    */
   async forgetDropped(): Promise<void> {
-    for (const named of Array.from(this.#known.values())) {
+    for (const named of this.#isFollowing ? Array.from(this.#known.values()) : []) {
       await this.#rows.budget.wait();
       if (!this.#isFresh(named)) await this.#look(named);
       if (named.isCurrent && named.listed.isDropped === true) this.#forget(named);
     }
-    this.catalogs.retainSeen(this.#bySpace);
+    await this.catalogs.forgetDropped(this.#bySpace);
   }
 
   /** The number of a space that is not listed here: a catalog names it. */

@@ -1,4 +1,4 @@
-import { FairCache, IndexCaches, sleep } from "@kvs/env";
+import { type Clock, FairCache, IndexCaches, sleep } from "@kvs/env";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { type DatabaseEngine } from "../../src/engine/database-engine.ts";
@@ -13,6 +13,7 @@ const KINDS = ["plans", "searchPages", "pendingDocuments"] as const;
 interface Opened {
   readonly engine: DatabaseEngine;
   readonly database: LocalDatabase;
+  readonly clock: Clock;
   /** The bytes in each of `KINDS`. */
   readonly used: () => number[];
 }
@@ -25,6 +26,21 @@ test("dropping a collection frees its cache entries, and keeps those of other co
     for (const [at, bytes] of used().entries()) expect(bytes).toBeGreaterThan(kept[at]!);
 
     await database.collection("dropped").drop();
+
+    expect(used()).toEqual(kept);
+  }));
+
+test("what an older snapshot reads after a drop is freed within a minute", () =>
+  withCollections(async ({ database, clock, used }) => {
+    const older = await database.begin({ readOnly: true });
+    await fillCaches(older.collection("kept"));
+    const kept = used();
+    await database.collection("dropped").drop();
+    await sleep(clock, 1000);
+    await fillCaches(older.collection("dropped"));
+    await older.commit();
+
+    await sleep(clock, 60_000);
 
     expect(used()).toEqual(kept);
   }));
@@ -70,7 +86,7 @@ function withCollections(body: (opened: Opened) => Promise<void>): Promise<void>
     await sleep(environment.clock, 1000);
     const used = (): number[] =>
       KINDS.map((kind) => indexCaches.of(kind, (bytes) => new FairCache(bytes)).usedBytes);
-    await body({ engine, database, used });
+    await body({ engine, database, clock: environment.clock, used });
   });
 }
 
