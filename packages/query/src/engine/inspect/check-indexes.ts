@@ -34,7 +34,7 @@ import { PackedSnapshot } from "../../indexes/packed/packed-snapshot.ts";
 import type { PackedIndex } from "../../indexes/packed/packed-view.ts";
 import type { SpaceList } from "../../indexes/space-list.ts";
 import { ownerOfSpace } from "./describe-position.ts";
-import { openIfExists } from "./query-statistics.ts";
+import { openIfExists } from "./open-existing.ts";
 
 /**
  * Compares each index that is ready with the documents of its collection, as of one moment. Writes may go on.

@@ -6,10 +6,11 @@ import { ID_INDEX } from "../../indexes/index-definition.ts";
 import { type Index } from "../../indexes/index-kind.ts";
 import { progressKey } from "../../indexes/index-rows.ts";
 import { type SpaceList } from "../../indexes/space-list.ts";
-import { type CollectionView, type DocumentSource } from "../../plans/collection-view.ts";
+import { type CollectionView } from "../../plans/collection-view.ts";
 import { adviceAmong } from "../../plans/index-advice.ts";
 import { type RowStore } from "../../rows/row-store.ts";
 import { rowKey, rowRange } from "../../rows/rows.ts";
+import { openIfExists } from "./open-existing.ts";
 
 interface Store {
   readonly rows: RowStore;
@@ -81,13 +82,4 @@ async function progressOf({ rows, space }: CollectionView, index: Index): Promis
 function open(store: Store, { database, collection }: Place): Promise<CollectionView | undefined> {
   const { rows, spaces } = store;
   return openIfExists(new DocumentRows({ database, rows, spaces }).source(collection), spaces);
-}
-
-/** Opens a collection that `collections()` lists. In the first data format a dropped one keeps its space, so it would open too. */
-export async function openIfExists(
-  source: DocumentSource,
-  spaces: SpaceList,
-): Promise<CollectionView | undefined> {
-  const found = await spaces.describeCollections(source.database, source.collection);
-  return found.length === 0 ? undefined : source.open();
 }
