@@ -6,29 +6,20 @@ import { targetError } from "../src/object-store.ts";
 import { TargetClient } from "../src/target-client.ts";
 import {
   type BuiltTarget,
-  type TimelinePlan,
+  TWO_BACKUPS,
   manifestName,
   msOf,
   originOf,
   partName,
   segmentName,
+  segments,
   versionAt,
   withTarget,
 } from "./built-target.ts";
 import { testProvider } from "./test-keys.ts";
 
-/** Its full backups end at 1020 and 1060 ms, and its log at 1080 ms. */
-const PLAN: TimelinePlan = {
-  segments: 8,
-  backups: [
-    [1, 1],
-    [4, 5],
-  ],
-};
-
 const tailOf = ({ environment, target }: BuiltTarget, pause?: PollPause) =>
   new BackupTail(environment, { target, pause });
-const segments = (...numbers: number[]) => numbers.map((segment) => segmentName(segment));
 const problemOf = ({ code, details }: KvsError) => `${code} ${String(details["object"])}`;
 
 /** The answer, with the times of the commits up to the first pause, or up to the end of its pages. */
@@ -82,7 +73,7 @@ test.each<[afterMs: number, lost: string[], answer: string]>([
   [1005, [partName(4, 1)], "gone"],
   [1005, [partName(4, 1), partName(1, 0)], `ARCHIVE_DAMAGED ${partName(4, 1)}`],
 ])("a reader at %i ms of a target that has lost %j is told: %s", (afterMs, lost, answer) =>
-  withTarget([PLAN], async (built) => {
+  withTarget([TWO_BACKUPS], async (built) => {
     built.remove(...lost);
 
     expect(await follow(await tailOf(built).look(), afterMs)).toBe(answer);
@@ -100,7 +91,7 @@ test.each([
 );
 
 test("a full backup that has not led past a lost segment is not offered twice", () =>
-  withTarget([PLAN], async (built) => {
+  withTarget([TWO_BACKUPS], async (built) => {
     built.remove(segmentName(4), manifestName(1));
     const view = await tailOf(built).look();
 
@@ -113,7 +104,7 @@ test.each([
   ["another database", originOf(2), 1070, `1065 1070 ARCHIVE_DAMAGED ${segmentName(7)}`],
   ["another predecessor", originOf(1), 1071, `1065 1070 ARCHIVE_DAMAGED ${segmentName(7)}`],
 ])("a segment of %s ends the pages with an error", (_what, origin, previousMs, answer) =>
-  withTarget([PLAN], async (built) => {
+  withTarget([TWO_BACKUPS], async (built) => {
     const commits = [{ timestamp: versionAt(1080), batch: Uint8Array.of(0) }];
     const segment = { previousTs: versionAt(previousMs), format: 1, deletions: [], commits };
     built.remove(segmentName(7));
@@ -135,7 +126,7 @@ test("a log that begins after the newest backup, without a lost object, blames t
   }));
 
 test("an ended timeline ends the pages, and then is a gap that may close", () =>
-  withTarget([{ ...PLAN, isEnded: true }], async (built) => {
+  withTarget([{ ...TWO_BACKUPS, isEnded: true }], async (built) => {
     const view = await tailOf(built).look();
 
     expect(await follow(view, 1075)).toBe("1080 look again");
@@ -147,7 +138,7 @@ test("an ended timeline ends the pages, and then is a gap that may close", () =>
   }));
 
 test("a copy avoids a backup whose part was damaged, until that part is mended", () =>
-  withTarget([PLAN], async (built) => {
+  withTarget([TWO_BACKUPS], async (built) => {
     const { target } = built;
     const intact = target.objects.get(partName(4, 1))!;
     target.damage(partName(4, 1));
@@ -161,7 +152,7 @@ test("a copy avoids a backup whose part was damaged, until that part is mended",
   }));
 
 test("a look takes the newest manifest of the newest timeline that it can read", () =>
-  withTarget([PLAN, PLAN], async (built) => {
+  withTarget([TWO_BACKUPS, TWO_BACKUPS], async (built) => {
     const tail = tailOf(built);
     built.target.damage(manifestName(4, 2));
 
@@ -174,17 +165,23 @@ test("a look takes the newest manifest of the newest timeline that it can read",
   }));
 
 test("an older backup may need a retired master key, but the newest may not", () =>
-  withTarget([{ ...PLAN, backups: [[4, 5]], keyProvider: testProvider() }], async (built) => {
-    const { environment, target } = built;
-    const client = new TargetClient(environment, { target, keyProvider: testProvider({ old: 2 }) });
-    const tail = new BackupTail(environment, { target, keyProvider: testProvider() });
+  withTarget(
+    [{ ...TWO_BACKUPS, backups: [[4, 5]], keyProvider: testProvider() }],
+    async (built) => {
+      const { environment, target } = built;
+      const client = new TargetClient(environment, {
+        target,
+        keyProvider: testProvider({ old: 2 }),
+      });
+      const tail = new BackupTail(environment, { target, keyProvider: testProvider() });
 
-    await built.addBackup([1, 1], { client });
-    expect(await follow(await tail.look(), 1010)).toBe("gone");
-    await built.addBackup([6, 6], { client });
+      await built.addBackup([1, 1], { client });
+      expect(await follow(await tail.look(), 1010)).toBe("gone");
+      await built.addBackup([6, 6], { client });
 
-    await expect(tail.look()).rejects.toMatchObject({ code: "KEY_UNKNOWN_MASTER" });
-  }));
+      await expect(tail.look()).rejects.toMatchObject({ code: "KEY_UNKNOWN_MASTER" });
+    },
+  ));
 
 test.each([
   ["read", segmentName(7)],
@@ -192,7 +189,7 @@ test.each([
   ["read", manifestName(1)],
   ["list", partName(4, 0).slice(0, -16)],
 ] as const)("a refused %s of %s is not taken for damage", (method, refused) =>
-  withTarget([PLAN], async (built) => {
+  withTarget([TWO_BACKUPS], async (built) => {
     const original = built.target[method].bind(built.target);
     vi.spyOn(built.target, method).mockImplementation(((name: string) => {
       if (name === refused) throw targetError("TARGET_DENIED", "memory://", "refuses", "none");
@@ -208,7 +205,7 @@ test.each([
 );
 
 test("a page has its place, the newest commit and the format, also when it has no commits", () =>
-  withTarget([PLAN], async (built) => {
+  withTarget([TWO_BACKUPS], async (built) => {
     const pages = await pagesAfter(await tailOf(built).look(), 1065);
 
     const found = [await pages.next(), await pages.next(), await pages.next()];
@@ -222,7 +219,7 @@ test("a page has its place, the newest commit and the format, also when it has n
   }));
 
 test("a reader polls after a tenth of the quiet time, from 0.2 to 3 seconds, and news starts that anew", () =>
-  withTarget([PLAN], async (built) => {
+  withTarget([TWO_BACKUPS], async (built) => {
     const { clock } = built.environment;
     const pages = await pagesAfter(await tailOf(built).look(), 1080);
     await pages.next();
@@ -245,7 +242,7 @@ test.each([
   [1000, 30],
   [5000, 50],
 ])("with polls every %i ms, the pages end %i s after a new full backup", (intervalMs, seconds) =>
-  withTarget([PLAN], async (built) => {
+  withTarget([TWO_BACKUPS], async (built) => {
     const { clock } = built.environment;
     const pages = await pagesAfter(await tailOf(built, new PollPause(intervalMs)).look(), 1080);
     const beganMs = clock.monotonicMs();

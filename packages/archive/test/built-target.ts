@@ -24,6 +24,19 @@ export interface TimelinePlan {
   readonly keyProvider?: KeyProvider;
 }
 
+/** Its full backups end at 1020 and 1060 ms, and its log at 1080 ms. */
+export const TWO_BACKUPS: TimelinePlan = {
+  segments: 8,
+  backups: [
+    [1, 1],
+    [4, 5],
+  ],
+};
+
+export function segments(...numbers: number[]): string[] {
+  return numbers.map((segment) => segmentName(segment));
+}
+
 /** Runs a body with these timelines, which are numbered from 1. */
 export function withTarget<T>(
   plans: readonly TimelinePlan[],

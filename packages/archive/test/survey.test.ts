@@ -12,25 +12,19 @@ import { TargetClient } from "../src/target-client.ts";
 import {
   type BuiltTarget,
   START_MS,
+  TWO_BACKUPS,
   type TimelinePlan,
   manifestName,
   originOf,
   partName,
   segmentName,
+  segments,
   versionAt,
   withTarget,
 } from "./built-target.ts";
 import { testProvider } from "./test-keys.ts";
 
-/** Its full backups end at 1020 and 1060 ms, and its log at 1080 ms. */
-const TWO_BACKUPS: TimelinePlan = {
-  segments: 8,
-  backups: [
-    [1, 1],
-    [4, 5],
-  ],
-  hashes: [1060],
-};
+const HASHED: TimelinePlan = { ...TWO_BACKUPS, hashes: [1060] };
 const ENDED: TimelinePlan = { segments: 2, backups: [[0, 0]], isEnded: true };
 const NEWEST: TimelinePlan = { segments: 2, backups: [[0, 0]] };
 
@@ -48,7 +42,6 @@ async function windowOf({ environment, target }: BuiltTarget): Promise<string[]>
 
 const missing = (name: string, more = 0) =>
   `${name} is missing${more > 0 ? `, and so are the ${more} segments after it` : ""}`;
-const segments = (...numbers: number[]) => numbers.map((segment) => segmentName(segment));
 
 describe("the restore window", () => {
   test.each<[string, string[], string[]]>([
@@ -77,7 +70,7 @@ describe("the restore window", () => {
     ["a first part", [partName(1, 0)], ["1060-1080 on", missing(partName(1, 0))]],
     ["a last part", [partName(4, 1)], ["1020-1080 on", missing(partName(4, 1))]],
   ])("after the loss of %s names what is left", (_what, lost, window) =>
-    withTarget([TWO_BACKUPS], async (built) => {
+    withTarget([HASHED], async (built) => {
       built.remove(...lost);
 
       expect(await windowOf(built)).toEqual(window);
@@ -116,7 +109,7 @@ describe("the restore window", () => {
   );
 
   test("lists the full backups and the newest proof, and at most 100 problems", () =>
-    withTarget([TWO_BACKUPS], async ({ environment, target, client }) => {
+    withTarget([HASHED], async ({ environment, target, client }) => {
       await client.createRecord(nameOf("proofs", 1, 70), originOf(1), {});
       await client.createRecord(nameOf("proofs", 2, 50), originOf(1), {});
       for (let at = 0; at < 101; at++) target.objects.set(manifestName(10 + at), Uint8Array.of(0));
@@ -155,7 +148,7 @@ describe("the restore window", () => {
     ["is refused", targetError("TARGET_DENIED", "memory://", "refuses", "none"), "TARGET_DENIED"],
     ["meets a bug", new TypeError("a bug"), "TypeError"],
   ])("does without the last segment only if the object is at fault: it %s", (_how, error, result) =>
-    withTarget([TWO_BACKUPS], async (built) => {
+    withTarget([HASHED], async (built) => {
       const read = built.target.read.bind(built.target);
       vi.spyOn(built.target, "read").mockImplementation((name) => {
         if (name === segmentName(7)) throw error;
@@ -219,7 +212,7 @@ describe("a restore", () => {
     [{ at: version(2041) }, undefined],
     [{ timeline: 3 }, undefined],
   ])("with %j begins with the part %s", (options, part) =>
-    withTarget([TWO_BACKUPS, LATE], async (built) => {
+    withTarget([HASHED, LATE], async (built) => {
       const read = vi.spyOn(built.target, "read");
 
       // The parts of a built target hold no store, so a restore that begins fails there.
@@ -254,7 +247,7 @@ describe("a restore", () => {
   );
 
   test("that damage prevents names the last damaged object", () =>
-    withTarget([TWO_BACKUPS], async (built) => {
+    withTarget([HASHED], async (built) => {
       built.remove(partName(1, 0), partName(4, 1));
 
       await expect(restore(built)).rejects.toMatchObject({
@@ -282,7 +275,7 @@ describe("a restore", () => {
     }));
 
   test("of a whole timeline is refused if its log is broken", () =>
-    withTarget([TWO_BACKUPS], async (built) => {
+    withTarget([HASHED], async (built) => {
       built.remove(segmentName(6));
 
       await expect(restore(built, { timeline: 1 })).rejects.toMatchObject({
