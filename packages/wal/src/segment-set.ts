@@ -231,13 +231,14 @@ export class SegmentSet {
   /**
    * Drops the segments below `base`, oldest first; keeps up to `sparesMax` of them, under new
    * names, behind the last one, as long as no more than that many lie behind `tailBase`.
+   * `base` is asked before each one, because a reader may claim the log meanwhile.
    *
    * @throws {KvsError} `DISK_FULL`: what is left of them stays. Others are final.
    */
-  async dropBefore(base: number, tailBase: number, sparesMax: number): Promise<void> {
-    assert(base <= tailBase, "the segment that is written to stays");
+  async dropBefore(base: () => number, tailBase: number, sparesMax: number): Promise<void> {
+    assert(base() <= tailBase, "the segment that is written to stays");
     await this.#changes.run(async () => {
-      while (this.headBase < base) await this.#dropHead(tailBase, sparesMax);
+      while (this.headBase < base()) await this.#dropHead(tailBase, sparesMax);
     });
   }
 

@@ -67,20 +67,30 @@ export class HeadTruncation {
 
   async #drop(spareSegments: number = this.#deps.spareSegments): Promise<void> {
     const { segments, commit } = this.#deps;
-    const { geometry } = segments;
     const position = Math.min(this.#wanted, this.#retainedFrom, commit.durableLsn);
     const isOver = this.#isClosed || commit.failure !== undefined;
     if (isOver || position <= segments.headBase) return;
-    // The head has begun: a segment that only will begin with the next record is none.
-    const start = geometry.startAfter(position);
-    const isBegun = start < commit.durableLsn;
-    const keep = isBegun ? geometry.baseOf(start) : geometry.baseBefore(position);
-    const tailBase = geometry.baseBefore(commit.durableLsn);
+    const keep = Math.min(this.#baseToKeep(position), this.#archivedTo);
+    const unclaimed = (): number => {
+      const retained = this.#retainedFrom;
+      return retained < position ? Math.min(keep, this.#baseToKeep(retained)) : keep;
+    };
+    const tailBase = segments.geometry.baseBefore(commit.durableLsn);
     try {
-      await segments.dropBefore(Math.min(keep, this.#archivedTo), tailBase, spareSegments);
+      await segments.dropBefore(unclaimed, tailBase, spareSegments);
     } catch (error) {
       throw failureOf(commit, error);
     }
+  }
+
+  /** The first segment that is needed for the records from `position` on. */
+  #baseToKeep(position: number): number {
+    const { segments, commit } = this.#deps;
+    const { geometry } = segments;
+    // The head has begun: a segment that only will begin with the next record is none.
+    const start = geometry.startAfter(position);
+    const isBegun = start < commit.durableLsn;
+    return isBegun ? geometry.baseOf(start) : geometry.baseBefore(position);
   }
 }
 

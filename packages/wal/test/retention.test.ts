@@ -66,6 +66,16 @@ test("releasing a claim twice leaves a newer claim with the same name in place",
   expect(wal.heldFrom).toBe(500);
 });
 
+test("a claim that is made during a truncation keeps its records", async () => {
+  const wal = await filled();
+  const truncating = wal.truncateBefore();
+  wal.retain("late", 2100);
+
+  await truncating;
+
+  expect(wal.headPosition).toBe(2048);
+});
+
 function walErrorObject(code: string): Error {
   return walError(code) as Error;
 }
