@@ -5,7 +5,7 @@ import { MAIN_TREE } from "./commit/batch-format.ts";
 import { keptLogBytes, smallestSegmentBytes } from "./commit/space-reservation.ts";
 import { CATALOG_TREE, Forest } from "./forest.ts";
 import { KeyRing, keyRingPath } from "./keys/key-ring.ts";
-import { LogHolds } from "./recovery/checkpoint.ts";
+import { LogHolds } from "./recovery/log-holds.ts";
 import { MiniTransaction } from "./commit/mini-transaction.ts";
 import { MutationGuard } from "./commit/mutation-guard.ts";
 import { type Analysis, analyzeAndRedo } from "./recovery/recovery.ts";
@@ -191,7 +191,7 @@ async function openParts(opening: Opening, before: PageFileHeader): Promise<Open
       await undoBatch({ ...parts, onStep }, batch);
     }
   }
-  const holds = new LogHolds();
+  const holds = new LogHolds(wal);
   const opened = {
     lock,
     keys,

@@ -12,7 +12,8 @@ import {
 } from "@kvs/env";
 import { PAGE_BYTES, type PageId, type Pager, findPageFault } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
-import { type Checkpointer, type LogHolds } from "../recovery/checkpoint.ts";
+import { type Checkpointer } from "../recovery/checkpoint.ts";
+import { type LogHolds } from "../recovery/log-holds.ts";
 import {
   FRAME_BEGIN,
   FRAME_END,
@@ -194,7 +195,8 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
 
   /** Begins between two checkpoints: the header on the disk is that of the one before. */
   async #start(releaseLength: () => void): Promise<CopyStart> {
-    const { environment, wal, pager, holds, pagesPath } = this.#deps;
+    const { environment, wal, pager, holds, pagesPath, requireOpen } = this.#deps;
+    requireOpen();
     const logStart = wal.sameLengthFrom;
     const { segmentBytes } = wal.stats();
     const { storeId, fileId, checkpointLsn } = pager.header;

@@ -15,7 +15,8 @@
 import { type Clock, type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
 import { PAGE_BYTES, type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
-import { type Checkpointer, type LogHolds } from "../recovery/checkpoint.ts";
+import { type Checkpointer } from "../recovery/checkpoint.ts";
+import { type LogHolds } from "../recovery/log-holds.ts";
 import { type History } from "../history.ts";
 import { type HistoryLimit } from "./history-limit.ts";
 import { type Compactor } from "./compactor.ts";

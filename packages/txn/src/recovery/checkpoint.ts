@@ -8,6 +8,7 @@ import {
   RECORD_END_CHECKPOINT,
   writeBeginCheckpoint,
 } from "./engine-record.ts";
+import { type LogHolds } from "./log-holds.ts";
 import { type Forest } from "../forest.ts";
 import { type History } from "../history.ts";
 import { type MiniTransaction } from "../commit/mini-transaction.ts";
@@ -92,8 +93,8 @@ export class Checkpointer {
 
   /** Whether a checkpoint now would set segments of the log free: none that a copy or an archive needs. */
   get hasLogToDrop(): boolean {
-    const { wal, holds } = this.#deps;
-    const to = Math.min(wal.endLsn - 1, holds.lowest, wal.heldFrom);
+    const { wal } = this.#deps;
+    const to = Math.min(wal.endLsn - 1, wal.heldFrom);
     return to >= wal.segmentEndOf(wal.headPosition);
   }
 
@@ -188,7 +189,7 @@ export class Checkpointer {
     const spares = isLogLong && !isClean ? await this.#sparesForNextRound() : undefined;
     if (wal.stats().segmentBytes < this.#deps.options.segmentBytes) await this.#preferSegments();
     this.beforeTruncation?.();
-    await wal.truncateBefore(Math.min(keepFrom, holds.lowest), spares);
+    await wal.truncateBefore(keepFrom, spares);
     this.#count++;
     // Whoever reads an older part of the log may come to pages that were in use then.
     if (!holds.isHeld) await pager.trimTail();
@@ -342,38 +343,5 @@ export class CheckpointSchedule {
       .finally(() => {
         this.#isRunning = false;
       });
-  }
-}
-
-/**
- * Keeps the log from being cut while somebody still reads it: a copy under way, for one. Checkpoints
- * ask for `lowest` before they cut.
- */
-export class LogHolds {
-  readonly #positions = new Set<{ readonly position: number }>();
-
-  /** Whether anybody holds the log. */
-  get isHeld(): boolean {
-    return this.#positions.size > 0;
-  }
-
-  /** The log stays from here on; `Infinity` if nobody holds it. */
-  get lowest(): number {
-    let lowest = Infinity;
-    for (const { position } of this.#positions) lowest = Math.min(lowest, position);
-    return lowest;
-  }
-
-  /**
-   * Keeps the log from `position` on.
-   *
-   * @returns What lets it go. A second call does nothing.
-   */
-  hold(position: number): () => void {
-    const held = { position };
-    this.#positions.add(held);
-    return () => {
-      this.#positions.delete(held);
-    };
   }
 }
