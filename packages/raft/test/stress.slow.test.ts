@@ -5,8 +5,9 @@ import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type DriverWorld, type WorldOptions } from "./driver-world.ts";
 import { expectSound, others, started } from "./started-world.ts";
 
+/** Without buggify, whose tiny log groups would take a sync for every few records. The limits here count syncs. */
 async function calm(options: Partial<WorldOptions>): Promise<DriverWorld> {
-  const world = await started(options);
+  const world = await started({ ...options, knobs: { buggify: false, ...options.knobs } });
   await world.run(3000);
   return world;
 }
