@@ -18,8 +18,11 @@ const CALLERS = 4;
 const THINK_MS_MAX = 20;
 /** Callers begin up to so long before a loss: the client's timers have any phase then. */
 const LEAD_MS_MAX = 150;
-/** With all nodes there, before the next loss. */
-const PEACE_MS_MAX = 1000;
+/**
+ * With all nodes there, before the next loss. Leaders that are absent for longer than they have worked raise the election
+ * timeout on purpose (docs/raft.md#failure-detection), so each one works for longer than an outage may take.
+ */
+const PEACE_MS = { least: OUTAGE_MS_MAX, spread: 500 } as const;
 
 const BUSY_DISK = { latencyMinMicros: 1000, latencyMeanMicros: 5000 };
 /** On a busy machine each process stands still for up to `STALL_MS_MAX`, about once in `STALL_EVERY_MS`. */
@@ -77,7 +80,7 @@ class FailoverRun {
     if (this.#isBusy) for (const name of [...cluster.names, OPERATOR]) this.#stallSoon(name);
     const kinds = Object.keys(LOSSES).flatMap((kind) => Array<string>(LOSSES_EACH).fill(kind));
     for (const kind of shuffle(this.#random, kinds)) {
-      await cluster.sleep(this.#random.below(PEACE_MS_MAX));
+      await cluster.sleep(PEACE_MS.least + this.#random.below(PEACE_MS.spread));
       const outageMs = await this.#lose(database, kind);
       cluster.figure(`${kind}.${this.#isBusy ? "busy" : "calm"}.ms`, outageMs);
       if (outageMs >= OUTAGE_MS_MAX) {
