@@ -32,7 +32,7 @@ export class DiskSpace {
     this.#simulation = simulation;
     this.#host = host;
     this.#random = random;
-    host.storage.writeFile(BALLAST_PATH, new Uint8Array(BALLAST_BYTES).fill(1));
+    this.#occupy(BALLAST_PATH, new Uint8Array(BALLAST_BYTES).fill(1));
     this.#later(() => this.#flood());
   }
 
@@ -45,11 +45,7 @@ export class DiskSpace {
   #flood(): void {
     if (this.#isOver) return;
     this.#isFlooded = true;
-    try {
-      this.#host.storage.writeFile(FLOOD_PATH, new Uint8Array(FLOOD_BYTES).fill(2));
-    } catch (error) {
-      if (!isKvsError(error, "DISK_FULL")) throw error; // that is what it is for
-    }
+    this.#occupy(FLOOD_PATH, new Uint8Array(FLOOD_BYTES).fill(2));
     this.#simulation.countFault(FLOOD_FAULT);
     this.#later(() => this.#ebb());
   }
@@ -59,6 +55,15 @@ export class DiskSpace {
     this.#isFlooded = false;
     this.#remove(FLOOD_PATH);
     this.#later(() => this.#flood());
+  }
+
+  /** Writes as much of a file as fits. */
+  #occupy(path: string, bytes: Uint8Array): void {
+    try {
+      this.#host.storage.writeFile(path, bytes);
+    } catch (error) {
+      if (!isKvsError(error, "DISK_FULL")) throw error;
+    }
   }
 
   #remove(path: string): void {
