@@ -5,7 +5,7 @@ export interface CacheEntry {
   /** The database that the entry belongs to, if known. */
   readonly owner: string | undefined;
   /** The entries that become useless together with this one. */
-  readonly group?: CacheGroup | undefined;
+  readonly evictionGroup?: CacheGroup | undefined;
   /**
    * Whether the entry was used recently. Set it on a cache hit, and eviction skips the entry once.
    */
@@ -58,7 +58,7 @@ export class FairCache {
     let held = this.#held.get(entry.owner);
     if (held === undefined) this.#held.set(entry.owner, (held = { bytes: 0, entries: new Set() }));
     held.entries.add(entry);
-    entry.group?.add(entry, this);
+    entry.evictionGroup?.add(entry, this);
     held.bytes += entry.bytes;
     this.#usedBytes += entry.bytes;
     if (this.#usedBytes > this.limitBytes) this.#shrink();
@@ -70,7 +70,7 @@ export class FairCache {
   remove(entry: CacheEntry): void {
     const held = this.#held.get(entry.owner);
     if (held?.entries.delete(entry) !== true) return;
-    entry.group?.delete(entry);
+    entry.evictionGroup?.delete(entry);
     held.bytes -= entry.bytes;
     this.#usedBytes -= entry.bytes;
     if (held.entries.size === 0) this.#held.delete(entry.owner);

@@ -81,7 +81,7 @@ export class ShapeCache {
     const entry = {
       bytes,
       owner,
-      group,
+      evictionGroup: group,
       encoded,
       decodedBytes,
       figure,

@@ -71,7 +71,7 @@ export class ChoiceCache {
       usesLeft: USES_MAX,
       bytes,
       owner,
-      group,
+      evictionGroup: group,
       evict: evictor(choices, shape),
     };
     choices.set(shape, choice);

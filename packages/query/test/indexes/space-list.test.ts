@@ -80,7 +80,7 @@ test("forgetDropped frees the catalog and the cache entries of a space without a
     const evicted: number[] = [];
     for (const space of [named, named + 1]) {
       const { owner, group } = list.catalogs.sharedFor(space);
-      cache.add({ bytes: 1, owner, group, evict: () => void evicted.push(space) });
+      cache.add({ bytes: 1, owner, evictionGroup: group, evict: () => void evicted.push(space) });
     }
 
     await list.forgetDropped();

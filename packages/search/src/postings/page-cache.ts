@@ -19,14 +19,18 @@ export interface CachedPage {
 export class PageCache {
   readonly #room: FairCache;
   readonly #owner: string | undefined;
-  readonly #group: CacheEntry["group"];
+  readonly #group: CacheEntry["evictionGroup"];
 
   /**
    * @param room A number of bytes, or the room that it shares with the caches of other owners.
    * @param owner As `CacheEntry.owner`.
-   * @param group As `CacheEntry.group`.
+   * @param group As `CacheEntry.evictionGroup`.
    */
-  constructor(room: number | FairCache = 32 << 20, owner?: string, group?: CacheEntry["group"]) {
+  constructor(
+    room: number | FairCache = 32 << 20,
+    owner?: string,
+    group?: CacheEntry["evictionGroup"],
+  ) {
     this.#room = typeof room === "number" ? new FairCache(room) : room;
     this.#owner = owner;
     this.#group = group;
@@ -44,7 +48,7 @@ export class PageCache {
       bytes: bytes + OVERHEAD_BYTES,
       isUsed: false,
       owner: this.#owner,
-      group: this.#group,
+      evictionGroup: this.#group,
       evict: () => void pages.delete(slot),
     };
     pages.set(slot, page);

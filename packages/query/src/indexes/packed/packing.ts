@@ -122,7 +122,7 @@ export interface Shared {
   readonly caches: IndexCaches;
   /** As `CacheEntry.owner`. */
   readonly owner: string | undefined;
-  /** As `CacheEntry.group`. Its entries are evicted when the collection is dropped, or its engine closes. */
+  /** As `CacheEntry.evictionGroup`. Its entries are evicted when the collection is dropped, or its engine closes. */
   readonly group?: CacheGroup;
   /** From `IndexCaches.newUser`. */
   readonly user: number;

@@ -253,7 +253,7 @@ export class PendingCache {
     };
     cached[slot] = set;
     this.#indexes.set(space, cached);
-    set.kept = { room, entry: { bytes, owner: shared.owner, group: shared.group, evict } };
+    set.kept = { room, entry: { bytes, owner: shared.owner, evictionGroup: shared.group, evict } };
     room.add(set.kept.entry);
     this.#watchLarge();
   }
