@@ -239,38 +239,38 @@ test.each(["stop", "kill"] as const)(
 
 test("a refusal that comes after its node has said that it does not lead goes to the leader", async () => {
   const retryAfterMs = 5000;
-  const asked: number[][] = [[], []];
-  const channels: Connection[] = [];
+  /** The ids of the deletes that each connection has received. The first connection answers only its first delete. */
+  const asked = new Map<Connection, number[]>();
   const script = (connection: Connection, frame: Uint8Array, count: number): void => {
-    if (count === 0) channels.push(connection);
-    const isFirst = connection === channels[0];
+    if (count === 0) asked.set(connection, []);
     for (const reader = new FrameReader(frame); reader.next();) {
+      if (count > 0 && reader.code !== RequestCode.DELETE) continue;
+      if (count > 0 && asked.get(connection)!.push(reader.id) > 1 && asked.size === 1) continue;
       const answer = new FrameWriter();
-      const { id, code } = reader;
-      if (code === RequestCode.DELETE) asked[isFirst ? 0 : 1]!.push(id);
-      if (count > 0 && isFirst) {
-        const isMisled = asked[0]!.length === 1 && code === RequestCode.DELETE;
-        const details = { retryAfterMs };
-        const error = protocolError(isMisled ? "NOT_LEADER" : "RATE_LIMITED", "no", { details });
-        writeError(answer, id, error);
-      } else {
-        answer.beginResponse(1, id);
-        if (count === 0) answer.message(welcomeDocument({ version: 1, nodeId: "n1" }));
-        else answer.bool(true);
-        answer.end();
-      }
-      if (count === 0 || code === RequestCode.DELETE) connection.send(answer.take());
+      answer.beginResponse(1, reader.id);
+      if (count === 0) answer.message(welcomeDocument({ version: 1, nodeId: "n1" }));
+      else answer.bool(true);
+      answer.end();
+      connection.send(answer.take());
     }
   };
   await withScript(script, async (environment) => {
     const { kv } = await connectWith(environment, SERVER_URL);
+    await kv.delete("keeps the connection open");
+    const [deposed, ids] = [...asked][0]!;
 
     const answers = Promise.all([kv.delete("a"), kv.delete("b")]);
+    for (const [at, code] of (["NOT_LEADER", "RATE_LIMITED"] as const).entries()) {
+      await sleep(environment.clock, 300); // the client moves to a new connection between the two
+      const refusal = new FrameWriter();
+      writeError(refusal, ids[at + 1]!, protocolError(code, "no", { details: { retryAfterMs } }));
+      deposed.send(refusal.take());
+    }
 
     // In simulated time: the limit of the old node says nothing about the leader.
-    const waited = sleep(environment.clock, retryAfterMs);
+    const waited = sleep(environment.clock, 300);
     expect(await Promise.race([answers, waited])).toEqual([true, true]);
-    expect(asked[1]).toEqual(asked[0]);
+    expect([...asked.values()][1]).toEqual(ids.slice(1));
   });
 });
 
