@@ -64,7 +64,7 @@ function mix(into: SimStorage, from: SimStorage, part: "pages" | "log"): SimStor
   return mixed;
 }
 
-/** What a store says that is opened on such a disk: a code, or the batch whose state it has. */
+/** What a store says that is opened on such a disk: a code and its reason, or the batch whose state it has. */
 async function openMixed(
   storage: SimStorage,
   model: StoreModel,
@@ -74,6 +74,8 @@ async function openMixed(
   try {
     return await recover(storage, model, { store: STORE, random, allowed });
   } catch (error) {
+    if (isKvsError(error, "PAGER_CORRUPT_PAGE"))
+      return `${error.code} ${String(error.details["reason"])}`;
     if (isKvsError(error)) return error.code;
     if (error instanceof StorageViolation) return `WRONG: ${error.message}`;
     throw error;
@@ -117,5 +119,5 @@ test("a log that went back alone is refused, told by a page, or a sound older st
   const outcomes = await outcomesOfMixing("log");
 
   const codes = new Set(outcomes.filter((outcome) => typeof outcome === "string"));
-  expect(codes).toEqual(new Set(["WAL_DAMAGED", "PAGER_CORRUPT_PAGE"]));
+  expect(codes).toEqual(new Set(["WAL_DAMAGED", "PAGER_CORRUPT_PAGE log-end"]));
 });
