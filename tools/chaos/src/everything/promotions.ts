@@ -34,6 +34,7 @@ async function switchSites({ sites, load }: Stage): Promise<string> {
 /**
  * The model and the histories cannot take back a write. So their clients rest until the standby has all that they wrote, and go on
  * after the promotion with the same connections and checks, which allow no loss. Meanwhile a ledger is written across the fork.
+ * They also rest while a replica beyond the fork runs, because its `local` reads are at versions that the promotion has lost.
  */
 async function forcePromotion(stage: Stage): Promise<string> {
   const { sites, load, random, tally } = stage;
@@ -45,6 +46,7 @@ async function forcePromotion(stage: Stage): Promise<string> {
   if (!isReplicaAhead) await replica.stop("SIGTERM");
   const acknowledged = await writeUntilDisaster(stage, isReplicaAhead);
   const { forkVersion } = await promote(sites, ["--force"]);
+  if (isReplicaAhead) await replica.stop("SIGTERM");
   load.hasSwitched = true;
   load.resume();
 
@@ -69,7 +71,7 @@ async function forcePromotion(stage: Stage): Promise<string> {
     );
   await sites.kvsctl(["standby", "discard", "--accept-loss"], oldPrimary);
   if (isReplicaAhead) {
-    await replica.stop("SIGTERM");
+    await load.rest();
     await sites.joinReplica();
     await sites.untilHealth(
       replica,
@@ -77,6 +79,7 @@ async function forcePromotion(stage: Stage): Promise<string> {
       ({ follower }) => follower?.state === "diverged",
     );
     await replica.stop("SIGTERM");
+    load.resume();
     await rm(replica.folder, { recursive: true });
   }
   await sites.joinReplica();
