@@ -199,7 +199,7 @@ export const mutants = [
     breaks: "nodes that time out together campaign against each other",
     file: "packages/raft/src/core/election.ts",
     find: "if (granted) giveWay(state, request);",
-    replace: "",
+    replace: "if (granted) return;",
     tests: {
       "packages/raft/test/rules.test.ts":
         "of two that campaign in the same moment one is elected at once",

@@ -229,9 +229,9 @@ export const mutants = [
   {
     id: "txn.copy-without-hold",
     breaks: "the log is cut while a copy reads it",
-    file: "packages/txn/src/recovery/checkpoint.ts",
-    find: "for (const { position } of this.#positions) lowest = Math.min(lowest, position);",
-    replace: "",
+    file: "packages/txn/src/recovery/log-holds.ts",
+    find: "this.#retentions.add(retention);",
+    replace: "this.#retentions.add(retention);\n    retention.release();",
     tests: {
       "packages/txn/test/copies/hot-copy.slow.test.ts":
         "a copy made while writers go on holds a prefix",
