@@ -181,17 +181,18 @@ test("a leader whose sync hangs longer than an election timeout steps down", asy
 
 test("a follower that stood still does not depose a healthy leader when it wakes", async () => {
   for (const first of ["timers", "input"] as const) {
-    // Without pre-vote a campaign of its own would be enough to do it.
-    const world = await started({ settings: { preVote: false } });
-    await world.run(500);
-    const { id, node } = world.leader!;
-    const { term } = node.core;
-    const follower = (id % 3) + 1;
-    for (let round = 0; round < 5; round++) {
-      world.host(follower).pause(400, { first });
-      await world.run(1000 + 17 * round); // at another moment between two heartbeats each time
+    // Each pause begins at another moment between two heartbeats, and in a new group, because a pause raises the timeout.
+    for (const calmMs of [200, 217, 234]) {
+      // Without pre-vote a campaign of its own would be enough to do it.
+      const world = await started({ settings: { preVote: false } });
+      await world.run(calmMs);
+      const { id, node } = world.leader!;
+      const { term } = node.core;
+
+      world.host((id % 3) + 1).pause(400, { first });
+      await world.run(700);
+
+      expect([node.role, node.core.term]).toEqual(["leader", term]);
     }
-    expect(node.core.term).toBe(term);
-    expect(node.role).toBe("leader");
   }
 });
