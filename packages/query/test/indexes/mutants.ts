@@ -129,7 +129,7 @@ export const mutants = [
     replace: "",
     tests: {
       "packages/query/test/engine/catalog/collection-service.slow.test.ts":
-        "waited for a lock during a rename",
+        "still scanning during a rename",
     },
   },
   {

@@ -139,6 +139,18 @@ test("a write that has waited for a lock during a rename lands under the name th
     expect(await database.collection("b").find().toArray()).toEqual([{ _id: "old" }]);
   }));
 
+test("an update that is still scanning during a rename does not change the renamed collection", () =>
+  withThings(newStorage(), async ({ database }) => {
+    await fill(database, "a", 2500);
+    const filter = { absent: { $exists: false } };
+    const updating = database.collection("a").updateMany(filter, { $set: { isLate: true } });
+
+    await database.renameCollection("a", "b");
+
+    expect(await updating).toMatchObject({ matchedCount: 0 });
+    expect(await database.collection("b").count({ isLate: true })).toBe(0);
+  }));
+
 test("a reader of the target sees all of the old collection or all of the new one", () =>
   withThings(newStorage(), async ({ database, environment }) => {
     await Promise.all([fill(database, "a", 5), fill(database, "b", 2500)]);
