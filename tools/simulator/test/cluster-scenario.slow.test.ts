@@ -57,7 +57,8 @@ test(
       safetyMs: 2000,
     };
 
-    const { violations, probes } = await new ClusterRun(1, {}, overrides).run();
+    // With this seed, a transaction reads a field while a write of it is proposed.
+    const { violations, probes } = await new ClusterRun(8, {}, overrides).run();
 
     expect(violations).toEqual([]);
     expect(probes.get("cluster.field-appended")).toBeGreaterThan(50);
