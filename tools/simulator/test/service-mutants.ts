@@ -1,4 +1,4 @@
-/** Deliberate bugs of `openService`, which the scenario `service` has to notice. How to add one: tools/mutants/README.md. */
+/** Deliberate bugs of `openService`, most of which the scenario `service` has to notice. How to add one: tools/mutants/README.md. */
 export const mutants = [
   {
     id: "service.no-duplicate-check",
@@ -43,7 +43,6 @@ export const mutants = [
     file: "packages/raft/src/service/admin-server.ts",
     find: "core.state.membership.currentIndex > core.appliedIndex",
     replace: "false",
-    seeds: { service: 220 },
-    shows: /has the members .*learner/,
+    tests: { "packages/raft/test/service/admin-server.test.ts": "a join is refused while" },
   },
 ];
