@@ -129,7 +129,7 @@ export const mutants = [
     replace: "",
     tests: {
       "packages/query/test/engine/catalog/collection-service.slow.test.ts":
-        "still scanning during a rename",
+        "still reading from disk during a rename",
     },
   },
   {

@@ -139,16 +139,19 @@ test("a write that has waited for a lock during a rename lands under the name th
     expect(await database.collection("b").find().toArray()).toEqual([{ _id: "old" }]);
   }));
 
-test("an update that is still scanning during a rename does not change the renamed collection", () =>
+test("an insert that is still reading from disk during a rename lands under the name that it gave", () =>
   withThings(newStorage(), async ({ database }) => {
-    await fill(database, "a", 2500);
-    const filter = { absent: { $exists: false } };
-    const updating = database.collection("a").updateMany(filter, { $set: { isLate: true } });
+    // The first rename raises the data format, which would outlast the insert.
+    await fill(database, "first", 10_000);
+    await database.renameCollection("first", "a");
+    const scattered = Array.from({ length: 200 }, (_, n) => ({ _id: `first${50 * n} late` }));
+    const inserting = database.collection("a").insertMany(scattered);
 
     await database.renameCollection("a", "b");
+    await inserting;
 
-    expect(await updating).toMatchObject({ matchedCount: 0 });
-    expect(await database.collection("b").count({ isLate: true })).toBe(0);
+    expect(await database.collection("a").count()).toBe(200);
+    expect(await database.collection("b").count()).toBe(10_000);
   }));
 
 test("a reader of the target sees all of the old collection or all of the new one", () =>
