@@ -206,8 +206,11 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
     if (fixed === undefined) this.#indexes = catalog.maintained;
     source.observer?.begin(this);
     this.isSorted = path.isSorted;
-    if (!matchesNothing(query.filter))
-      this.#reader = path.open({ view, query, examined: meter, sortSpace: source.sortSpace, sink });
+    if (!matchesNothing(query.filter)) {
+      const { sortSpace, scans } = source;
+      const needsSlot = scans !== undefined;
+      this.#reader = path.open({ view, query, examined: meter, sortSpace, sink, needsSlot });
+    }
     if (!explains) return view.noteReads(path.plans);
     meter.stop();
     this.explained = await path.explain();

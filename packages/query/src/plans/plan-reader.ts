@@ -79,6 +79,8 @@ export interface PlanReaderDependencies {
   readonly sortSpace: SortSpace;
   /** One that does more than drop documents needs a query without sort, skip and limit. */
   readonly sink?: Sink | undefined;
+  /** Whether the query asks for a scan slot between steps. Its steps are then short, because an overload wastes the first. */
+  readonly needsSlot?: boolean;
 }
 
 type ValueTest = NonNullable<ScanRange["keeps"]>;
@@ -355,7 +357,7 @@ export class PlanReader extends ManyFields {
 
   /** Drops what does not match, and counts the matches or offers them to the sink. */
   #evaluateInPage(counts: boolean): InPage | undefined {
-    const { view, query, examined, sink } = this.#deps;
+    const { view, query, examined, sink, needsSlot } = this.#deps;
     const { isExact, isSorted } = this.#plan;
     const test = this.#test;
     // A plan that gives the order of a sort reads no more than its limit, so there is nothing to drop.
@@ -363,7 +365,7 @@ export class PlanReader extends ManyFields {
     const take = view.rows.hasWrites || this.#seen || isOrdered ? undefined : sink?.take;
     if (test === undefined && (!isExact || take === undefined)) return undefined;
     const keepsOrder = take !== undefined && sink!.onlyDrops !== true;
-    const returnRows = keepsOrder ? RETURN_TAKEN_ROWS : RETURN_ROWS;
+    const returnRowsMax = keepsOrder ? RETURN_TAKEN_ROWS : RETURN_ROWS;
     const isDone = (bytes: Uint8Array, from: number, to: number): boolean => {
       const answer = test === undefined ? YES : test(bytes, from, to);
       if (answer !== YES) return answer === NO;
@@ -372,9 +374,15 @@ export class PlanReader extends ManyFields {
       return !(keepsOrder && this.#rowsUnderWay > 0) && take(bytes, from, to);
     };
     let rows = 0;
+    let returnRows = needsSlot === true ? RETURN_ROWS : returnRowsMax;
+    let isStepOver = false;
     const keeps: ValueTest = (bytes, from, to) => {
       rows += 1 + ((to - from) >>> 10);
-      if (rows >= returnRows) rows = 0;
+      if (rows >= returnRows) {
+        rows = 0;
+        returnRows = Math.min(2 * returnRows, returnRowsMax);
+        isStepOver = needsSlot === true;
+      }
       const isLeft =
         from === to || rows === 0 || examined.documentsExamined >= this.#pauseAtDocuments;
       const start = isLeft ? -1 : documentStart(bytes, from);
@@ -391,7 +399,12 @@ export class PlanReader extends ManyFields {
       rows += excerpt.readBytes >>> 10;
       return keeps(excerpt.writer.buffer, 0, excerpt.writer.position);
     };
-    return { keeps, keepsParts };
+    const endsStep = (): boolean => {
+      const wasOver = isStepOver;
+      isStepOver = false;
+      return wasOver;
+    };
+    return { keeps, keepsParts, endsStep };
   }
 
   /** Copies the members that the filter and the sink read out of long documents. */

@@ -27,7 +27,10 @@ export interface ReaderOptions {
   readonly inPage?: InPage | undefined;
 }
 
-export type InPage = Pick<ScanRange, "keeps" | "keepsParts" | "counts">;
+export interface InPage extends Pick<ScanRange, "keeps" | "keepsParts" | "counts"> {
+  /** Called after each batch. Returns true if the test has examined enough rows for one step, however few it has kept. */
+  readonly endsStep?: () => boolean;
+}
 
 /** A step ends with so many rows, ranges or bytes. */
 const STEP_ROWS = 512;
@@ -214,6 +217,7 @@ class RangeReader implements RowReader {
         break;
       }
       found = found.concat(entriesOf(step.value));
+      if (this.#inPage?.endsStep?.() === true) break;
     }
     return found;
   }
