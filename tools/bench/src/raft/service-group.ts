@@ -1,5 +1,5 @@
 import { type ChildProcess } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePorts } from "@kvs/server-app/testing";
@@ -53,11 +53,7 @@ export class ServiceGroup implements AsyncDisposable {
   }
 
   async start(self: number): Promise<void> {
-    const options: HostOptions = {
-      ...this.#options,
-      self,
-      path: join(this.#folder, `node-${self}`),
-    };
+    const options: HostOptions = { ...this.#options, self, path: this.#pathOf(self) };
     const child = startChild(process.execPath, [HOST, JSON.stringify(options)], {
       stdio: ["ignore", "inherit", "inherit", "ipc"],
     });
@@ -77,6 +73,15 @@ export class ServiceGroup implements AsyncDisposable {
       const { leader } = await this.ask(1, { type: "status" });
       if (leader !== undefined) return leader;
     }
+  }
+
+  /** Whether a node with a state on disk has written that state from a snapshot. */
+  hasRestored(node: number): boolean {
+    return existsSync(`${this.#pathOf(node)}.state`);
+  }
+
+  #pathOf(node: number): string {
+    return join(this.#folder, `node-${node}`);
   }
 
   /** The most memory that any node has had resident. */

@@ -81,11 +81,9 @@ async function runJoin(context: RunContext): Promise<Join> {
   await using group = await ServiceGroup.found(context.folder, { type: "service", statePath });
   const leader = await group.leader();
   await group.ask(leader, { type: "start-load", callers: LOAD.callers });
-  // The logs are cut, so the new node needs a snapshot.
-  for (const node of [1, 2, 3]) {
-    await group.ask(node, { type: "catch-up" });
-    await group.ask(node, { type: "snapshot" });
-  }
+  // The logs are cut, so the new node needs a snapshot. A leader keeps the entries that a follower still lacks.
+  for (const node of [1, 2, 3]) await group.ask(node, { type: "catch-up" });
+  for (const node of [1, 2, 3]) await group.ask(node, { type: "snapshot" });
   const before = await group.ask(leader, { type: "status" });
   const startMs = performance.now();
   await group.start(4);
@@ -93,5 +91,6 @@ async function runJoin(context: RunContext): Promise<Join> {
   const elapsedMs = performance.now() - startMs;
   const after = await group.ask(leader, { type: "stop-load" });
   await rm(statePath);
+  if (!group.hasRestored(4)) throw new Error("the new node caught up without a snapshot");
   return { peakMb: group.peakMb(), elections: after.term - before.term, elapsedMs };
 }
