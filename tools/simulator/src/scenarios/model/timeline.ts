@@ -71,8 +71,17 @@ export class Timeline {
 
 /** The ids of the documents that were written between two states. */
 export function changedIds(before: State, after: State): string[] {
-  const ids = new Set([...before.rows.keys(), ...after.rows.keys()]);
-  return [...ids].filter((id) => before.rows.get(id) !== after.rows.get(id));
+  return changedNames(before.rows, after.rows);
+}
+
+/** Whether a document or a key differs between two states. Deleting a missing key, or undoing an insert, changes neither. */
+export function hasChanged(before: State, after: State): boolean {
+  return changedIds(before, after).length + changedNames(before.keys, after.keys).length > 0;
+}
+
+function changedNames<T>(before: ReadonlyMap<string, T>, after: ReadonlyMap<string, T>): string[] {
+  const names = new Set([...before.keys(), ...after.keys()]);
+  return [...names].filter((name) => before.get(name) !== after.get(name));
 }
 
 /** The state in which only some of the documents have been written. */

@@ -118,7 +118,7 @@ function judgeCommit(
   const problem = apply(turn, feed, commit);
   if (problem !== undefined || differenceOf(feed.told, before) === undefined) return problem;
   if (commit.version <= moment.after || commit.version > moment.by)
-    return `the commit that is owed lies in (${moment.after}, ${moment.by}], and not at ${commit.version}: ${show(commit.changes)}`;
+    return `the commit that is owed lies in (${moment.after}, ${moment.by}], and not at ${commit.version}: ${show(commit.changes)}; before it, the feed ${differenceOf(before, wanted)}`;
   if (!moment.isPartial) timeline.pin(moment, commit.version);
   const isBetween = (id: string): boolean =>
     [before.get(id), wanted.get(id)].includes(feed.told.get(id));

@@ -5,6 +5,7 @@ import { drawTransaction } from "../../documents/workloads/collections.ts";
 import type { Feature } from "../feature.ts";
 import { PREPARED } from "../settle.ts";
 import type { State } from "../state.ts";
+import { hasChanged } from "../timeline.ts";
 import type { Source, Turn } from "../turn.ts";
 
 /** How long a prepared transaction waits for its decision at most: longer than a build or a packing takes. */
@@ -83,7 +84,10 @@ export async function commit(
   const states = isInOneCall ? [state] : [before, state];
   const moment = await turn.commit(states, async () => (({ version } = await send()), true));
   for (const [name, row] of state.keys) if (before.keys.get(name) !== row) row.version = version;
-  if (state !== before && version > moment!.after) timeline.pin(moment!, version);
+  // A transaction without writes returns the version that it read, which may be that of the previous moment.
+  if (!hasChanged(before, state)) return;
+  if (version > moment!.after) timeline.pin(moment!, version);
+  else turn.broke("versions rise", `a commit has ${version}, after one at ${moment!.after}`);
 }
 
 export async function commitOrRollBack(turn: Turn): Promise<void> {
