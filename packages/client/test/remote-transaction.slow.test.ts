@@ -60,6 +60,18 @@ test("keys and documents change together, or not at all", () =>
     await db.close();
   }));
 
+test("a transaction that wrote nothing returns the version at which it read", () =>
+  withEngine(async ({ connect }) => {
+    await using db = await connect();
+    const { version } = await db.kv.put("a", 1);
+    const tx = await db.begin({ isolation: "snapshot" });
+    expect(await tx.delete("missing")).toBe(false);
+    await tx.get("a");
+    await db.kv.put("b", 1);
+
+    expect(await tx.commit()).toEqual({ version });
+  }));
+
 test("savepoints are gone back to, one of another transaction is refused", () =>
   withEngine(async ({ connect }) => {
     await using db = await connect();

@@ -558,7 +558,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    *
    * @param via A client-assigned sequence number, which ensures that a cluster applies this commit
    *   at most once.
-   * @returns The commit's timestamp as `version`, once the writes are durable.
+   * @returns The commit's timestamp as `version`, once the writes are durable. A transaction
+   *   without writes returns the timestamp at which it read.
    * @throws {KvsError} `TXN_CONFLICT`, `TXN_DEADLOCK` and `TXN_LOCK_TIMEOUT` mean that nothing was
    *   written, and that the transaction can be retried. Errors of the commit log are passed on.
    *   Their `outcome` is `"unknown"` if the commit may have taken effect.

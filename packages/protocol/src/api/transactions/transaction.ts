@@ -109,7 +109,8 @@ export interface Transaction extends AsyncDisposable, HasCollections, Pick<KeyVa
   /**
    * Makes all of the transaction's writes durable and visible at once.
    *
-   * @returns The version of those writes.
+   * @returns The version of those writes. A transaction that wrote nothing gets no new version,
+   *   and returns the one at which it read.
    * @throws {KvsError} `TXN_CONFLICT` (retryable), in which case nothing is written. If an error's
    *   outcome is `unknown`, read before you retry.
    */
