@@ -206,6 +206,7 @@ test("a store's transactions refuse wrong arguments and wrong results of evaluat
       "observeWrites",
       "observeSpaces",
       "preparedIn",
+      "lastPreparedIn",
       "failWaitsIn",
       "nameKeys",
       "favour",

@@ -171,6 +171,16 @@ export class PreparedTransactions {
     return undefined;
   }
 
+  /** Returns the highest lock key in the range that a prepared transaction writes, if there is one. */
+  lastWrittenIn(range: LockKeyRange): string | undefined {
+    let last: string | undefined;
+    for (const { keys } of this.#held.values()) {
+      for (const lockKey of keys.lockKeys)
+        if (isInRange(lockKey, range) && (last === undefined || lockKey > last)) last = lockKey;
+    }
+    return last;
+  }
+
   /**
    * Returns the prepared transactions that have not yet been committed or rolled back, oldest
    * first.

@@ -576,6 +576,15 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
+   * Returns the highest key in the range that a prepared transaction writes, if there is one.
+   */
+  lastPreparedIn(range: KeyRange): Uint8Array | undefined {
+    const lockKey = this.#prepared?.lastWrittenIn(lockKeyRangeOf(range));
+    return lockKey === undefined ? undefined : keyOfLockKey(lockKey);
+  }
+
+  /**
+   * Internal to KVS.
    * Fails the autocommit requests that are waiting to lock a key whose first four bytes are the
    * big-endian number `space`. If a transaction was begun for such a request, it gets a conflict
    * instead of `error`, so that it is retried as a whole.

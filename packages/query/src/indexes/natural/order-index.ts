@@ -8,16 +8,15 @@
  *
  * 1. An insert draws a number when it is evaluated, unless it is a copy and brings that of its original. Updates and
  *    replacements keep it.
- * 2. The leader counts in memory, from the highest number that is stored, so inserts do not wait for each other.
- *    A transaction that an earlier leader has prepared may hold a number that is drawn again. The id in the key keeps
- *    both entries apart.
+ * 2. The leader counts in memory, so inserts do not wait for each other. It starts from the highest number that is stored
+ *    or held by a prepared transaction. A copy may bring a number that is in use; the id in the key keeps both entries apart.
  * 3. A capped collection takes its numbers from its state row instead, under the lock of that row.
  *
  * The catalog stores the index under the name `_id_`, which no user sees or drops. Format: docs/formats/insertion-order.md.
  */
 import { ByteWriter } from "@kvs/codec";
 import { type Soon } from "@kvs/env";
-import type { Entry } from "@kvs/txn";
+import type { Entry, Transactions } from "@kvs/txn";
 import { parsePath } from "../../language/document-path.ts";
 import type { RowView } from "../../rows/row-access.ts";
 import { SPACE_BYTES, keyOfRow, rowKey, rowRange } from "../../rows/rows.ts";
@@ -91,13 +90,15 @@ export async function findNumber(
   return undefined;
 }
 
+type CountedRows = Walker & { readonly transactions: Pick<Transactions, "lastPreparedIn"> };
+
 /** Rule 2: the counters of the engine that evaluates writes. */
 export class Sequences {
-  readonly #rows: Walker;
+  readonly #rows: CountedRows;
   /** By the space of the collection. */
   readonly #counters = new Map<number, Counter>();
 
-  constructor(rows: Walker) {
+  constructor(rows: CountedRows) {
     this.#rows = rows;
   }
 
@@ -111,7 +112,10 @@ export class Sequences {
 
   /** No insert draws a number before the first load has ended, and that one counts. */
   async #load(space: number, order: OrderIndex): Promise<Counter> {
-    const last = (await findNumber(this.#rows, order, 0, true)) ?? 0;
+    // Prepared transactions come first, so that one which commits meanwhile is seen in at least one of the two places.
+    const key = this.#rows.transactions.lastPreparedIn(entriesAfter(order, 0));
+    const stored = (await findNumber(this.#rows, order, 0, true)) ?? 0;
+    const last = Math.max(stored, key === undefined ? 0 : numberOfEntry({ key }));
     if (!this.#counters.has(space)) this.#counters.set(space, { last });
     return this.#counters.get(space)!;
   }

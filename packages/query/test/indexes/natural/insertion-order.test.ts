@@ -107,6 +107,33 @@ test("the order lasts through a crash, a rename and $out", async () => {
   });
 });
 
+test("documents of prepared transactions keep their position through a crash", async () => {
+  const storage = newStorage();
+  await withThings(storage, async (opened) => {
+    await fill(opened);
+    await opened.database.createCollection("others", { insertionOrder: true });
+    const [early, late] = [await opened.database.begin(), await opened.database.begin()];
+    await early.collection("things").insertMany([6, 7].map((n) => ({ _id: `z${n}`, n })));
+    await late.collection("things").insertMany([8, 9].map((n) => ({ _id: `z${n}`, n })));
+    await late.collection("others").insert({ _id: "z", n: 0 });
+    await late.prepare("a");
+    await early.prepare("b");
+  });
+
+  await withThings(storage, async ({ database, things, store }) => {
+    const others: Things = database.collection("others");
+    await things.insert({ _id: "c", n: 10 });
+    await others.insert({ _id: "c", n: 1 });
+    await database.commitPrepared("a");
+    await database.commitPrepared("b");
+    await things.insert({ _id: "b", n: 11 });
+
+    expect(await orderOf(things)).toEqual([...ALL, 6, 7, 8, 9, 10, 11]);
+    expect(await orderOf(others)).toEqual([0, 1]);
+    expect(await checkIndexes(store)).toEqual([]);
+  });
+});
+
 test("checkIndexes finds a document that the order lacks", () =>
   withThings(newStorage(), async (opened) => {
     const { store } = opened;
