@@ -280,7 +280,7 @@ export class ClusterRun {
 
   async #audit(): Promise<void> {
     const { fleet, notes } = this;
-    const isDone = await this.driver.perform(async (environment) => {
+    const isDone = await this.driver.perform(async (environment, endPart) => {
       const database = await connect(fleet, environment);
       const { history, knobs } = fleet.deps;
       const { random } = environment;
@@ -295,7 +295,8 @@ export class ClusterRun {
         random,
       });
       for (const workload of this.#workloads) {
-        for (const problem of await workload.audit(client)) notes.broke("all is there", problem);
+        for (const problem of await workload.audit(client, endPart))
+          notes.broke("all is there", problem);
       }
       await database.close();
       await auditReplicas(fleet, environment.clock);

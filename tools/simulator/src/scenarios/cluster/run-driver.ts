@@ -29,19 +29,29 @@ export class RunDriver {
     );
   }
 
-  /** Runs something on a host beside the cluster. @returns Whether it ended in time. */
+  /**
+   * Runs something on a host beside the cluster. A body that has several parts calls `endPart` after each, and the time limit
+   * then applies to each part.
+   *
+   * @returns Whether it ended in time.
+   */
   async perform(
-    body: (environment: Environment) => Promise<void>,
+    body: (environment: Environment, endPart: () => void) => Promise<void>,
     withinMs: number,
   ): Promise<boolean> {
     const simulation = this.#simulation;
     const host = this.hosts.length > 0 ? simulation.host(AUDITOR) : simulation.addHost(AUDITOR);
-    let isDone = false;
+    const progress = { parts: 0, isDone: false };
     host.restart(async (environment) => {
-      await body(environment);
-      isDone = true;
+      await body(environment, () => void progress.parts++);
+      progress.isDone = true;
     });
-    return this.until(() => isDone, withinMs);
+    do {
+      const { parts } = progress;
+      if (!(await this.until(() => progress.isDone || progress.parts > parts, withinMs)))
+        return false;
+    } while (!progress.isDone && !this.isBroken);
+    return true;
   }
 
   /** The host of `perform`, once it exists. From then on, partitions affect it too. */

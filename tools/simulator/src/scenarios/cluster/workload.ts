@@ -9,7 +9,8 @@ export interface Workload {
   /**
    * Reads all that it wrote, while nobody else does anything and all nodes are well.
    *
+   * @param endPart An audit whose length varies calls it after each part, so that its time limit applies to one part.
    * @returns What is wrong.
    */
-  audit(client: ClusterClient): Promise<string[]>;
+  audit(client: ClusterClient, endPart?: () => void): Promise<string[]>;
 }

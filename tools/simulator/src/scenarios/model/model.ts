@@ -105,14 +105,16 @@ export class Model implements Workload {
     await followLive(turn);
   }
 
-  async audit(client: ClusterClient): Promise<string[]> {
+  async audit(client: ClusterClient, endPart?: () => void): Promise<string[]> {
     const { reached } = this.#shared;
     const { required } = FOCUSES[this.#options.focus];
     const isFirst = !this.#shared.isCalm;
     this.#shared.isCalm = true;
     await decidePrepared(client);
-    for (const subject of this.#subjects)
+    for (const subject of this.#subjects) {
       await this.#audit(await Turn.of(client, subject, this.#shared), isFirst);
+      endPart?.();
+    }
     const missing = (): string[] => required.filter((state) => !reached.has(state));
     for (
       let left = FURTHER_STEPS_MAX;
