@@ -13,6 +13,9 @@ export type Update =
 /** Thrown by an operator that meets a value of the wrong type. */
 export const WRONG_TYPE = "UPDATE_WRONG_TYPE";
 
+/** The elements that each `$push` keeps by its `$slice`. */
+const KEPT_ITEMS = 3;
+
 /** Each gives the new value of a top-level field. `undefined` removes the field. */
 const OPERATORS: Readonly<Record<string, (value: unknown, operand: never) => unknown>> = {
   $set: (_value, operand) => operand,
@@ -21,7 +24,8 @@ const OPERATORS: Readonly<Record<string, (value: unknown, operand: never) => unk
   $inc: (value = 0, by: number) => (value as number) + by,
   $max: (value, operand) => (value === undefined || compare(operand, value) > 0 ? operand : value),
   $min: (value, operand) => (value === undefined || compare(operand, value) < 0 ? operand : value),
-  $push: (list = [], each) => (Array.isArray(list) ? [...list, each].slice(-3) : WRONG_TYPE),
+  $push: (list = [], each) =>
+    Array.isArray(list) ? [...list, each].slice(-KEPT_ITEMS) : WRONG_TYPE,
   $pop: (list) => (Array.isArray(list) ? list.slice(1) : list && WRONG_TYPE),
 };
 
@@ -49,6 +53,14 @@ export function updated(document: Doc, update: Update, isInsert = false): Doc | 
   return present(result) as Doc;
 }
 
+/** Whether a `$slice` removes an element. As in MongoDB, that is a modification even if the array ends up the same. */
+export function trimsArray(document: Doc, update: Update): boolean {
+  return Object.keys((update as Fields)["$push"] ?? {}).some((name) => {
+    const list = document[name];
+    return Array.isArray(list) && list.length >= KEPT_ITEMS;
+  });
+}
+
 /** Of one to three fields. Some updates change only a field that no index has, and some change nothing. */
 export function drawUpdate(draw: Draw): Update {
   const { random } = draw;
@@ -71,7 +83,7 @@ function drawChange(draw: Draw): [operator: string, name: string, operand: unkno
     return [pick(random, ["$inc", "$inc", "$max", "$min"]), "n", pick(random, [-1, 1, 2, 5])];
   if (name === "tags" && random.chance(0.5))
     return random.chance(0.7)
-      ? ["$push", name, { $each: [pick(random, ["p", "t"])], $slice: -3 }]
+      ? ["$push", name, { $each: [pick(random, ["p", "t"])], $slice: -KEPT_ITEMS }]
       : ["$pop", name, -1];
   const value = random.chance(name === "at" ? 0.02 : 0.15) ? undefined : drawValue(draw);
   return value === undefined ? ["$unset", name, 1] : ["$set", name, value];

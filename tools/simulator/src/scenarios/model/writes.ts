@@ -29,7 +29,7 @@ import {
 import { drawFilter, matches } from "./filters.ts";
 import { type Sort, orderOf } from "./judges.ts";
 import { Draft, documentsOf } from "./state.ts";
-import { type Update, WRONG_TYPE, drawUpdate, updated } from "./updates.ts";
+import { type Update, WRONG_TYPE, drawUpdate, trimsArray, updated } from "./updates.ts";
 import { type Doc, type Fields, exactTextOf, present } from "./values.ts";
 
 /** A write by a filter, in the terms of `bulkWrite`. Without `update` and `replacement` it deletes. */
@@ -81,7 +81,10 @@ function applyOperation(draft: Draft, operation: Operation): Effect {
   const results = matched.map((document) => resultOf(draft, document, operation, false));
   // As in MongoDB, a replacement without `_id` always counts as a modification.
   const modified = results.filter(
-    (result, at) => replacement !== undefined || exactTextOf(result) !== exactTextOf(matched[at]),
+    (result, at) =>
+      update === undefined ||
+      trimsArray(matched[at]!, update) ||
+      exactTextOf(result) !== exactTextOf(matched[at]),
   );
   draft.replace(modified, options.bypassValidation);
   return { matched, results, modifiedCount: modified.length };

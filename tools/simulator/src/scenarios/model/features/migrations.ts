@@ -9,7 +9,7 @@ import { type MigrationStep, migrate, migrationStatus } from "@kvs/protocol";
 import { type Feature, isSeries } from "../feature.ts";
 import { Draft } from "../state.ts";
 import type { Turn } from "../turn.ts";
-import { WRONG_TYPE, drawUpdate, updated } from "../updates.ts";
+import { WRONG_TYPE, drawUpdate, trimsArray, updated } from "../updates.ts";
 import { type Doc, exactTextOf, textOf } from "../values.ts";
 import { TTL_MS, ignoreLoss, workFenced } from "./leases.ts";
 
@@ -33,7 +33,10 @@ async function walk(turn: Turn): Promise<void> {
   const results = draw.documents.map((document) => updated(document, update));
   if (isSeries(setup.kind) || results.includes(WRONG_TYPE)) return;
   const draft = new Draft(setup, draw.state);
-  const modified = results.filter((it, at) => exactTextOf(it) !== exactTextOf(draw.documents[at]));
+  const modified = results.filter((it, at) => {
+    const before = draw.documents[at]!;
+    return trimsArray(before, update) || exactTextOf(it) !== exactTextOf(before);
+  });
   draft.replace(modified as Doc[], true);
   if (draft.refusals.size + draft.doubts.size > 0) return;
   const options = { batchSize: pick(random, [3, 10, 500]), exact: random.chance(0.5) };
@@ -43,7 +46,9 @@ async function walk(turn: Turn): Promise<void> {
     const before = stored.rowOf(_id)?.document;
     // Without `exact`, a replacement keeps the stored type of an equal number, and an operator does not.
     const mayKeepType = !options.exact && textOf(before) !== exactTextOf(before);
-    return mayKeepType ? update : (replacement ?? update);
+    // A trimmed array may end up the same, and only the operator then writes the document.
+    const isTrimmed = before !== undefined && trimsArray(before, update);
+    return mayKeepType || isTrimmed ? update : (replacement ?? update);
   };
   await runMigration(turn, async (step) => {
     subject.note(() => `walk by ${options.batchSize}: ${exactTextOf(update)}`);

@@ -13,7 +13,7 @@ import { setUp } from "../src/scenarios/model/settle.ts";
 import { Draft } from "../src/scenarios/model/state.ts";
 import { Subject } from "../src/scenarios/model/subject.ts";
 import { Turn } from "../src/scenarios/model/turn.ts";
-import { insertOf } from "../src/scenarios/model/writes.ts";
+import { insertOf, writeOfDocuments } from "../src/scenarios/model/writes.ts";
 
 const DELETE_OF_MISSING_KEY: Write = {
   request: "missing",
@@ -116,4 +116,22 @@ test("the model reports a transaction whose writes have an old version", async (
   });
 
   expect(violations[0]).toContain("versions rise");
+});
+
+test("the model counts a $push that trims an array as a modification, even if the array stays the same", async () => {
+  const violations = await violationsOf(async (turn) => {
+    const document = { _id: "a", tags: ["p", "p", "p"] };
+    const update = { $push: { tags: { $each: ["p"], $slice: -3 } } };
+    await turn.write({ name: "insert", write: insertOf([document]) });
+    await turn.write({
+      name: "push",
+      write: writeOfDocuments(turn.drawFrom(), [document], update),
+    });
+
+    const stored = await turn.placeOf(turn.present).collection.getDocument("a");
+    const [row] = turn.subject.timeline.state.rows.values();
+    expect([stored?._version, row?.version]).toEqual([2, 2]);
+  });
+
+  expect(violations).toEqual([]);
 });
