@@ -96,6 +96,8 @@ export class ClusterRun {
       ({ code, message }) =>
         // A feature needs every node if the faults begin before a new cluster has raised its format.
         (code === "CLUSTER_VERSION" && message.includes("did not answer")) ||
+        // It also rewrites the leader's `node.json`, which an injected fault can refuse.
+        (["DISK_IO", "DISK_TOO_MANY_FILES"].includes(code) && message.includes("node.json")) ||
         (readsDisk && code === "DISK_IO") ||
         extension?.refusals?.includes(code) === true,
     );
