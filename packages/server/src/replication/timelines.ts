@@ -71,8 +71,11 @@ export class Timelines {
     const history = promotion?.history ?? [];
     if (!supersedes(history, earlier)) return false;
     const left = departures.map(({ timeline }) => timeline);
-    const replaced = [history.at(-2)?.id, ...(history.at(-1)!.replaces ?? []), ...left];
-    return replaced.includes(earlier.at(-1)!.id);
+    const replaced = new Set([history.at(-1)!.id, history.at(-2)?.id, ...left]);
+    // A cluster begins a timeline with each canceled switch, so `earlier` may name one of its older timelines.
+    for (const { id, replaces = [] } of history.toReversed())
+      if (replaced.has(id)) for (const each of replaces) replaced.add(each);
+    return replaced.has(earlier.at(-1)!.id);
   }
 
   /** Begins a timeline if the data were restored or recovered. Call it when a new leader has applied its whole log. */

@@ -24,9 +24,9 @@ import { type Roster } from "../replication/membership/roster.ts";
 import { TIMELINES_KEY, type Timelines } from "../replication/timelines.ts";
 import {
   type History,
-  beginTimeline,
   drawTimelineId,
   forkOf,
+  resume,
   startsWith,
   supersedes,
 } from "../timelines/history.ts";
@@ -326,7 +326,7 @@ export class PrimarySite implements SiteRole {
     if (obstacle !== undefined) await this.#fenceOther().catch(causeOf);
     if (this.#requireLeading() !== engine) throw notLeader(undefined);
     const position = { history: timelines.history, timestamp: replica.version };
-    const history = beginTimeline(position, drawTimelineId(environment.random));
+    const history = resume(position, drawTimelineId(environment.random));
     await engine.database(CLUSTER_DATABASE).transaction(
       async (tx) => {
         await tx.delete(FENCE_KEY);

@@ -20,7 +20,10 @@ export type Timeline = {
   readonly id: string;
   /** The timestamp of the last commit of the timeline before this one, or 0 for the first timeline. */
   readonly forkTs: Timestamp;
-  /** Set by a promotion: the timelines on other branches whose primary must give way to this one. */
+  /**
+   * Set by a promotion: the timelines on other branches whose primary must give way to this one. Set when a fence is
+   * lifted: the previous timeline of the same cluster.
+   */
   readonly replaces?: readonly string[] | undefined;
 };
 
@@ -104,6 +107,17 @@ export function reachedIn({ history, timestamp }: Position): History {
 export function beginTimeline(position: Position, id: string): History {
   const reached = reachedIn(position);
   return [...reached, { id, forkTs: reached.length === 0 ? 0 : position.timestamp }];
+}
+
+/**
+ * Like `beginTimeline`, for a cluster that lifts its fence. The new timeline names the previous one in `replaces`, which
+ * distinguishes it from the timeline of a restored copy.
+ */
+export function resume(position: Position, id: string): History {
+  const history = beginTimeline(position, id);
+  const previous = history.at(-2)?.id;
+  if (previous === undefined || previous !== position.history.at(-1)?.id) return history;
+  return [...history.slice(0, -1), { ...history.at(-1)!, replaces: [previous] }];
 }
 
 /**
