@@ -57,6 +57,8 @@ export interface BackupSource extends SourceContents {
   history?(): Promise<unknown>;
   /** Whether this database has replaced the one that began a timeline, as a promoted standby has. It then takes the target over. */
   isSuccessorOf?(owner: Pick<TimelineRecord, "history" | "lineageId">): boolean;
+  /** Whether the database refuses all writes for now, also `updateState`. Its remaining commits are uploaded anyway. */
+  isFrozen?(): boolean;
   /** Names the drops and deletions in a batch, for `listDeletions`. It is called for every batch, so be quick. */
   describe?(batch: Uint8Array): Promise<readonly DeletionNote[]> | undefined;
   /** A timeline begins, so `describe` will not get the commits so far. Read anew whatever it would have learned from them. */

@@ -16,6 +16,8 @@
  *    writer's chain. While the log is behind, the next segment is read and compressed during the upload.
  * 8. The number of a segment is used once. If the target has lost its last segments, a full backup may begin behind them, and
  *    would miss commits that were uploaded under their numbers. So the timeline ends.
+ * 9. A frozen source cannot save an id. Until it takes writes again, a writer continues the log under the id of the newest
+ *    segment, which the source knows. A copy from that time is refused by rule 3.
  */
 import { type Environment, type KvsError, assert, isKvsError } from "@kvs/env";
 import { type Timestamp, timestampFromMs } from "@kvs/txn";
@@ -143,6 +145,8 @@ export class LogShipper {
   /** Writers that came before this one. Their unfinished full backups may be removed. */
   earlierWriters: readonly string[] = [];
   #head: LogHead | undefined;
+  /** Rule 9: the id that stands in for `writerId`. */
+  #borrowedId: string | undefined;
   #isConnected = false;
   /** Whether the next connection lists the log, although its end seems to be where it was left. */
   #searchesLog = false;
@@ -158,7 +162,7 @@ export class LogShipper {
     this.writerId = drawId(deps.environment.random);
   }
 
-  /** The end of the log when it was last seen, with this writer's id. All commits up to it are this database's. */
+  /** The end of the log when it was last seen, with the id that this writer uses. All commits up to it are this database's. */
   get head(): LogHead | undefined {
     return this.#head;
   }
@@ -179,7 +183,7 @@ export class LogShipper {
     let packed = this.#next;
     this.#next = undefined;
     try {
-      if (!this.#isConnected) {
+      if (!this.#isConnected || this.#mustRegister) {
         packed = undefined;
         // It is set first, so that a `reconnect` during any of the waits below holds for the next call.
         this.#isConnected = true;
@@ -225,6 +229,10 @@ export class LogShipper {
     if (isThere) this.#checkedMs = startMs;
     else this.#doubt();
     return isThere;
+  }
+
+  get #mustRegister(): boolean {
+    return this.#borrowedId !== undefined && this.#deps.source.isFrozen?.() !== true;
   }
 
   #doubt(): void {
@@ -298,7 +306,7 @@ export class LogShipper {
   }
 
   #advance(head: LogHead): void {
-    this.#head = { ...head, writerId: this.writerId };
+    this.#head = { ...head, writerId: this.#borrowedId ?? this.writerId };
     this.#deps.source.release(head.lastTs);
   }
 
@@ -311,6 +319,7 @@ export class LogShipper {
 
   async #connect(): Promise<void> {
     const { takeOver, onGap } = this.#deps;
+    this.#borrowedId = undefined;
     const { timeline, manifest } = await this.#newestTimeline();
     if (timeline === undefined) return this.#beginInEmptyTarget();
     const found = await this.#findLog(timeline, manifest);
@@ -326,12 +335,13 @@ export class LogShipper {
     const ending = found.ending ?? (stream === "gone" ? "gap" : undefined);
     if (ending === "gap") onGap(head.lastTs, causeOf(found));
     if (ending !== undefined) return this.#replaceTimeline(found, ending);
-    await this.#register(head.writerId);
-    this.#resume(head);
+    await this.#resume(head);
   }
 
   /** The series of deletions go on, unless segments were added that this writer has not counted. */
-  #resume(head: LogHead): void {
+  async #resume(head: LogHead): Promise<void> {
+    if (this.#deps.source.isFrozen?.() === true) this.#borrowedId = head.writerId;
+    else await this.#register(head.writerId);
     if (head.lastTs !== this.#head?.lastTs) this.#series = new Map();
     this.#advance(head);
   }

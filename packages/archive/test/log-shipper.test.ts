@@ -1,5 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { LogShipper } from "../src/log-shipper.ts";
+import { parseObject } from "../src/object-format.ts";
 import { TargetClient } from "../src/target-client.ts";
 import { withScene } from "./fixture.ts";
 
@@ -32,3 +33,36 @@ test.each([
     expect(gaps).toHaveLength(1);
   }),
 );
+
+test("a writer uses the id of the newest segment while its source is frozen, and its own afterwards", () =>
+  withScene(async ({ environment, target, database }) => {
+    let isFrozen = false;
+    const source = { ...database.source(), isFrozen: () => isFrozen };
+    const updateState = vi.spyOn(source, "updateState");
+    const start = (): LogShipper =>
+      new LogShipper({
+        environment,
+        source,
+        target: new TargetClient(environment, { target }),
+        segmentBytes: 2000,
+        takeOver: undefined,
+        onGap: () => expect.fail("the log has a gap"),
+      });
+    const [first, second, third] = [start(), start(), start()];
+    await first.ship(0);
+    await first.ship(await database.commit({ a: "1" }));
+    const lastTs = await database.commit({ a: "2" });
+    updateState.mockClear();
+
+    isFrozen = true;
+    await second.ship(lastTs);
+    expect(updateState).not.toHaveBeenCalled();
+    isFrozen = false;
+    await second.ship(await database.commit({ a: "3" }));
+    await third.ship(await database.commit({ a: "4" }));
+
+    const segments = [...target.objects].filter(([name]) => name.startsWith("log/"));
+    expect(segments.map(([name, bytes]) => parseObject(name, bytes).writerId)).toEqual(
+      [first, first, second, third].map(({ writerId }) => writerId),
+    );
+  }));

@@ -14,6 +14,8 @@
  *    A promoted standby has a new one, too, and takes over the target of the primary that it replaces.
  * 4. The last leader of a cluster that stops has usually lost its majority, and its writer with it, before it closes. So a node
  *    remembers that its term has left commits out of the backup, until the log shows a later leader.
+ * 5. A standby that follows the target needs the fence of a planned switch from it. So a writer also starts and reconnects
+ *    behind that fence, which refuses writes and linearizable reads.
  */
 import {
   type BackupSource,
@@ -276,7 +278,7 @@ class TermSource {
   }
 
   source(): BackupSource {
-    const { environment, state, clusterId, timelines } = this.#deps;
+    const { environment, state, clusterId, timelines, fence } = this.#deps;
     const { store, path } = state;
     const names = new DeletionNames(store, TENANT_ACCIDENTS);
     names.load().catch(ignoreFailure);
@@ -287,6 +289,7 @@ class TermSource {
       release: (timestamp) => void this.#release(timestamp),
       history: () => Promise.resolve(timelines.history),
       isSuccessorOf: (owner) => timelines.wasPromotedFrom(timelinesIn(owner)),
+      isFrozen: () => fence.awaitsPromotion,
       describe: (batch) => names.describe(batch),
       skipToNewest: () => names.reload(),
       readState: () => this.#readState(),
@@ -296,8 +299,12 @@ class TermSource {
 
   /** A deposed leader would miss its successor's id in an old state, and report that another database owns the target. */
   async #readState(): Promise<string | undefined> {
-    const { replica, clusterId } = this.#deps;
-    await replica.confirm();
+    const { replica, node, fence, clusterId } = this.#deps;
+    if (fence.awaitsPromotion) {
+      await node.readIndex().catch((error: unknown) => {
+        throw replica.explain(error);
+      });
+    } else await replica.confirm();
     this.#saved = await readPosition(this.#database, clusterId);
     if (this.#saved !== undefined) this.#stream.remember(this.#saved);
     return readWriters(this.#database);

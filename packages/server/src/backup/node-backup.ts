@@ -4,6 +4,7 @@ import type { BackupOverview, TakenBackup } from "@kvs/protocol";
 import type { LogIndex, RaftNode } from "@kvs/raft";
 import type { WalGroupLog, WalLogStore } from "@kvs/raft/wal";
 import type { DiskSpace } from "../replication/disk-space.ts";
+import type { Fence } from "../replication/fence.ts";
 import type { ReplicaAccess } from "../replication/replica-access.ts";
 import type { ReplicaState } from "../replication/replica-state.ts";
 import type { Timelines } from "../replication/timelines.ts";
@@ -23,6 +24,7 @@ export interface NodeBackupDependencies {
   readonly replica: ReplicaAccess;
   readonly diskSpace: DiskSpace;
   readonly timelines: Timelines;
+  readonly fence: Fence;
 }
 
 export interface NodeBackup {

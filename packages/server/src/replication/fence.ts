@@ -67,6 +67,11 @@ export class Fence {
     return supersedes(this.#otherHistory ?? [], this.#deps.history());
   }
 
+  /** Whether the cluster has fenced itself for a planned switch, and has not seen the standby's promotion yet. */
+  get awaitsPromotion(): boolean {
+    return (this.row?.disks.length ?? 0) > 0 && !this.isSuperseded;
+  }
+
   /** Records the timelines that the other site reported in its latest answer. */
   set otherHistory(history: History) {
     this.#otherHistory = history;

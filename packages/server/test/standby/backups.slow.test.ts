@@ -37,6 +37,11 @@ function untilArchived(sites: Sites, host: string, timeline: number): Promise<vo
   });
 }
 
+function fencePrimary(sites: Sites): Promise<number> {
+  const { history, disks } = sites.status("b1")!;
+  return sites.site("a1").fence({ timeline: history.at(-1)!.id, disks: disks! });
+}
+
 test("a standby uploads nothing, and each promotion continues the target on a new timeline", async () => {
   const options = sharedTarget();
   await withSites(options, async (sites) => {
@@ -71,6 +76,22 @@ test("after a forced promotion the old primary cannot write into the target, nor
     await sites.until(() => backupOf(sites, "a1")!.error?.code === "ARCHIVE_TARGET_IN_USE");
 
     await sites.write("b");
+    await untilArchived(sites, "b1", 2);
+  });
+});
+
+test("a promoted standby takes the target over after earlier switches were canceled", async () => {
+  await withSites(sharedTarget(), async (sites) => {
+    await untilArchived(sites, "a1", 1);
+    for (let left = 2; left > 0; left--) {
+      await fencePrimary(sites);
+      await sites.promote("a1");
+      await sites.expectPrimary("a", "b");
+    }
+
+    await sites.promote("b1");
+
+    await sites.expectPrimary("b", "a");
     await untilArchived(sites, "b1", 2);
   });
 });
@@ -128,14 +149,62 @@ test("sites that know only the target switch by a fence in its log, and the old 
   await withSites({ ...options, standbyOf }, async (sites) => {
     await expect(sites.promote("b1")).rejects.toThrow(/does not contain a fence/);
     await sites.write("a");
-    const { history, disks } = sites.status("b1")!;
 
-    await sites.site("a1").fence({ timeline: history.at(-1)!.id, disks: disks! });
+    await fencePrimary(sites);
 
     expect(await sites.promote("b1")).toMatchObject({ isPlanned: true });
     await sites.expectPrimary("b", "a");
   });
 });
+
+/** Fences site a while it has no writer, and restarts it with one. Site b follows the target, which lacks the fence so far. */
+function withFenceBeforeWriter(body: (sites: Sites) => Promise<void>): Promise<void> {
+  const options = sharedTarget();
+  let hasWriter = true;
+  const backup: SitesOptions["backup"] = (host, environment) =>
+    hasWriter ? options.backup!(host, environment) : undefined;
+  const standbyOf = (host: string, environment: Environment): OtherSite | undefined => {
+    if (host === "a1") return undefined;
+    const target = options.open(`${host} reads`, environment);
+    return { name: target.url, sources: () => [archiveSource(environment, { target })] };
+  };
+  return withSites({ ...options, backup, standbyOf }, async (sites) => {
+    await untilArchived(sites, "a1", 1);
+    hasWriter = false;
+    sites.crash("a1");
+    await sites.restart("a1");
+    await sites.write("a");
+    await fencePrimary(sites);
+    hasWriter = true;
+    sites.crash("a1");
+    await sites.restart("a1");
+    await body(sites);
+  });
+}
+
+test("a leader that starts behind the fence uploads it for a standby that follows the target", () =>
+  withFenceBeforeWriter(async (sites) => {
+    await untilArchived(sites, "a1", 1);
+
+    expect(await sites.promote("b1")).toMatchObject({ isPlanned: true });
+
+    await sites.expectPrimary("b", "a");
+    await untilArchived(sites, "b1", 2);
+  }));
+
+test("a leader that starts behind the fence continues the backup when the switch is canceled", () =>
+  withFenceBeforeWriter(async (sites) => {
+    await untilArchived(sites, "a1", 1);
+
+    await sites.promote("a1");
+    await sites.expectPrimary("a", "b");
+
+    await untilArchived(sites, "a1", 1);
+    sites.crash("a1");
+    await sites.restart("a1");
+    await sites.write("a");
+    await untilArchived(sites, "a1", 1);
+  }));
 
 test("an old primary that no node ever followed stays fenced after a restart without its other site", async () => {
   const options = sharedTarget();
