@@ -69,6 +69,8 @@ export class PrimarySite implements SiteRole {
   /** The last answer of the other site, and why the last question got none. */
   #otherState: OtherState | undefined;
   #otherFailure: string | undefined;
+  /** Why the last attempt to save the role of a standby failed. */
+  #saveFailure: string | undefined;
   #loggedCause: string | undefined;
   #isClosed = false;
 
@@ -203,6 +205,10 @@ export class PrimarySite implements SiteRole {
         "this cluster has commits that the new primary lacks; save them with kvsctl standby export, " +
         "then run kvsctl standby discard";
       return { state: "diverged", cause, forkVersion: sharedTs };
+    }
+    if (this.#saveFailure !== undefined) {
+      const cause = `this node cannot save its role as a standby: ${this.#saveFailure}; check its disk, and restart it`;
+      return { state: "waiting", cause };
     }
     const cause =
       this.#other === undefined
@@ -409,7 +415,13 @@ export class PrimarySite implements SiteRole {
     const { discardsFor } = departure;
     const disks = file.founders ?? [];
     const record = asStandby(site, { mayDiscard, discardsFor, primaryHistory, disks });
-    await file.setNextRole({ clusterId, nodeId, members, site: record });
+    try {
+      await file.setNextRole({ clusterId, nodeId, members, site: record });
+      this.#saveFailure = undefined;
+    } catch (error) {
+      this.#saveFailure = causeOf(error);
+      throw error;
+    }
     environment.trace.event("info", "server.standby", "this node is becoming a standby node");
     void this.#peers.ask({ type: "state" });
     reopen();

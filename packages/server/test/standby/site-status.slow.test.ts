@@ -393,3 +393,19 @@ test("the first copy of a standby crosses the remote link once", () =>
     );
     expect(copied).toEqual(["b1"]);
   }));
+
+test("an old primary that cannot save its role as a standby reports the cause, and follows once its disk works", () =>
+  withSites({ a: 1, b: 1 }, async (sites) => {
+    sites.onDiskCall = (host, { path, operation }) =>
+      host === "a1" && path.includes("node.json") && operation === "open"
+        ? { type: "error", code: "DISK_FULL" }
+        : undefined;
+
+    await sites.promote("b1");
+
+    const cause = /cannot save its role as a standby: .*no space is left/;
+    await sites.until(() => sites.logOf("a1").some(({ message }) => cause.test(message)));
+    expect(sites.status("a1")!.cause).toMatch(cause);
+    sites.onDiskCall = undefined;
+    await sites.expectPrimary("b", "a");
+  }));
