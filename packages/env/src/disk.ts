@@ -184,7 +184,7 @@ export interface File {
    * @param mayBlock Whether the call may block the event loop, if that is faster and the disk is
    *   known to be fast. Use it in a process that has nothing else to do. Default: false.
    * @throws {KvsError} `DISK_FULL`: nothing is durable, and the file stays usable.
-   *   `DISK_SYNC_FAILED`: see rule 4 of {@link Disk}.
+   *   After `DISK_SYNC_FAILED`, see rule 4 of {@link Disk}.
    */
   writeDurableAt(source: Uint8Array, position: number, mayBlock?: boolean): Promise<void>;
   /**
