@@ -22,6 +22,11 @@ const EXPECTED: ReadonlySet<string> = new Set([
   "WAL_DISK_FULL",
 ]);
 
+/** A request that enables a feature or changes a role rewrites `node.json`, which an injected fault can refuse. */
+export function isNodeFileFault({ code, message }: Pick<KvsError, "code" | "message">): boolean {
+  return ["DISK_IO", "DISK_TOO_MANY_FILES"].includes(code) && message.includes("node.json");
+}
+
 /** The world of a run: its clock, and who counts rare states. A simulation is one. */
 export interface NotedWorld {
   readonly nowMicros: number;

@@ -22,7 +22,7 @@ import { type ClusterExtension, type Trouble } from "./cluster-extension.ts";
 import { ClusterFleet } from "./cluster-fleet.ts";
 import { ClusterHistory } from "./cluster-history.ts";
 import { type ClusterKnobs, type ClusterOverrides, drawClusterKnobs } from "./cluster-knobs.ts";
-import { ClusterNotes } from "./cluster-notes.ts";
+import { ClusterNotes, isNodeFileFault } from "./cluster-notes.ts";
 import { runStress } from "./cluster-stress.ts";
 import { DurableAnswers } from "./durable-answers.ts";
 import { fillFollowers } from "./full-followers.ts";
@@ -96,8 +96,7 @@ export class ClusterRun {
       ({ code, message }) =>
         // A feature needs every node if the faults begin before a new cluster has raised its format.
         (code === "CLUSTER_VERSION" && message.includes("did not answer")) ||
-        // It also rewrites the leader's `node.json`, which an injected fault can refuse.
-        (["DISK_IO", "DISK_TOO_MANY_FILES"].includes(code) && message.includes("node.json")) ||
+        isNodeFileFault({ code, message }) ||
         (readsDisk && code === "DISK_IO") ||
         extension?.refusals?.includes(code) === true,
     );

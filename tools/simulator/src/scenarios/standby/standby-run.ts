@@ -27,7 +27,7 @@ import { type Trouble } from "../cluster/cluster-extension.ts";
 import { ClusterFleet } from "../cluster/cluster-fleet.ts";
 import { ClusterHistory } from "../cluster/cluster-history.ts";
 import { areClocksRight, drawClusterKnobs } from "../cluster/cluster-knobs.ts";
-import { ClusterNotes } from "../cluster/cluster-notes.ts";
+import { ClusterNotes, isNodeFileFault } from "../cluster/cluster-notes.ts";
 import { DATABASE } from "../cluster/node-process.ts";
 import { findDifference, rowsOf } from "../cluster/replica-rows.ts";
 import { RunDriver } from "../cluster/run-driver.ts";
@@ -94,7 +94,9 @@ export class StandbyRun {
     });
     const notes = new ClusterNotes(
       simulation,
-      ({ code, outcome }) => code === "SESSION_EXPIRED" && outcome !== "none", // its answer was lost across a promotion
+      // The first kind is a response that was lost across a promotion.
+      (error) =>
+        (error.code === "SESSION_EXPIRED" && error.outcome !== "none") || isNodeFileFault(error),
     );
     const history = new ClusterHistory(() => simulation.nowMicros);
     const judges: RaftJudge[] = [];
@@ -325,9 +327,12 @@ export class StandbyRun {
       nodes.filter((name) => sites.status(name)?.state === "diverged");
     this.#fleet.isBusy = false;
     await this.#waitFor("whoever waits is answered", () => this.#fleet.isIdle);
-    await this.#waitFor("one site is the primary, and the other knows it", () =>
-      this.#hasOnePrimary(),
-    );
+    await this.#waitFor("one site is the primary, and the other knows it", () => {
+      // After a failed sync of its directory, only a restart lets a node save its role. Its status asks for that.
+      for (const name of nodes)
+        if (sites.status(name)?.cause?.includes("cannot save its role")) sites.restart(name);
+      return this.#hasOnePrimary();
+    });
     if (diverged().length > 0 && kind !== "forced")
       this.#notes.broke("a planned switch leaves nothing behind", this.#describe());
     if (this.#driver.isBroken) return;
