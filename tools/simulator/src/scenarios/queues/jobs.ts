@@ -42,6 +42,11 @@ interface KnownJob {
   isFinished: boolean;
 }
 
+/** A request that timed out may take effect after the queue has drained and its workers have stopped. */
+function mayArriveLate(job: KnownJob | undefined): job is KnownJob {
+  return job?.outcome === "unknown" && !job.hasRun;
+}
+
 export class Jobs implements Workload {
   readonly weight = 50;
   readonly #areClocksRight: () => boolean;
@@ -138,8 +143,12 @@ export class Jobs implements Workload {
       (await database.collection<{ id: number }>(name).find().toArray()).map(({ id }) => id);
     const [orders, results] = [new Set(await idsIn("orders")), await idsIn("results")];
     const failed = await database.queue<number>(QUEUE).jobs("failed", { limit: JOBS_MAX });
-    const problems = (await this.findLeft(database)).map((it) => `${JSON.stringify(it)} is left`);
-    for (const job of this.#jobs) {
+    const left = (await this.findLeft(database)) as { readonly data?: number }[];
+    const late = left.map(({ data = -1 }) => this.#jobs[data]).filter(mayArriveLate);
+    const problems = left
+      .filter(({ data }) => late.every(({ id }) => id !== data))
+      .map((it) => `${JSON.stringify(it)} is left`);
+    for (const job of this.#jobs.filter((each) => !late.includes(each))) {
       const traces = {
         hasOrder: orders.has(job.id),
         resultCount: results.filter((id) => id === job.id).length,
