@@ -254,6 +254,7 @@ export class PrimarySite implements SiteRole {
     const { environment, fence, replica } = this.#deps;
     await this.#askOther();
     if (this.#isClosed) return 0;
+    if (!fence.isRaised) this.#saveFailure = undefined;
     const { state, cause } = this.status();
     if (cause !== this.#loggedCause && cause !== undefined) {
       environment.trace.event("warn", "server.standby", cause, { state });
