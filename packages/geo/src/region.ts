@@ -33,6 +33,7 @@ export type SphereRegion =
       readonly type: "cap";
       readonly center: Vector;
       readonly radians: number;
+      /** The chord of the radius and the border's tolerance. */
       readonly chord: number;
     };
 
@@ -95,8 +96,7 @@ export function relates(shape: Shape, relation: Relation, region: Region): boole
   if (shape.type === "point" ? !isOnEarth(shape) : shape.isBig) return false;
   const workLimit = new WorkLimit();
   if (region.type === "cap") {
-    if (shape.type === "point")
-      return chordBetween(region.center, vectorOf(shape)) <= region.chord + TOUCH;
+    if (shape.type === "point") return chordBetween(region.center, vectorOf(shape)) <= region.chord;
     // The furthest point from the center is the nearest one to its antipode.
     const furthest = Math.PI - angleOfChord(shape.chordTo(scale(region.center, -1), workLimit));
     return furthest <= region.radians + TOUCH;
@@ -195,5 +195,7 @@ function readCap(value: DocumentValue): Region | string {
   if (typeof circle === "string") return circle;
   const { center, radius } = circle;
   if (!isOnEarth(center)) return offEarth(center);
-  return { type: "cap", center: vectorOf(center), radians: radius, chord: chordOfAngle(radius) };
+  // The tolerance widens the angle, because a chord hardly grows near the antipode. There only the rounding is left.
+  const chord = chordOfAngle(radius + TOUCH) + 4 * Number.EPSILON;
+  return { type: "cap", center: vectorOf(center), radians: radius, chord };
 }

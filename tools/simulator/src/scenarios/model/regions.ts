@@ -12,6 +12,9 @@ import { type Fields, isFields } from "./values.ts";
 
 export type Pair = readonly [x: number, y: number];
 
+/** A point within 3 mm of a border belongs to the region. */
+const BORDER_RADIANS = 5e-10;
+
 /** The coordinates of a pair or a GeoJSON point; `undefined` for anything else. */
 export function pairOf(location: unknown): Pair | undefined {
   if (Array.isArray(location)) return location as unknown as Pair;
@@ -46,7 +49,8 @@ export function isInRegion(location: unknown, relation: Relation, region: Fields
   const [name, [first, second] = []] = Object.entries(region).map(
     ([key, value]) => [key, Array.isArray(value) ? value : undefined] as const,
   )[0]!;
-  if (pair !== undefined && name === "$centerSphere") return angleBetween(first, pair) <= second;
+  if (pair !== undefined && name === "$centerSphere")
+    return angleBetween(first, pair) <= second + BORDER_RADIANS;
   if (pair !== undefined && name === "$center") return flatDistance(first, pair) <= second;
   if (pair !== undefined && name === "$box")
     return pair.every(
