@@ -1,4 +1,4 @@
-import { rm } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { rolldown } from "rolldown";
@@ -8,11 +8,11 @@ import { rolldown } from "rolldown";
  * Each module keeps the `import.meta` of its source, so the threads and files beside it are found where they are. Mutants, which
  * change sources as they load, do not reach a bundle.
  *
- * @param folder Its content is replaced by the bundle.
+ * @param folder A new folder. It must not exist, because another process may be starting the program in it.
  * @returns The file to start in place of `entry`.
  */
 export async function bundleProgram(entry: string, folder: string): Promise<string> {
-  await rm(folder, { recursive: true, force: true });
+  await mkdir(folder);
   await using build = await rolldown({
     input: { main: entry },
     platform: "node",

@@ -148,7 +148,7 @@ export class Fleet {
       spawned: (server) =>
         void server.ended.then(this.#sandbox.later(() => server.signal("SIGKILL"))),
       program: [
-        await findProgram("cluster-node-main", mutants),
+        await findProgram(this.#sandbox, "cluster-node-main", mutants),
         JSON.stringify(settings),
         "--network-thread",
         NETWORK_THREADS[name],

@@ -100,7 +100,7 @@ async function runRound(
   const name = `queues-${tally.rounds}`;
   const startsFile = join(sandbox.folder, `${name}.starts`);
   const reach = { url: urlOf(name), detours: fleet.detoursOf(CLIENTS[0]) };
-  const workers = new Workers(sandbox, await findProgram("queue-worker-main"), {
+  const workers = new Workers(sandbox, await findProgram(sandbox, "queue-worker-main"), {
     ...reach,
     ttlMs,
     startsFile,
