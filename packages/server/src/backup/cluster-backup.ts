@@ -299,12 +299,8 @@ class TermSource {
 
   /** A deposed leader would miss its successor's id in an old state, and report that another database owns the target. */
   async #readState(): Promise<string | undefined> {
-    const { replica, node, fence, clusterId } = this.#deps;
-    if (fence.awaitsPromotion) {
-      await node.readIndex().catch((error: unknown) => {
-        throw replica.explain(error);
-      });
-    } else await replica.confirm();
+    const { replica, fence, clusterId } = this.#deps;
+    await (fence.awaitsPromotion ? replica.confirmBehindFence() : replica.confirm());
     this.#saved = await readPosition(this.#database, clusterId);
     if (this.#saved !== undefined) this.#stream.remember(this.#saved);
     return readWriters(this.#database);

@@ -217,6 +217,16 @@ export class ReplicaAccess implements LocalReplica, Replica {
     return this.#confirmAsLeader().then(() => undefined);
   }
 
+  /**
+   * Like `confirm`, but it also succeeds while the fence is raised. It proves only that the state has all commits of this
+   * cluster, so it must not serve a client's read.
+   */
+  async confirmBehindFence(): Promise<void> {
+    await this.#catchUp().catch((error: unknown) => {
+      throw this.explain(error);
+    });
+  }
+
   /** Whether the data here are at most a few seconds old. If that is not known, it asks the leader, and waits briefly. */
   async isCaughtUp(): Promise<boolean> {
     if (this.isFresh(READY)) return true;
