@@ -3,7 +3,7 @@ import { pick } from "@kvs/env";
 import { drawSome } from "../documents/workloads/collections.ts";
 import { fieldsOf } from "./draws.ts";
 import type { Draw } from "./feature.ts";
-import { type Doc, type Fields, compare, present } from "./values.ts";
+import { type Doc, type Fields, compare, exactTextOf, present } from "./values.ts";
 
 /** Operators, or a pipeline of one `$set` that adds to `n`. */
 export type Update =
@@ -51,6 +51,11 @@ export function updated(document: Doc, update: Update, isInsert = false): Doc | 
     if (result[name] === WRONG_TYPE) return WRONG_TYPE;
   }
   return present(result) as Doc;
+}
+
+/** Whether the update counts as a modification of the document, given its result. */
+export function isModified(document: Doc, update: Update, result: Doc): boolean {
+  return trimsArray(document, update) || exactTextOf(result) !== exactTextOf(document);
 }
 
 /** Whether a `$slice` removes an element. As in MongoDB, that is a modification even if the array ends up the same. */

@@ -29,8 +29,8 @@ import {
 import { drawFilter, matches } from "./filters.ts";
 import { type Sort, orderOf } from "./judges.ts";
 import { Draft, documentsOf } from "./state.ts";
-import { type Update, WRONG_TYPE, drawUpdate, trimsArray, updated } from "./updates.ts";
-import { type Doc, type Fields, exactTextOf, present } from "./values.ts";
+import { type Update, WRONG_TYPE, drawUpdate, isModified, updated } from "./updates.ts";
+import { type Doc, type Fields, present } from "./values.ts";
 
 /** A write by a filter, in the terms of `bulkWrite`. Without `update` and `replacement` it deletes. */
 interface Operation {
@@ -81,10 +81,7 @@ function applyOperation(draft: Draft, operation: Operation): Effect {
   const results = matched.map((document) => resultOf(draft, document, operation, false));
   // As in MongoDB, a replacement without `_id` always counts as a modification.
   const modified = results.filter(
-    (result, at) =>
-      update === undefined ||
-      trimsArray(matched[at]!, update) ||
-      exactTextOf(result) !== exactTextOf(matched[at]),
+    (result, at) => update === undefined || isModified(matched[at]!, update, result),
   );
   draft.replace(modified, options.bypassValidation);
   return { matched, results, modifiedCount: modified.length };

@@ -9,7 +9,7 @@ import { type MigrationStep, migrate, migrationStatus } from "@kvs/protocol";
 import { type Feature, isSeries } from "../feature.ts";
 import { Draft } from "../state.ts";
 import type { Turn } from "../turn.ts";
-import { WRONG_TYPE, drawUpdate, trimsArray, updated } from "../updates.ts";
+import { WRONG_TYPE, drawUpdate, isModified, trimsArray, updated } from "../updates.ts";
 import { type Doc, exactTextOf, textOf } from "../values.ts";
 import { TTL_MS, ignoreLoss, workFenced } from "./leases.ts";
 
@@ -33,11 +33,10 @@ async function walk(turn: Turn): Promise<void> {
   const results = draw.documents.map((document) => updated(document, update));
   if (isSeries(setup.kind) || results.includes(WRONG_TYPE)) return;
   const draft = new Draft(setup, draw.state);
-  const modified = results.filter((it, at) => {
-    const before = draw.documents[at]!;
-    return trimsArray(before, update) || exactTextOf(it) !== exactTextOf(before);
-  });
-  draft.replace(modified as Doc[], true);
+  const modified = (results as Doc[]).filter((it, at) =>
+    isModified(draw.documents[at]!, update, it),
+  );
+  draft.replace(modified, true);
   if (draft.refusals.size + draft.doubts.size > 0) return;
   const options = { batchSize: pick(random, [3, 10, 500]), exact: random.chance(0.5) };
   const stored = new Draft(setup, draw.state);
