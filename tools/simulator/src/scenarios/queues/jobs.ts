@@ -132,9 +132,9 @@ export class Jobs implements Workload {
     }
   }
 
-  /** Rule 5. @returns Some of the jobs that wait or run, and of the documents of workers. */
-  findLeft(database: Database): Promise<object[]> {
-    const query = { filter: { failedAt: { $exists: false } }, limit: 3 };
+  /** Rule 5. @returns The jobs that wait or run, and the documents of workers. */
+  findLeft(database: Database, options: { readonly limit?: number } = {}): Promise<object[]> {
+    const query = { filter: { failedAt: { $exists: false } }, ...options };
     return database.collection(`${QUEUE_PREFIX}${QUEUE}`).find(query).toArray();
   }
 

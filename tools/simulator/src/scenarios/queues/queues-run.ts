@@ -101,7 +101,9 @@ export class QueuesRun implements ClusterExtension {
       await using database = await connect(this.#fleet, environment);
       do {
         await sleep(environment.clock, LOOK_MS);
-        left = await untilAnswered(environment.clock, () => this.#jobs.findLeft(database));
+        left = await untilAnswered(environment.clock, () =>
+          this.#jobs.findLeft(database, { limit: 3 }),
+        );
       } while (left.length > 0);
     }, FINISH_MS);
     if (!isDrained) notes.broke("a healed queue drains", `it still has ${JSON.stringify(left)}`);
