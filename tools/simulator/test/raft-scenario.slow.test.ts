@@ -9,6 +9,13 @@ test("a seed makes a voter fetch a deposed leader's entry from a witness, withou
   expect(violations).toEqual([]);
 });
 
+test("a healed node may depose the leader when it replaces entries with those of a witness", async () => {
+  const { probes, violations } = await raftScenario.run(70_366, {});
+
+  expect(violations).toEqual([]);
+  expect(probes.get("raft.deposed-by-witness-entries")).toBe(1);
+});
+
 test("the trace is one that others can judge", async () => {
   const { trace, history } = await firstRunOf(raftScenario);
   const names = new Set(trace.map((line) => (JSON.parse(line) as { name: string }).name));

@@ -88,6 +88,8 @@ export class RaftJudge {
   readonly #candidates = new Map<number, number>();
   /** Terms in which two nodes asked for votes. */
   splitVotes = 0;
+  /** Terms in which a node replaced entries with those of a witness. */
+  readonly witnessCutTerms: Set<number> = new Set();
   /** The highest term that a node spoke of, and that of its earlier lives. */
   readonly #spoken = new Map<number, number>();
   readonly #spokenBefore = new Map<number, number>();
@@ -149,6 +151,8 @@ export class RaftJudge {
     const { core } = member.node;
     if (write.cutFrom !== 0) {
       this.probe("entries-cut");
+      const isFromWitness = core.leader === undefined && core.configuration.witnesses.length > 0;
+      if (isFromWitness) this.witnessCutTerms.add(core.term);
       if (core.role === "leader" && member.memory.leaderOf === core.term) {
         this.broke("a leader only appends", `n${id} cut its log at ${write.cutFrom}`);
       }

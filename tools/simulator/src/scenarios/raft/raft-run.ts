@@ -167,10 +167,17 @@ export class RaftRun {
     await this.audit.requireAgreement();
   }
 
-  /** A healed node never deposes a healthy leader, nor anybody else. */
+  /**
+   * A healed node never deposes a healthy leader. The exception is one that has replaced entries with those of a witness,
+   * because it must leave the leader's term for that (`prepareFor` in `@kvs/raft`).
+   */
   #requireSameLeader(before: LedBy | undefined): void {
     const { fleet, judge } = this;
     if (!fleet.knobs.isCalm || before === undefined) return;
+    if (judge.witnessCutTerms.has(before.term + 1)) {
+      judge.probe("deposed-by-witness-entries");
+      return;
+    }
     judge.probe("leader-kept");
     const after = this.audit.leader();
     if (after?.id === before.id && after.term === before.term) return;
