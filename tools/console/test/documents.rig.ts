@@ -81,10 +81,11 @@ test("the tree opens documents and their parts, and the filter completes fields 
   // A list that is being renewed stays on the screen, and ignores clicks.
   const list = page.locator(".cm-tooltip-autocomplete:not(.cm-tooltip-autocomplete-disabled)");
   const suggestion = (name: RegExp) => list.getByRole("option", { name });
-  // The sample may still be on its way.
+  // The sample may still be on its way. Each press renews the list.
   await expect
     .poll(async () => {
       await filter.press("Control+Space");
+      await list.waitFor();
       return suggestion(/^address\.city/).count();
     })
     .toBe(1);
