@@ -5,9 +5,8 @@ import { type TestHooks } from "@kvs/env";
  * misread or ignore, and so lose, is a feature with a format of its own: it stays off until all who keep the
  * data know that format, and have noted it where an older program looks before it opens them.
  *
- * Each new stored form takes the next number, in the commit that adds it. No number is used again or reserved: a program
- * that knows format 5 claims to know all of 3 and 4. The seven features of format 2 were released together, in commit
- * fabda1a8. A feature's code asks before it first writes what is new:
+ * All new stored forms of one release share one number. No number is used again or reserved: a program that knows
+ * format 5 claims to know all of 3 and 4. A feature's code asks before it first writes what is new:
  *
  *   await engine.enable(INDEXES);     // DatabaseEngine of @kvs/query: the same call in a store and in a cluster
  *
@@ -105,6 +104,8 @@ export const EXTENDED_RULES: Feature = {
 };
 /** An older program would take the descriptors of such values for damaged. Every write may use it once a store has this format. */
 export const SHARED_PAGES: Feature = { name: "shared pages for large values", format: 24 };
+/** Every stored form that release 0.2.0 would misread or ignore. It is the only feature of the release after 0.2.0. */
+export const FORMAT_25: Feature = { name: "the features of data format 25", format: 25 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -137,6 +138,7 @@ const FEATURES: readonly Feature[] = [
   DOCUMENT_RULES,
   EXTENDED_RULES,
   SHARED_PAGES,
+  FORMAT_25,
 ];
 
 /** The newest format that this program knows. */
