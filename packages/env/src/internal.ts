@@ -31,6 +31,7 @@ export {
   secretObjectWith,
   withChecks,
 } from "./call-checks.ts";
+export { endable } from "./endable.ts";
 export type { CacheGroup } from "./fair-cache.ts";
 export { readFile, replaceFile } from "./small-files.ts";
 export {
