@@ -15,6 +15,7 @@ import {
   isKvsError,
   throwIfCanceled,
 } from "@kvs/env";
+import { endable } from "@kvs/env/internal";
 import { badArgument, describeGiven } from "../base/arguments.ts";
 import { withCallerStack } from "./caller-stack.ts";
 import {
@@ -34,8 +35,8 @@ import { checkFlag } from "./collections/write-options.ts";
 
 /**
  * Yields commits as they happen. Each commit is delivered whole, once and in order. The loop ends
- * on `break`, on `close`, or when the database is closed. After a connection error, you can loop
- * over the feed again.
+ * on `break`, on its iterator's `return`, on `close`, or when the database is closed. After a
+ * connection error, you can loop over the feed again.
  *
  * @throws {KvsError} `HISTORY_LOST`, whose `details.oldestToken` is the oldest usable token;
  *   `CHANGES_OFF`, `CLUSTER_VERSION`; `QUERY_…` for a bad filter.
@@ -170,10 +171,15 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
     return (this.#token ??= token);
   }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<Commit<C>, void, undefined> {
+  [Symbol.asyncIterator](): AsyncGenerator<Commit<C>, void, undefined> {
+    return endable((ended) => this.#loop(eitherSignal(this.#closing.signal, ended)));
+  }
+
+  /** @param ended Ends this loop without an error. */
+  async *#loop(ended: CancelSignal): AsyncGenerator<Commit<C>, void, undefined> {
     try {
-      for await (const commit of this.#commits()) {
-        if (this.#isOver()) return;
+      for await (const commit of this.#commits(ended)) {
+        if (this.#isOver(ended)) return;
         this.#needsSnapshot = false;
         this.#token = commit.token;
         yield commit as Commit<C>;
@@ -193,11 +199,11 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
   }
 
   /** Puts together the commits that come in several answers. */
-  async *#commits(): AsyncGenerator<Commit<object>, void, undefined> {
+  async *#commits(ended: CancelSignal): AsyncGenerator<Commit<object>, void, undefined> {
     if (this.#needsSnapshot) yield await this.#snapshot(this.#watched!);
     const open: OpenCommit[] = [];
-    for (let from = await this.token(); !this.#isOver();) {
-      const answer = await this.#askUnlessOver(from);
+    for (let from = await this.token(); !this.#isOver(ended);) {
+      const answer = await this.#askUnlessOver(from, ended);
       if (answer === undefined) continue;
       for (const raw of answer.changes) {
         const { token, version } = raw;
@@ -230,20 +236,20 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
     return { token: answer.token, version: answer.version, changes };
   }
 
-  #isOver(): boolean {
+  #isOver(ended: CancelSignal): boolean {
     throwIfCanceled(this.#signal);
-    return this.#closing.signal.aborted;
+    return ended.aborted;
   }
 
   /** A server is not told: its answer comes within `CHANGES_WAIT_MS`, and is dropped. */
-  async #askUnlessOver(from: string): Promise<RawChanges | undefined> {
+  async #askUnlessOver(from: string, ended: CancelSignal): Promise<RawChanges | undefined> {
     const { promise: over, resolve } = Promise.withResolvers<undefined>();
     const asking = new CancelSource();
     const end = (): void => {
       resolve(undefined);
       asking.cancel();
     };
-    const signals = [this.#closing.signal, this.#signal];
+    const signals = [ended, this.#signal];
     for (const signal of signals) signal?.addEventListener("abort", end);
     try {
       return await Promise.race([over, this.#ask(from, CHANGES_WAIT_MS, asking.signal)]);

@@ -41,4 +41,21 @@ export const CHANGE_CASES: readonly ConformanceCase[] = [
       assert.equal((await database.changeRetention()).isOn, true);
     },
   },
+  {
+    name: "return() ends a feed that waits for a commit, and a later loop misses nothing",
+    async run(database) {
+      const things = database.collection("things");
+      await using feed = things.watch({ n: 2 });
+      await feed.token();
+      const commits = feed[Symbol.asyncIterator]();
+      const waiting = commits.next();
+      await things.insert({ n: 1 });
+
+      await commits.return!();
+
+      assert.equal((await waiting).done, true);
+      await things.insert({ n: 2 });
+      assert.equal((await next(feed)).changes.length, 1);
+    },
+  },
 ];

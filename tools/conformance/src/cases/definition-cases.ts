@@ -120,6 +120,12 @@ export const DEFINITION_CASES: readonly ConformanceCase[] = [
         if (changes[0]?.collection === "orders") break;
       }
       assert.deepEqual(seen, ["put", "rename", "insert"]);
+
+      const commits = feed[Symbol.asyncIterator]();
+      const waiting = commits.next();
+      await database.collection("others").insert({ n: 2 });
+      await commits.return!();
+      assert.equal((await waiting).done, true);
     },
   },
 ];

@@ -76,6 +76,20 @@ export const KIND_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "return() ends a tailable cursor that waits for a document",
+    async run(database) {
+      await database.createCollection("log", { capped: true, size: 100_000 });
+      const log = database.collection<Line>("log");
+      const errors = log.find({ filter: { level: "error" } }).tail();
+      const waiting = errors.next();
+      await log.insert({ _id: "a" });
+
+      await errors.return();
+
+      assert.equal((await waiting).done, true);
+    },
+  },
+  {
     name: "a time series takes late points, and finds and groups them by series and time",
     async run(database) {
       await database.createCollection("heat", SERIES);

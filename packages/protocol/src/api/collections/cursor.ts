@@ -1,5 +1,6 @@
 import type { DocumentObject } from "@kvs/codec";
-import { type CancelSignal, isKvsError, throwIfCanceled } from "@kvs/env";
+import { type CancelSignal, isKvsError, orCanceled, throwIfCanceled } from "@kvs/env";
+import { endable } from "@kvs/env/internal";
 import { refuseCallback } from "../../base/arguments.ts";
 import { withCallerStack } from "../caller-stack.ts";
 import { type FoundDocument, objectOf } from "../../data/encoded.ts";
@@ -250,11 +251,14 @@ export class ExecutorCursor<T> implements Cursor<T> {
     return this.#executor.execute(request, this.#context);
   }
 
-  async *tail({ signal }: Parameters<Cursor<T>["tail"]>[0] = {}): AsyncGenerator<
-    T,
-    void,
-    undefined
-  > {
+  tail(options?: Parameters<Cursor<T>["tail"]>[0]): AsyncGenerator<T, void, undefined> {
+    return endable((ended) => this.#tail(ended, options?.signal));
+  }
+
+  async *#tail(
+    ended: CancelSignal,
+    signal: { readonly aborted: boolean } | undefined,
+  ): AsyncGenerator<T, void, undefined> {
     this.#use();
     const [collection, query] = [this.#collection, this.#query];
     const request = {
@@ -271,7 +275,11 @@ export class ExecutorCursor<T> implements Cursor<T> {
     for (;;) {
       if (signal?.aborted === true) return;
       throwIfCanceled(loginEnd);
-      const [position, ...documents] = await readAll(step);
+      const found = await orCanceled(readAll(step), ended).catch((error: unknown) => {
+        if (!ended.aborted) throw error;
+      });
+      if (found === undefined) return;
+      const [position, ...documents] = found;
       // An older server answers without a proof, and the last one is not that of the new position.
       Object.assign(request, { proof: undefined }, position);
       yield* untilLoginEnd(documents, loginEnd) as Iterable<T>;

@@ -1,6 +1,7 @@
 /** The reader of a live query. It keeps the result, and polls for what follows it (live-requests.ts). */
 import type { DocumentObject } from "@kvs/codec";
 import { type CancelSignal, CancelSource, type Clock, isKvsError } from "@kvs/env";
+import { endable } from "@kvs/env/internal";
 import { exact } from "../../executors/exact-reads.ts";
 import type { Executor, RequestContext } from "../../executors/executor.ts";
 import { objectOf } from "../../data/encoded.ts";
@@ -98,27 +99,22 @@ export interface LiveSource {
 type Result = LiveResult<DocumentObject>;
 type LiveResults = AsyncGenerator<Result, void, undefined>;
 
-/** Implements `Cursor.live`. Unlike that of a plain generator, its `return` also ends a `next` that waits. */
+/** Implements `Cursor.live`. */
 export function liveResults(source: LiveSource, options: LiveOptions | undefined): LiveResults {
-  const ending = new CancelSource();
-  const results = follow(source, options, ending);
-  const leave = results.return.bind(results);
-  results.return = (value) => {
-    ending.cancel();
-    return leave(value);
-  };
-  return results;
+  return endable((ended) => follow(source, options, ended));
 }
 
 async function* follow(
   source: LiveSource,
   options: LiveOptions | undefined,
-  ending: CancelSource,
+  ended: CancelSignal,
 ): LiveResults {
   const { signal } = LIVE_OPTIONS.read(options);
   if (signal?.aborted === true) return;
+  const ending = new CancelSource();
   const reader = new LiveReader(source, ending.signal);
   const end = (): void => ending.cancel();
+  ended.addEventListener("abort", end);
   signal?.addEventListener("abort", end);
   try {
     for (let results; (results = await reader.next());) for (const result of results) yield result;

@@ -124,11 +124,19 @@ class Overlays {
       Object.hasOwn(this.#collections, change.collection) ||
       (change.type === "rename" && Object.hasOwn(this.#collections, change.to));
     return overlay(feed, {
-      async *[Symbol.asyncIterator]() {
-        for await (const commit of feed) {
-          const changes = commit.changes.filter(isDefined);
-          if (changes.length > 0) yield { ...commit, changes };
-        }
+      // A generator would not pass `return` on to the feed while it waits.
+      [Symbol.asyncIterator]() {
+        const commits = feed[Symbol.asyncIterator]();
+        return overlay(commits, {
+          async next() {
+            for (;;) {
+              const step = await commits.next();
+              if (step.done === true) return step;
+              const changes = step.value.changes.filter(isDefined);
+              if (changes.length > 0) return { done: false, value: { ...step.value, changes } };
+            }
+          },
+        });
       },
     });
   }
