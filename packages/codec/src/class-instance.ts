@@ -87,8 +87,22 @@ export function adviceAgainst(instance: object): string | undefined {
     return "convert it to an array or a string";
   }
   if (isBuiltIn) return "convert it to a string, a number or a plain object first";
-  if (Object.keys(instance).length > 0 && !inheritsData(instance)) return undefined;
-  return "its data is not in its own properties, so copy the data into a plain object";
+  if ("toJSON" in instance && typeof instance.toJSON === "function")
+    return "its own properties may not be all of its data, so call its toJSON() and store the result";
+  if (Object.keys(instance).length === 0 || inheritsData(instance))
+    return "its data is not in its own properties, so copy the data into a plain object";
+  if (inheritsGetter(instance))
+    return "its class has a getter, whose value would be lost, so copy the data into a plain object";
+  return undefined;
+}
+
+/** Skips the last prototype, `Object.prototype` of any context, whose `__proto__` is a getter. */
+function inheritsGetter(instance: object): boolean {
+  const prototype = Object.getPrototypeOf(instance) as object | null;
+  if (prototype === null || Object.getPrototypeOf(prototype) === null) return false;
+  const isGetter = (name: string): boolean =>
+    Object.getOwnPropertyDescriptor(prototype, name)!.get !== undefined;
+  return Object.getOwnPropertyNames(prototype).some(isGetter) || inheritsGetter(prototype);
 }
 
 function inheritsData(instance: object): boolean {

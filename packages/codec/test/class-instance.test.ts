@@ -23,8 +23,24 @@ const UUID_TEXT = "0123e567-e89b-12d3-a456-426614174000";
 class Point {
   readonly x = 1;
   readonly y = undefined;
-  get length(): number {
+  length(): number {
     return this.x;
+  }
+}
+
+class Priced {
+  readonly currency = "EUR";
+  readonly #cents = 500;
+  get cents(): number {
+    return this.#cents;
+  }
+}
+
+class Serialized {
+  readonly currency = "EUR";
+  readonly #cents = 500;
+  toJSON(): object {
+    return { currency: this.currency, cents: this.#cents };
   }
 }
 
@@ -104,6 +120,9 @@ test.each<[string, unknown, string]>([
   ["a boxed number", Object(1), "convert it"],
   ["a WeakMap", new WeakMap(), "convert it"],
   ["private state", new Secret(), "copy the data into a plain object"],
+  ["a getter beside a public field", new Priced(), "has a getter"],
+  ["a getter of a base class", new (class extends Priced {})(), "has a getter"],
+  ["toJSON beside a public field", new Serialized(), "call its toJSON"],
   ["inherited data", Object.assign(Object.create({ a: 1 }) as object, { b: 2 }), "copy the data"],
   ["code", new bson.Code("1"), "so convert it to a string"],
   ["a Map with other keys", new Map([[1, 1]]), "use strings as keys"],
