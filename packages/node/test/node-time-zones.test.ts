@@ -11,3 +11,17 @@ test.each([
 ])("%s at %s is ahead of UTC by %s seconds", (name, time, seconds) => {
   expect(new NodeTimeZones().offsetSeconds(name, Date.parse(time))).toBe(seconds);
 });
+
+test.each(["BST", "AST", "ART", "IST", "Pst", "SystemV/AST4", "US/Pacific-New"])(
+  "%s, which ICU accepts but IANA does not list, is not a time zone",
+  (name) => {
+    expect(new NodeTimeZones().offsetSeconds(name, 0)).toBeUndefined();
+  },
+);
+
+test.each(["CET", "EET", "EST", "GMT", "HST", "MET", "MST", "PRC", "ROC", "ROK", "UCT", "WET"])(
+  "IANA's three-letter name %s is a time zone",
+  (name) => {
+    expect(new NodeTimeZones().offsetSeconds(name, 0)).toBeTypeOf("number");
+  },
+);
