@@ -29,7 +29,8 @@ export interface Job<Data = DocumentValue, Tx = Transaction> {
   readonly signal: PlatformSignal;
   /**
    * Runs `body` and removes the job in one transaction, so that the writes of `body` happen exactly
-   * once.
+   * once. If it fails, the attempt fails too, even if the handler catches the error. A handler
+   * can prevent that only by calling `finish` again, successfully.
    *
    * @throws {KvsError} `LEASE_LOST` if the worker has lost the job, in which case nothing is
    *   written; the errors of `db.transaction`.
@@ -74,7 +75,9 @@ export class ClaimedJob implements Claim {
   readonly #ttlMs: number;
   readonly #lost = new CancelSource();
   #signal: PlatformSignal | undefined;
-  #finishing: Promise<unknown> | undefined;
+  /** The transaction of the latest call of `finish`, which decides the attempt. */
+  #lastFinish: Promise<unknown> | undefined;
+  #isFinishing = false;
   #isFinished = false;
   #hasReturned = false;
 
@@ -96,14 +99,14 @@ export class ClaimedJob implements Claim {
     };
   }
 
-  /** @throws What the handler throws, or a `finish` that it has not awaited. */
+  /** @throws What the handler throws, or the error of its last `finish`. */
   async run(handler: JobHandler<unknown>): Promise<void> {
     // The handler gets an async context of its own. What it sets with `AsyncLocalStorage.enterWith`
     // would otherwise stay in the worker's context, and reach later jobs.
     await Promise.resolve();
     try {
       await handler(this.job);
-      await this.#finishing;
+      await this.#lastFinish;
     } finally {
       this.#hasReturned = true;
     }
@@ -126,7 +129,7 @@ export class ClaimedJob implements Claim {
 
   async #finish<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R> {
     const [{ context, collection }, { signal }] = [this.#queue, this.#lost];
-    if (this.#isFinished || this.#hasReturned || this.#finishing !== undefined)
+    if (this.#isFinished || this.#hasReturned || this.#isFinishing)
       throw badArgument(
         "finish",
         "job.finish can be called only once, and only before the handler returns",
@@ -145,13 +148,14 @@ export class ClaimedJob implements Claim {
       body,
       options,
     );
-    this.#finishing = finishing;
+    this.#lastFinish = finishing;
+    this.#isFinishing = true;
     try {
       const result = await finishing;
       this.#isFinished = true;
       return result;
     } finally {
-      this.#finishing = undefined;
+      this.#isFinishing = false;
     }
   }
 }

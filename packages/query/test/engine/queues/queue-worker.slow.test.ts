@@ -400,6 +400,16 @@ test("a finish that the handler does not await still decides the attempt", () =>
     expect(await linked.database.queue("mail").jobs("failed")).toMatchObject([{ error: "broken" }]);
   }));
 
+test("a failed finish fails the attempt, even if the handler catches its error", () =>
+  withLink(async (linked) => {
+    const body = (): Promise<never> => Promise.reject("broken");
+
+    await startJob(linked, (job) => job.finish(body).catch(() => "logged"), { attempts: 1 });
+    await linked.pause(200);
+
+    expect(await linked.database.queue("mail").jobs("failed")).toMatchObject([{ error: "broken" }]);
+  }));
+
 test("the signal of a finished job is not aborted when its worker is closed", () =>
   withLink(async (linked) => {
     const { worker, jobs } = await startJob(linked, (job) =>
