@@ -18,11 +18,6 @@ interface Shared {
   readonly defaultDataDir: string;
 }
 
-/** Words after `backup` that ask for something other than a new backup, and must not name a file. */
-const MISTAKEN_VERBS: ReadonlySet<string> = new Set(
-  "show info ls check delete drop remove rm prune stop".split(" "),
-);
-
 /** The subcommands of `backup`, by their heading in its help. */
 const HELP_GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Commands for a backup file:": ["create"],
@@ -34,24 +29,16 @@ const HELP_GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Commands for both (pass a file, or --from for a continuous backup):": ["verify", "restore"],
 };
 
-/** Adds `backup` and its subcommands, and the released `backup FILE`, `backups` and `restore`. */
+/** Adds `backup` and its subcommands, and the released `backups` and `restore`. */
 export function addBackupCommands(program: Command, shared: Shared): void {
-  const createBackup = async (file: string, _flags: object, command: Command): Promise<void> =>
-    (await import("./commands/backup.ts")).backup(shared.invocationOf(command), file);
-  const backup = withHelpArgument(program.command("backup [file]"))
-    .usage("[options] [command]")
-    .description("create, verify and restore backup files and continuous backups")
-    .action((file: string | undefined, flags: object, command: Command) => {
-      if (file === undefined) return command.help({ error: true });
-      if (MISTAKEN_VERBS.has(file))
-        command.error(
-          `error: unknown command '${file}'; to write a file of that name, use ./${file}`,
-        );
-      return createBackup(file, flags, command);
-    });
+  const backup = program
+    .command("backup")
+    .description("create, verify and restore backup files and continuous backups");
   withHelpArgument(backup.command("create <file>"))
     .description("copy all databases of a running server into a file; - is standard output")
-    .action(createBackup);
+    .action(async (file: string, _flags: object, command: Command) =>
+      (await import("./commands/backup.ts")).backup(shared.invocationOf(command), file),
+    );
   addTargetCommands(backup, shared);
   findCommand(backup, "list").alias("status");
   addVerifyCommand(backup, shared);

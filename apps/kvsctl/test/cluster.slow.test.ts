@@ -94,14 +94,14 @@ test("a server is copied while it is written to, and the copy is a server of its
     while (!copying.isOver) await write();
   })();
 
-  const copied = await run("backup", "all.copy");
+  const copied = await run("backup", "create", "all.copy");
   copying.isOver = true;
   await writing;
   await db.close();
 
   expect(copied).toMatchObject({ exitCode: 0, stderr: "" });
   expect(copied.stdout).toMatch(/^backed up all databases to all\.copy \([\d.]+ [kM]B\)\n/);
-  expect(await run("backup", "all.copy")).toMatchObject({ exitCode: 1, stdout: "" });
+  expect(await run("backup", "create", "all.copy")).toMatchObject({ exitCode: 1, stdout: "" });
   expect(readdirSync(folder).filter((name) => name.startsWith("all.copy"))).toEqual(["all.copy"]);
   const bytes = readFileSync(join(folder, "all.copy"));
   writeFileSync(join(folder, "cut.copy"), bytes.subarray(0, -1));

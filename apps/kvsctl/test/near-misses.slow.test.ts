@@ -37,7 +37,7 @@ test.each(["list --from none", "log --from none", "verify --from none", "--json 
   },
 );
 
-test.each(["create", "verify", "show", "check", "delete"])(
+test.each(["create", "verify", "show", "check", "delete", "verfy", "validate", "test"])(
   "`backup %s` fails and writes no file",
   async (verb) => {
     expect(await run(`backup ${verb}`)).toMatchObject({ exitCode: 2 });
@@ -45,11 +45,14 @@ test.each(["create", "verify", "show", "check", "delete"])(
   },
 );
 
-test("`backup create FILE` and the released `backup FILE` both write the file", async () => {
+test("`backup create FILE` writes the file, and `backup FILE` names that command", async () => {
   expect(await run("backup create monday")).toMatchObject({ exitCode: 0 });
-  expect(await run("backup tuesday")).toMatchObject({ exitCode: 0 });
+  expect(await run("backup tuesday")).toMatchObject({
+    exitCode: 2,
+    stderr: expect.stringContaining("usage: kvsctl backup <create|"),
+  });
 
-  expect(["monday", "tuesday", "create"].filter(hasFile)).toEqual(["monday", "tuesday"]);
+  expect(["monday", "tuesday", "create"].filter(hasFile)).toEqual(["monday"]);
 });
 
 test("`collection list` prints the same as the released `collections`", async () => {
@@ -68,8 +71,8 @@ test("`collection ls` does not suggest top-level commands", async () => {
   expect(ending.stderr).not.toContain("scan");
 });
 
-test("`backup ./verify` writes a file, and `backup restore` restores that file", async () => {
-  expect(await run("backup ./verify")).toMatchObject({ exitCode: 0 });
+test("`backup create verify` writes a file, and `backup restore` restores that file", async () => {
+  expect(await run("backup create verify")).toMatchObject({ exitCode: 0 });
   expect(await run("backup restore")).toMatchObject({ exitCode: 2 });
   expect(await run("backup restore verify --data-dir restored")).toMatchObject({ exitCode: 0 });
 

@@ -200,7 +200,7 @@ test("jobs, leases and migrations go on after an export, a backup, a tenant's re
     await succeed(`export ${name} ${name}.jsonl`);
     await succeed(`import ${name} ${name}.jsonl`, "imported");
   }
-  await succeed("backup working.copy");
+  await succeed("backup create working.copy");
   await succeed("restore working.copy --data-dir unpacked");
   await move("working");
   onTestFinished(async () => void (await roots.new.tenants().drop("working")));

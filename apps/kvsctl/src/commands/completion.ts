@@ -72,11 +72,7 @@ function bashCase(command: Command): string {
   const values = command.options
     .filter(({ required }) => required)
     .map((option) => ` ${option.long}=${kindOf(valueOfOption(option))}`);
-  // The argument of a group, as in the released `backup FILE`, is not offered.
-  const isGroup = visibleSubcommands(command).length > 0;
-  const kinds = (isGroup ? [] : command.registeredArguments).map((each) =>
-    kindOf(valueOfArgument(each)),
-  );
+  const kinds = command.registeredArguments.map((each) => kindOf(valueOfArgument(each)));
   const rest = command.registeredArguments.at(-1)?.variadic === true ? kinds.at(-1)! : "";
   const settings = [
     `commands=${quoted(

@@ -127,7 +127,7 @@ async function checkKvsctl(folder: string): Promise<void> {
 
   await kvsctl("import", "people", at("people.csv"), ...url);
   await kvsctl("export", "people", at("people.jsonl"), ...url);
-  await kvsctl("backup", at("monday.copy"), ...url);
+  await kvsctl("backup", "create", at("monday.copy"), ...url);
   while (!(await kvsctl("backups", "verify", "--from", at("backups")).catch(() => undefined))) {
     await setTimeout(1000);
   }
