@@ -343,7 +343,11 @@ function addFileCommands(program: Command): void {
     )
     .option("--null <text>", "treat this string in CSV as a missing value, such as NA or NULL")
     .option("--trim", "remove spaces around CSV fields")
-    .option("--unescape", `remove the ' and ="…" escapes that a CSV export adds for spreadsheets`)
+    .option(
+      "--unescape",
+      `remove the ' and ="…" escapes for spreadsheets from CSV (default: if the file is an export)`,
+    )
+    .option("--no-unescape", "store those escapes as part of the strings")
     .option("--header <line>", "read the CSV column names from this line; 0 means no header", count)
     .option(
       "--footer <line>",

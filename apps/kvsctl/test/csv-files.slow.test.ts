@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { servedKvsctl } from "./served-kvsctl.ts";
@@ -113,7 +113,7 @@ test("every beginning of a formula is escaped, in names too, and numbers are not
   await lines("import", "sheet", write("sheet.json", JSON.stringify(documents)));
 
   await run("export", "sheet", "sheet.csv");
-  await lines("import", "again", "sheet.csv", "--unescape");
+  await lines("import", "again", "sheet.csv");
 
   const rows = texts.map((text, at) => {
     const field = formulas.includes(text) ? `'${text}` : text;
@@ -122,6 +122,44 @@ test("every beginning of a formula is escaped, in names too, and numbers are not
   expect(readFileSync(join(folder, "sheet.csv"), "utf8")).toBe(`_id,'=t,'-n,s\r\n${rows.join("")}`);
   expect(await values("find", "again")).toEqual(documents);
 });
+
+test.each([
+  ["another program's file", "name,phone\nAda,'+49 30\n"],
+  ["a file with _id and other line ends", "_id,phone\nada,'+49 30\n"],
+  ["an export with a string that lacks its escape", "_id,phone\r\nada,'+49 30\r\nbo,@bo\r\n"],
+])("an apostrophe before a formula in %s needs --unescape or --no-unescape", async (what, text) => {
+  const file = write("ambiguous.csv", text);
+  const firstPhone = async (option: string): Promise<unknown> => {
+    await lines("import", `${what} ${option}`, file, option);
+    return ((await values("find", `${what} ${option}`))[0] as { phone: string }).phone;
+  };
+
+  const refused = await run("import", what, file);
+
+  expect(refused.exitCode).toBe(1);
+  expect(refused.stderr).toMatch(/line 2: "'\+49 30".*--unescape.*--no-unescape/);
+  expect(await lines("collection", "list")).not.toContain(what);
+  expect(await firstPhone("--unescape")).toBe("+49 30");
+  expect(await firstPhone("--no-unescape")).toBe("'+49 30");
+});
+
+test("a text formula in another program's file is stored as it is, with a hint", async () => {
+  const said = await lines("import", "foreign", write("foreign.csv", 'code\n"=""007"""\n'));
+
+  expect(said.join("\n")).toContain("--unescape stores only the text inside it");
+  expect(await values("find", "foreign", WITHOUT_ID)).toEqual([{ code: '="007"' }]);
+});
+
+test.skipIf(process.platform === "win32" /* it has no file modes */)(
+  "only its owner can read a new export",
+  async () => {
+    await lines("import", "private", write("private.jsonl", '{"_id":"a"}'));
+
+    await lines("export", "private", "private.json");
+
+    expect(statSync(join(folder, "private.json")).mode & 0o777).toBe(0o600);
+  },
+);
 
 test("the name of a member that an export leaves out does not act on the terminal", async () => {
   const document = JSON.stringify({ "\u001B[2J.a": 1, "\u001B[2J": { a: 2 } });
@@ -165,8 +203,7 @@ test("an export for spreadsheets has the mark, keeps codes, and comes back", asy
 
   const plain = await run("export", "codes", "--bom");
   await run("export", "codes", "codes.csv", "--spreadsheet");
-  const said = await lines("import", "escaped", "codes.csv");
-  await lines("import", "recoded", "codes.csv", "--unescape");
+  await lines("import", "recoded", "codes.csv");
 
   expect(plain.stdout).toMatch(/^\uFEFF_id,01,n\r\na,00123,-1.5\r\n/);
   expect(plain.stderr).toContain("--spreadsheet preserves them");
@@ -181,7 +218,6 @@ test("an export for spreadsheets has the mark, keeps codes, and comes back", asy
     `"'-1,+A1"`,
     "Zoë",
   ]);
-  expect(said.join("\n")).toContain("--unescape stores only the text inside it");
   expect(await values("find", "recoded")).toEqual(documents);
   expect((await run("export", "codes", "codes.json", "--bom")).stderr).toContain(
     "apply only to CSV",

@@ -42,7 +42,7 @@ export interface ColumnWishes {
   /** What members are called in place of their columns. */
   readonly renames: ReadonlyMap<string, string>;
   readonly decimal: DecimalMark | undefined;
-  /** Whether to undo what an export has done to names and texts for the sake of spreadsheets. */
+  /** Whether to remove the escapes that an export adds for spreadsheets. Default: if the file is an export. */
   readonly unescapes?: boolean | undefined;
 }
 

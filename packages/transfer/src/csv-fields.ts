@@ -89,5 +89,10 @@ export function isTextFormula(field: string): boolean {
 /** The text that a field was before an export put an apostrophe in front, or made a formula of it. */
 export function unescaped(field: string): string {
   if (isTextFormula(field)) return field.slice(2, -1);
-  return field.startsWith("'") && FORMULA.test(field) ? field.slice(1) : field;
+  return hasEscapingApostrophe(field) ? field.slice(1) : field;
+}
+
+/** Whether a field begins with an apostrophe that an export may have added. */
+export function hasEscapingApostrophe(field: string): boolean {
+  return field.startsWith("'") && FORMULA.test(field);
 }

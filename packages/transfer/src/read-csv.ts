@@ -1,6 +1,7 @@
 import { type ReadNotes, UnfitValue } from "@kvs/codec";
 import { type Column, ColumnSurvey, type ColumnWishes, valueOf } from "./csv-columns.ts";
-import { type Fields, readFields, unescaped } from "./csv-fields.ts";
+import { EscapeSurvey, ambiguityOf, beginsLikeExport } from "./csv-escapes.ts";
+import { type Fields, hasEscapingApostrophe, readFields, unescaped } from "./csv-fields.ts";
 import { type CsvLayout, findLayout, isEmptyRecord } from "./csv-layout.ts";
 import type { SourceRecord } from "./source-record.ts";
 import { splitCsv } from "./split-csv.ts";
@@ -69,7 +70,7 @@ export async function* readCsv(
  * 16 MiB settle the types, and a later field that does not fit makes its record a bad one.
  *
  * @returns `undefined` if there is nothing in it.
- * @throws {TransferFailure} if the names cannot be read, or numbers may be read in two ways.
+ * @throws {TransferFailure} if the names cannot be read, or numbers or apostrophes may be read in two ways.
  */
 export async function surveyCsv(
   chunks: AsyncIterable<Uint8Array>,
@@ -79,18 +80,32 @@ export async function surveyCsv(
   const begun = await peek(chunks, HEAD_BYTES);
   const layout = await layoutOf(begun.head, begun.isWhole && isWhole, wishes.headerLine);
   if (layout === undefined) return undefined;
-  const { footerLine, trims, nullText, unescapes } = wishes;
+  const { footerLine, trims, nullText } = wishes;
+  const escapes =
+    wishes.unescapes === undefined ? new EscapeSurvey(beginsLikeExport(begun.head)) : undefined;
+  escapes?.note(layout.names, layout.headerLine);
+  const unescapes = wishes.unescapes ?? escapes?.isExport;
   const names = unescapes === true ? layout.names.map(unescaped) : layout.names;
   const found = { ...layout, names, footerLine, trims, nullText, unescapes };
-  const survey = new ColumnSurvey(names, wishes);
+  const survey = new ColumnSurvey(names, { ...wishes, unescapes });
+  const note = (record: RecordText): void => {
+    const fields = record.problem === undefined ? fieldsOf(record.text, found).fields : undefined;
+    if (fields === undefined || !isComplete(fields, names)) return;
+    escapes?.note(fields, record.line);
+    survey.note(fields, record.line);
+  };
   let last: RecordText | undefined;
   for await (const record of recordsOf(begun.chunks, found)) {
-    if (last !== undefined) noteFields(survey, last, found);
+    if (last !== undefined) note(last);
     last = record;
   }
-  if (last !== undefined && isWhole) noteFields(survey, last, found); // else it may be cut off
+  if (last !== undefined && isWhole) note(last); // else it may be cut off
   if (isWhole && footerLine === undefined) survey.refuseTotal();
-  return { ...found, columns: survey.columns(layout.delimiter, isWhole) };
+  return {
+    ...found,
+    unescapes: escapes?.isExport === false ? undefined : unescapes,
+    columns: survey.columns(layout.delimiter, isWhole),
+  };
 }
 
 async function layoutOf(
@@ -118,16 +133,6 @@ async function* recordsOf(
     const isEmpty = record.problem === undefined && isEmptyRecord(record.text, delimiter);
     if (record.line > headerLine && !isEmpty) yield record;
   }
-}
-
-function noteFields(
-  survey: ColumnSurvey,
-  record: RecordText,
-  table: Omit<CsvTable, "columns">,
-): void {
-  if (record.problem !== undefined) return;
-  const { fields } = fieldsOf(record.text, table);
-  if (fields !== undefined && isComplete(fields, table.names)) survey.note(fields, record.line);
 }
 
 function fieldsOf(text: string, table: Omit<CsvTable, "columns">): Fields {
@@ -164,6 +169,9 @@ function readRecord(
       problem: `the record has ${counted}, but should have ${names.length}`,
     };
   }
+  // The survey of a pipe has seen only its beginning.
+  const ambiguous = table.unescapes === undefined ? fields.find(hasEscapingApostrophe) : undefined;
+  if (ambiguous !== undefined) return { document: undefined, problem: ambiguityOf(ambiguous) };
   const notes: ReadNotes = { losses: [] };
   try {
     const members = columns.flatMap((column, at): [string, unknown][] => {

@@ -101,7 +101,7 @@ export class CsvWriter {
     const shown = quote(text.slice(0, 20));
     this.#onLoss(
       `${shown} was prefixed with ' so that spreadsheets do not run it as a ` +
-        "formula (--verbatim omits the prefix, and import --unescape removes it)",
+        "formula (--verbatim omits the prefix, and an import removes it)",
     );
     return quoted(`'${text}`);
   }

@@ -30,6 +30,9 @@ import type { JsonFlags } from "../output.ts";
 /** Characters gathered before they are written. */
 const CHUNK_CHARACTERS: number = 64 << 10;
 
+/** The mode of a new file. An export holds the same data as the data directory. */
+const OWNER_ONLY = 0o600;
+
 export interface ExportFlags extends JsonFlags {
   readonly format?: SourceFormat;
   /** Of CSV: whether texts that look like formulas are written as they are. */
@@ -153,7 +156,7 @@ export async function intoFile<T>(
   try {
     // A pipe or a device is written to: a file must not take its place.
     if (old?.isFile() === false) return await fillFile(await open(path, "w"), fill, false);
-    return await replaceFile(path, old?.mode ?? 0o666, fill);
+    return await replaceFile(path, old?.mode ?? OWNER_ONLY, fill);
   } catch (error) {
     const { syscall, code } = error as NodeJS.ErrnoException;
     if (syscall === undefined) throw error;

@@ -252,11 +252,15 @@ function TextOptions({
         value={wishes.trims ?? false}
         onValue={(trims) => wish({ trims })}
       />
-      <CheckField
-        label="Unescape strings"
-        hint="that were escaped for spreadsheets during export"
-        value={wishes.unescapes ?? false}
-        onValue={(unescapes) => reread({ unescapes })}
+      <SelectField
+        label="Escapes for spreadsheets"
+        options={[
+          { value: "", title: "Remove from exports" },
+          { value: "true", title: "Remove" },
+          { value: "false", title: "Keep" },
+        ]}
+        value={`${wishes.unescapes ?? ""}`}
+        onValue={(choice) => reread({ unescapes: choice === "" ? undefined : choice === "true" })}
       />
     </>
   );

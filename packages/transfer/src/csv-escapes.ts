@@ -1,0 +1,50 @@
+/**
+ * Decides whether the apostrophe in a field such as `'+49 30 123` is part of its value. A CSV export
+ * adds one to every string that looks like a formula, but another program's file may mean it.
+ */
+import { quote } from "@kvs/env";
+import { hasEscapingApostrophe, isTextFormula, needsApostrophe } from "./csv-fields.ts";
+import { TransferFailure } from "./transfer-failure.ts";
+
+/** An export's first line begins with the column `_id`, is separated by commas, and ends with CRLF. */
+const EXPORT_HEADER = /^_id(?:,[^\r\n]*)?\r\n/;
+
+/** Whether a file begins as the output of `CsvWriter` does. */
+export function beginsLikeExport(head: Uint8Array): boolean {
+  return EXPORT_HEADER.test(new TextDecoder().decode(head));
+}
+
+/** Returns why a field cannot be imported unless the user says what its apostrophe means. */
+export function ambiguityOf(field: string): string {
+  return (
+    `${quote(field.slice(0, 40))} begins with an apostrophe that may only protect it from spreadsheets; ` +
+    "pass --unescape to remove such apostrophes, or --no-unescape to store them"
+  );
+}
+
+/** Checks the fields of a file for which the user has not chosen whether to remove escapes. */
+export class EscapeSurvey {
+  #mayBeExport: boolean;
+  #ambiguity: string | undefined;
+
+  constructor(mayBeExport: boolean) {
+    this.#mayBeExport = mayBeExport;
+  }
+
+  /** Whether the file is an export, judging by the fields so far. */
+  get isExport(): boolean {
+    return this.#mayBeExport;
+  }
+
+  /** @throws {TransferFailure} if the file has an escaped string, and is not an export. */
+  note(fields: readonly string[], line: number): void {
+    for (const field of fields) {
+      if (!needsApostrophe(field) || isTextFormula(field)) continue;
+      if (hasEscapingApostrophe(field)) this.#ambiguity ??= `line ${line}: ${ambiguityOf(field)}`;
+      // An export escapes all such fields, except for negative numbers.
+      else if (Number.isNaN(Number(field))) this.#mayBeExport = false;
+    }
+    if (this.#ambiguity !== undefined && !this.#mayBeExport)
+      throw new TransferFailure(this.#ambiguity);
+  }
+}
