@@ -58,7 +58,7 @@ test("a schema of Valibot gives types, defaults and transforms, and the database
 
 test("a handle for a user parses inserts and obeys the rules, whether with or as comes first", async () => {
   const schema = Counted.extend({ owner: z.string() });
-  const rules = { read: {}, write: { owner: "$$user.sub" }, fixed: ["n"] };
+  const rules = { read: {}, write: { owner: "$$user.sub", n: 1 }, fixed: ["n"] };
   const app = defineDatabase({ collections: { tasks: { schema, rules } } });
   await using handle = await open(":memory:");
   await migrate(handle, app);

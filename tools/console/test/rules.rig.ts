@@ -7,6 +7,7 @@ const RULES = {
   let: { teams: { from: "members", match: { user: "$$user.sub" }, field: "team" } },
   read: { team: { $in: "$$teams" } },
   write: { team: { $in: "$$teams" }, owner: "$$user.sub" },
+  fixed: ["team"],
 };
 
 test("an administrator writes rules, follows their advice, and removes them", async () => {
@@ -25,7 +26,7 @@ test("an administrator writes rules, follows their advice, and removes them", as
   await checkLook(page, "rules-error");
   await save(JSON.stringify(RULES));
   await page.getByText("These rules are in force").waitFor();
-  await page.getByText("to an array that contains other values").waitFor();
+  await page.getByText("insert it again with any value of the fixed field").waitFor();
   expect(await tasks.rules()).toEqual(RULES);
   await checkLook(page, "rules-advice");
   await button(page, "Build index").last().click();

@@ -35,7 +35,10 @@ export interface DocumentRules {
    * `write`.
    */
   readonly delete?: object | false;
-  /** The paths that an update may not change. */
+  /**
+   * The paths that an update may not change. An insert may set one only if its rule tests that path.
+   * If it does not, a caller who may insert cannot delete a document that has the path.
+   */
   readonly fixed?: readonly string[];
   /**
    * Allows `at` and `watch`, which can also show documents that were deleted before the caller got

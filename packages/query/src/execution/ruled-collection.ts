@@ -13,8 +13,10 @@ import type { DocumentPath, ValueQuestion } from "../language/document-path.ts";
 import { compileFilter } from "../language/filter/compile-filter.ts";
 import type { FilterNode } from "../language/filter/filter-node.ts";
 import { SlicedFilter } from "../language/filter/sliced-filter.ts";
+import { isArray } from "../language/filter/value-kind.ts";
 import type { Clause, CompiledRules, Operation, Rule } from "../language/rules/compiled-rules.ts";
-import type { Binding } from "../language/rules/rule-filter.ts";
+import { branchesIgnoring, branchesTesting } from "../language/rules/path-branches.ts";
+import { type Binding, NOTHING, joined } from "../language/rules/rule-filter.ts";
 import type { StoredDocument } from "../language/sort/sorted-runs.ts";
 import { type Decoding, withMembers } from "../language/stored-members.ts";
 import { type QueryPlan, planOfFilter } from "../plans/query-plan.ts";
@@ -72,8 +74,10 @@ export class RuledCollection implements RuledPlace {
     return (await this.whyNot("read", document)) === undefined;
   }
 
-  /** Names the first clause of a rule that a document fails; `undefined` if there is none. */
+  /** Says why the rules refuse an action on a document; `undefined` if they allow it. */
   async whyNot(action: "read" | Operation, document: StoredDocument): Promise<string | undefined> {
+    if (action === "insert") return this.#whyNotChanged(undefined, document);
+    if (action === "delete") return this.#whyNotChanged(document, undefined);
     const tests = await this.#testsFor([document]);
     const rule = this.rules.ruleFor(action);
     return this.#withMembers(document, (members) => failureOf(rule, tests, members));
@@ -108,7 +112,8 @@ export class RuledCollection implements RuledPlace {
     const tests = await this.#testsFor([before, after]);
     const old = before && (await this.#withMembers(before, async (members) => members));
     const failure = old && (await failureOf(rule, tests, old));
-    if (failure !== undefined || after === undefined) return failure;
+    if (failure !== undefined) return failure;
+    if (after === undefined) return this.#whyNotRemoved(tests.binding, old!);
     return this.#withMembers(after, async (members) => {
       const changed =
         old &&
@@ -119,8 +124,49 @@ export class RuledCollection implements RuledPlace {
       const reason =
         (await failureOf(rule, tests, members)) ??
         (await this.#foreignValue(rule, tests.binding, old, members));
-      return reason && old ? `after the update, ${reason}` : reason;
+      if (old !== undefined) return reason && `after the update, ${reason}`;
+      return reason ?? this.#whyNotSet(tests, members);
     });
+  }
+
+  /** An insert may set a fixed field only through a branch of its rule that tests the field. */
+  async #whyNotSet({ binding, sliced }: Tests, members: AnyDocument): Promise<string | undefined> {
+    const bounded = { ...binding, refuses: foreignValueTest(undefined, members) };
+    for (const path of this.#fixedPathsIn(members)) {
+      const filters = this.rules
+        .ruleFor("insert")
+        .clauses!.map(({ filter }) => filter.bind(bounded, branchesTesting(filter.template, path)));
+      if (!(await sliced.matches(joined("or", filters), members)))
+        return `the field ${quote(path)} is fixed, so the rule for inserts must test it; omit the field, or ${adviceToTest(path)}`;
+    }
+    return undefined;
+  }
+
+  /** A caller could remove a fixed field by deleting its document, and inserting it without the field. */
+  #whyNotRemoved(binding: Binding, members: AnyDocument): string | undefined {
+    const { clauses } = this.rules.ruleFor("insert");
+    // A long lookup is bound only for this document's values, but an insert could have others.
+    const isPartial = (name: string): boolean =>
+      binding.valueFor(name) !== undefined && this.bindings.common.valueFor(name) === undefined;
+    const path = this.#fixedPathsIn(members).find((fixed) =>
+      clauses?.every(({ filter }) => {
+        const open = branchesIgnoring(filter.template, fixed);
+        return (filter.variables.some(isPartial) ? open : filter.bind(binding, open)) !== NOTHING;
+      }),
+    );
+    if (path === undefined) return undefined;
+    return (
+      `the field ${quote(path)} is fixed, and the caller could insert the document again without it; ` +
+      `set the "insert" rule to false, or ${adviceToTest(path)}`
+    );
+  }
+
+  /** The fixed paths that a document has. `_id` is left out, because another `_id` makes another document. */
+  #fixedPathsIn(members: AnyDocument): string[] {
+    const exists = (path: string): boolean =>
+      compileFilter({ type: "field", path, test: { type: "exists" } })(members);
+    const paths = this.rules.fixed.filter(({ names }) => names[0] !== "_id");
+    return paths.map(({ text }) => text).filter(exists);
   }
 
   /** Such an id would break the pages of all readers. Programs do use numbers and `ObjectId`s under the type `string`. */
@@ -155,12 +201,7 @@ export class RuledCollection implements RuledPlace {
     old: AnyDocument | undefined,
     members: AnyDocument,
   ): Promise<string | undefined> {
-    const refuses: Binding["refuses"] = (path, test) => {
-      const earlier = { type: "in", values: valuesAt(old, path), expressions: [] } as const;
-      const filters = [test, earlier].map((each) => ({ type: "element", test: each }) as const);
-      const isAllowed = compileFilter({ type: "or", filters }) as ValueQuestion;
-      return !valuesAt(members, path).every((value) => isAllowed(value));
-    };
+    const refuses = foreignValueTest(old, members);
     for (const { text, filter } of clauses!) {
       if (filter.boundedPaths.every((path) => valuesAt(members, path).length < 2)) continue;
       if (
@@ -169,7 +210,10 @@ export class RuledCollection implements RuledPlace {
           members,
         ))
       )
-        return `the condition ${text} of the "${name}" rule is not met by every new array element`;
+        return (
+          `the condition ${text} of the "${name}" rule is not met by every new array element; ` +
+          "if one matching element is enough, use $elemMatch in the rule"
+        );
     }
     return undefined;
   }
@@ -203,6 +247,28 @@ async function failureOf(
       return `the condition ${clause.text} of the "${name}" rule is not met`;
   }
   return undefined;
+}
+
+/** Makes a `Binding.refuses` that fails a condition unless each value that a write adds meets it. */
+function foreignValueTest(
+  old: AnyDocument | undefined,
+  members: AnyDocument,
+): NonNullable<Binding["refuses"]> {
+  return (path, test) => {
+    const added = valuesAt(members, path);
+    if (added.length < 2) return false;
+    // Equality with a whole array allows the elements of that array.
+    const listed = test.type === "compare" && isArray(test.value) ? test.value : [];
+    const values = [...valuesAt(old, path), ...listed];
+    const known = { type: "in", values, expressions: [] } as const;
+    const filters = [test, known].map((each) => ({ type: "element", test: each }) as const);
+    const isAllowed = compileFilter({ type: "or", filters }) as ValueQuestion;
+    return !added.every((value) => isAllowed(value));
+  };
+}
+
+function adviceToTest(path: string): string {
+  return `add a condition such as {${quote(path)}:{"$exists":true}} to the "insert" rule`;
 }
 
 function valuesAt(members: AnyDocument | undefined, path: string): readonly DocumentValue[] {

@@ -270,7 +270,7 @@ check(
         { collection: "tasks", key: { team: 1 } },
         { collection: "members", key: { user: 1 } },
       ],
-      warnings: [expect.stringContaining('"owner"'), expect.stringContaining('fixed field "team"')],
+      warnings: [expect.stringContaining('fixed field "team"')],
     });
     await all.createIndex({ team: 1, n: 1 });
     await db.collection("members").createIndex("user");
@@ -436,7 +436,7 @@ check(
   async ({ all, tasks }) => {
     await all.setRules({
       read: {},
-      write: { role: "viewer", level: { $lt: 3 }, editors: "$$user.sub" },
+      write: { role: "viewer", level: { $lt: 3 }, editors: { $elemMatch: { $eq: "$$user.sub" } } },
     });
     const allowed = { role: "viewer", level: [1, 2], editors: ["ada", "bob"] };
     await all.insert({ ...allowed, _id: "high", level: [1, 9] });

@@ -102,8 +102,9 @@ function RulesForm({ name, stored, onChange }: FormProps): VNode {
       <small>
         <code>read</code> and <code>write</code> are filters. <code>insert</code>,{" "}
         <code>update</code> and <code>delete</code> each override <code>write</code>, and can be{" "}
-        <code>false</code>. <code>fixed</code> lists the paths that updates cannot change, and{" "}
-        <code>let</code> looks up values in other collections.
+        <code>false</code>. <code>fixed</code> lists the paths that updates cannot change and that
+        inserts can set only if their rule tests them, and <code>let</code> looks up values in other
+        collections.
       </small>
       <ErrorNotice error={save.error} />
       <div class="row">

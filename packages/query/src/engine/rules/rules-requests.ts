@@ -1,5 +1,5 @@
 /** The requests that set the rules of a collection, advise on them, and explain them. */
-import { type DocumentObject, compareBytes, encodeDocument, entriesIn } from "@kvs/codec";
+import { type DocumentObject, compareBytes, encodeDocument } from "@kvs/codec";
 import { isKvsError, quote } from "@kvs/env";
 import {
   type FoundDocument,
@@ -9,7 +9,6 @@ import {
   type RulesAdvice,
   type RulesExplanation,
   badArgument,
-  decodeRules,
 } from "@kvs/protocol";
 import type { CollectionResolver } from "../../execution/collection-resolver.ts";
 import { RuleReader, unruledKind } from "../../execution/ruling.ts";
@@ -23,7 +22,7 @@ import { checkedIdKey } from "../../rows/document-id.ts";
 import { type RowView, sharedView } from "../../rows/row-access.ts";
 import { rowKey, storedDocument } from "../../rows/rows.ts";
 import { collectionDeclared } from "../catalog/schema-requests.ts";
-import { arrayWarnings, fixedWarnings } from "./rule-warnings.ts";
+import { fixedWarnings } from "./rule-warnings.ts";
 
 /**
  * Sets or removes the rules. When this resolves, no write under the old ones commits any more.
@@ -78,18 +77,14 @@ export function adviseRules(
         suggested.set(JSON.stringify([name, key]), { collection: name, key });
       return catalog;
     };
-    const own = await advise(collection, rules.readFilter(ANY_CALLER));
+    await advise(collection, rules.readFilter(ANY_CALLER));
     for (const { name, from, match } of rules.lookups.write) {
       if ((await advise(from, match.bind(ANY_CALLER))) === undefined)
         warnings.add(
           `the lookup ${name} matches nothing, because ${quote(from)} does not exist or is not an ordinary collection`,
         );
     }
-    const { schema } = own!.entry;
-    const typed = schema && (decodeRules(schema).schema as DocumentObject)["properties"];
-    const described = new Set(["_id", ...entriesIn(typed).map(([name]) => name)]);
-    for (const warning of [...arrayWarnings(rules, described), ...fixedWarnings(rules)])
-      warnings.add(warning);
+    for (const warning of fixedWarnings(rules)) warnings.add(warning);
     return { suggestedIndexes: [...suggested.values()], warnings: [...warnings] };
   });
 }

@@ -52,9 +52,8 @@ export class RuleFilter {
   readonly template: FilterNode;
   /** Those that it names, with their `$$`. */
   readonly variables: string[] = [];
-  /** The paths of conditions that bound each element of an array, and of those that ask whether it includes a claim. */
+  /** The paths of conditions that bound each element of an array. */
   readonly boundedPaths: string[] = [];
-  readonly equalPaths: string[] = [];
   /** The variables that convert a claim, with `AS_OBJECT_ID`. */
   readonly #conversions: string[] = [];
   /** The variables within each `$elemMatch`, by its test. */
@@ -75,9 +74,13 @@ export class RuleFilter {
     this.#check(this.template, true);
   }
 
-  /** The filter for one caller. It is `NOTHING` itself if no document can match. */
-  bind(binding: Binding): FilterNode {
-    return this.#bind(this.template, binding, true);
+  /**
+   * The filter for one caller. It is `NOTHING` itself if no document can match.
+   *
+   * @param part A filter that consists of nodes of the template. Default: the whole template.
+   */
+  bind(binding: Binding, part: FilterNode = this.template): FilterNode {
+    return this.#bind(part, binding, true);
   }
 
   get usesTime(): boolean {
@@ -210,11 +213,7 @@ export class RuleFilter {
     const { test } = node;
     if (node.type !== "field" || node.path.startsWith(TESTED) || OF_WHOLE_ARRAYS.has(test.type))
       return;
-    if (test.type === "compare" && isArray(test.value)) return;
-    if (test.type === "compare" && test.operator === "$eq" && isVariable(test.value)) {
-      this.equalPaths.push(node.path);
-      return;
-    }
+    if (test.type === "compare" && test.operator !== "$eq" && isArray(test.value)) return;
     this.boundedPaths.push(node.path);
     this.#bounding.add(node);
   }

@@ -4,24 +4,14 @@ import { newStorage, withDatabase } from "../../fixture.ts";
 
 const OWN = { _id: "$$user.sub" };
 const FREE = { ...OWN, plan: "free" };
-const BY_DELETE = 'change the fixed field "plan" by deleting';
-const BY_INSERT = 'any value in the fixed field "plan"';
+const BY_DELETE = 'insert it again with any value of the fixed field "plan"';
 
 test.each<[DocumentRules, string[]]>([
-  [{ write: OWN }, [BY_DELETE]],
+  [{ write: OWN }, []],
   [{ write: OWN, insert: FREE }, [BY_DELETE]],
   [{ write: { plan: { $in: ["free", "trial"] } } }, [BY_DELETE]],
-  [{ write: OWN, delete: false }, [BY_INSERT]],
-  [{ update: OWN, insert: { $or: [FREE, OWN] } }, [BY_INSERT]],
-  [{ update: OWN, insert: { plan: { $type: "string" } } }, [BY_INSERT]],
-  [{ update: OWN, insert: { plan: { $exists: true } } }, [BY_INSERT]],
-  [{ update: OWN, insert: { plan: { $exists: false } } }, []],
+  [{ write: { plan: { $exists: true } } }, [BY_DELETE]],
   [{ write: { plan: { $in: "$$user.sub" } } }, []],
-  [{ update: OWN, insert: { $nor: [{ plan: { $exists: true } }] } }, []],
-  [{ update: OWN, insert: { $nor: [{ plan: { $exists: false } }] } }, [BY_INSERT]],
-  [{ update: OWN, insert: { $or: [FREE, { plan: "trial" }] } }, []],
-  [{ update: OWN, insert: { $or: [{ ...OWN, plan: { $exists: true } }] } }, [BY_INSERT]],
-  [{ update: OWN, insert: { pla: "free", "plan.name": "free" } }, [BY_INSERT]],
   [{ insert: FREE, delete: { plan: "paid" } }, [BY_DELETE]],
   [{ insert: { plan: "free", n: 1 }, delete: { plan: { $in: ["free"] } } }, []],
   [{ write: { plan: { $gte: "free" } } }, [BY_DELETE]],
@@ -31,13 +21,7 @@ test.each<[DocumentRules, string[]]>([
   [{ write: OWN, insert: false }, []],
   [{ update: OWN, insert: FREE }, []],
   [{ write: FREE }, []],
-  [{ update: { owner: "$$user.sub" } }, ['set "owner" to an array that contains other values']],
-  [{ delete: { owner: "$$user.sub" } }, []],
-  [{ insert: { ...FREE, owner: "$$user.sub" } }, ['set "owner" to an array']],
-  [{ update: { owner: { $gte: "$$user.sub" } } }, []],
-  [{ update: { owner: { $ne: "$$user.sub" } } }, []],
-  [{ update: { $nor: [{ owner: "$$user.sub" }] } }, []],
-  [{ update: { "$$user.org": "$$user.sub" } }, []],
+  [{ write: { owner: "$$user.sub" } }, []],
 ])("setRules with a fixed plan and %j warns of %j", (rules, expected) =>
   withDatabase(newStorage(), async (db) => {
     const { warnings } = await db.collection("profiles").setRules({ ...rules, fixed: ["plan"] });
@@ -55,13 +39,11 @@ test("setRules suggests an index for a field that is compared with a converted c
     expect(suggestedIndexes).toEqual([{ collection: "notes", key: { owner: 1 } }]);
   }));
 
-test("setRules does not warn of a fixed _id, of a field whose parent is checked, or of a typed one", () =>
+test("setRules does not warn of a fixed _id", () =>
   withDatabase(newStorage(), async (db) => {
-    const notes = db.collection("notes");
-    await notes.setSchema({ properties: { owner: { type: "object" } } });
-    const insert = { plan: null, "owner.id": "$$user.sub" };
+    const rules = { insert: OWN, delete: {}, fixed: ["_id"] };
 
-    const { warnings } = await notes.setRules({ insert, fixed: ["_id", "plan.name"] });
+    const { warnings } = await db.collection("notes").setRules(rules);
 
     expect(warnings).toEqual([]);
   }));
