@@ -8,6 +8,7 @@ import { APPLICATION_DATA_MAKERS } from "./make-application-data.ts";
 import { DATA_MAKERS } from "./make-data.ts";
 import { LATER_DATA_MAKERS } from "./make-later-data.ts";
 import { LAYER_DATA_MAKERS } from "./make-layer-data.ts";
+import { UPGRADE_DATA_MAKERS } from "./make-upgrade-data.ts";
 import { RELEASES, ReleasedProgram, whyAbsent } from "./released-program.ts";
 
 /** The scripts that write fixtures, each with the format of the first release that can run it. */
@@ -16,6 +17,7 @@ const SCRIPTS = [
   { file: "make-later-data.ts", makers: LATER_DATA_MAKERS, format: 16 },
   { file: "make-application-data.ts", makers: APPLICATION_DATA_MAKERS, format: 22 },
   { file: "make-layer-data.ts", makers: LAYER_DATA_MAKERS, format: 22 },
+  { file: "make-upgrade-data.ts", makers: UPGRADE_DATA_MAKERS, format: 24 },
 ] as const;
 
 const [releaseName, ...given] = process.argv.slice(2);

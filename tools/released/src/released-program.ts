@@ -21,6 +21,7 @@ export const RELEASES: readonly Release[] = [
   { name: "fabda1a8", commit: "fabda1a8fe48a7aa66b8fa17e7bfcf158e263e11", format: 2 },
   { name: "3f42e9e0", commit: "3f42e9e07183282fe6aa178c03bfb38d13db0374", format: 16 },
   { name: "4e992dc7", commit: "4e992dc7fda88695756674af5889a66d0ea2506c", format: 22 },
+  { name: "44fdce95", commit: "44fdce954779cae961f64d0fed1ebce187b20d79", format: 24 },
 ];
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));

@@ -95,8 +95,9 @@ for (const release of RELEASES) {
       testReadReplicas();
       test("a released client commits through a full connection, and its burst keeps its order", () =>
         commitBehindBurst(folder, connectReleased));
-      test("long values of the release open unchanged, can go back, and convert on request", () =>
-        convertFolderOfRelease(folder, openReleased));
+      if (release.format < 24)
+        test("long values of the release open unchanged, can go back, and convert on request", () =>
+          convertFolderOfRelease(folder, openReleased));
       if (release.format === 22)
         test("a cluster refuses to convert its long values until the last node is upgraded", () =>
           convertClusterOfRelease(folder, releasedServer));
@@ -714,7 +715,10 @@ function testNewerFormats(): void {
       const flags = ["--node-id", name];
       const options = { dataDir: nodes.pathOf(name), flags, program: releasedServer };
       const { exitCode, stderr } = await ServerProcess.run(options);
-      expect([exitCode, stderr]).toEqual([1, expect.stringContaining("another version")]);
+      expect([exitCode, stderr]).toEqual([
+        1,
+        expect.stringMatching(/(?:another|a different) version/),
+      ]);
       await expect(openReleased(nodes.pathOf(name))).rejects.toThrow("PAGER_UNKNOWN_VERSION");
     }
   });
