@@ -24,11 +24,12 @@ import { unknownVersion } from "./pager-error.ts";
  *      124     4  regionCount     bitmap pages that exist
  *      128     4  nextTreeId      the number that the next new tree gets
  *      132     4  flags           bit 0: the store was closed in good order
- *      136     4  logEpoch        of the process that wrote the next three fields; 0: they are absent
+ *      136     4  logEpoch        of the process that wrote the next four fields; 0: they are absent
  *      140     8  historyBase     see `HeaderHistory`
  *      148     8  historyMs
  *      156     8  swept
- *      164     -  reserved        zero
+ *      164     8  historyBytes    a double; -1: automatic; 0: not recorded
+ *      172     -  reserved        zero
  *
  * The file id and the epoch are in the page's own header, whose pageLsn is `checkpointLsn`.
  *
@@ -71,6 +72,8 @@ export interface HeaderHistory {
   readonly base: number;
   readonly windowMs: number;
   readonly sweptTs: number;
+  /** The size limit. It is absent from headers that release 0.2.0 or an older one wrote. */
+  readonly maxBytes?: number | "auto" | undefined;
 }
 
 /** Pages 0 and 1. */
@@ -92,8 +95,10 @@ const LOG_EPOCH_OFFSET = 136;
 const HISTORY_BASE_OFFSET = 140;
 const HISTORY_MS_OFFSET = 148;
 const SWEPT_OFFSET = 156;
+const HISTORY_BYTES_OFFSET = 164;
 
 const FLAG_CLEAN = 1;
+const HISTORY_BYTES_AUTO = -1;
 const FILE_ID_OFFSET = 20;
 const EPOCH_OFFSET = 24;
 const MAGIC = [0x4b, 0x56, 0x53, 0x50, 0x41, 0x47, 0x45, 0x53];
@@ -142,6 +147,12 @@ export function encodeFileHeader(header: PageFileHeader): Uint8Array {
     setUint64(view, HISTORY_BASE_OFFSET, header.history.base);
     setUint64(view, HISTORY_MS_OFFSET, header.history.windowMs);
     setUint64(view, SWEPT_OFFSET, header.history.sweptTs);
+    const { maxBytes = 0 } = header.history;
+    view.setFloat64(
+      HISTORY_BYTES_OFFSET,
+      maxBytes === "auto" ? HISTORY_BYTES_AUTO : maxBytes,
+      true,
+    );
   }
   sealPage(page, header);
   return page;
@@ -197,11 +208,13 @@ export function decodeFileHeader(
 }
 
 function historyOf(view: DataView): HeaderHistory {
+  const maxBytes = view.getFloat64(HISTORY_BYTES_OFFSET, true);
   return {
     logEpoch: view.getUint32(LOG_EPOCH_OFFSET, true),
     base: getUint64(view, HISTORY_BASE_OFFSET),
     windowMs: getUint64(view, HISTORY_MS_OFFSET),
     sweptTs: getUint64(view, SWEPT_OFFSET),
+    ...(maxBytes !== 0 && { maxBytes: maxBytes > 0 ? maxBytes : "auto" }),
   };
 }
 

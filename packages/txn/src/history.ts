@@ -9,17 +9,20 @@
  *    that is at least as high as any that was used. So does the store that is restored from a hot copy.
  * 2. Without commits only the base can raise the floor. A checkpoint writes it first. It is not used while a copy is under
  *    way, because that copy has an earlier header and would get the pruning through the log.
- * 3. The header counts only if no later process has written to the log. A program that does not know history prunes
- *    everything, and after a crash it does so before its first checkpoint. So the header names the log's epoch, and a store
- *    with history makes a checkpoint before its first write.
+ * 3. A store that has or had history makes a checkpoint before its first write, so the header always describes the trees.
+ *    Older releases that run without history prune before that checkpoint. So the header names the log's epoch, and in a
+ *    format that they can open it counts only if no later process has written to the log.
  * 4. The floor never moves back. A longer window, and history that is switched on, fill with time.
  * 5. The limit in bytes (history-limit.ts) shortens the window by raising the base, so rule 2 holds for it too.
+ * 6. The header stores the window and the limit. An open that omits one of them keeps the stored value.
  *
  * Writes prune only their own leaves, and `Vacuum` remembers few places. So once enough writes have left the window, all
  * leaves are swept.
  *
  * Format: docs/formats/page.md.
  */
+import { FIRST_FORMAT } from "@kvs/codec";
+import { FORMAT_25 } from "@kvs/codec/internal";
 import { type Clock } from "@kvs/env";
 import { type HeaderHistory, type PageFileHeader } from "@kvs/pager";
 import { type Publisher } from "./commit/publisher.ts";
@@ -60,6 +63,8 @@ export interface HistoryDependencies {
   readonly logEpoch: number;
   /** 0 if history is off. */
   readonly windowMs: number;
+  /** The size limit that this open was given, if any. */
+  readonly maxBytes: HeaderHistory["maxBytes"];
 }
 
 /** A sweep that is due when the horizon has reached `timestamp`. Later writes join it for a part of the window after `firstTs`. */
@@ -71,6 +76,8 @@ interface PlannedSweep {
 export class History {
   /** 0 if history is off. */
   readonly windowMs: number;
+  /** The size limit. `undefined` if an older release kept history without recording its limit. */
+  maxBytes: HeaderHistory["maxBytes"];
   readonly #deps: HistoryDependencies;
   readonly #windowTicks: number;
   /** In the order of their timestamps. */
@@ -93,10 +100,10 @@ export class History {
     const [stored, committedTs] = [header.history, publisher.publishedTs];
     this.#deps = deps;
     this.windowMs = deps.windowMs;
+    this.maxBytes = deps.maxBytes ?? storedLimitOf(stored);
     this.#windowTicks = this.windowMs * TICKS_PER_MS;
     this.#offsetMs = time.nowMs() - clock.monotonicMs();
-    // Every program replaces a header that says "clean" before it changes a page.
-    const isValid = stored !== undefined && (header.isClean || stored.logEpoch + 1 === logEpoch);
+    const isValid = stored !== undefined && describesTrees(header, logEpoch);
     this.#base = isValid
       ? Math.max(stored.base, committedTs - stored.windowMs * TICKS_PER_MS)
       : committedTs;
@@ -152,6 +159,7 @@ export class History {
       base: this.#nextBase(),
       windowMs,
       sweptTs: this.#sweptTs,
+      maxBytes: this.maxBytes,
       logEpoch: this.#deps.logEpoch,
     };
   }
@@ -211,4 +219,14 @@ export class History {
     this.#offsetMs = Math.max(this.#offsetMs, commitMs - monotonicMs);
     return Math.min(monotonicMs + this.#offsetMs, Math.max(clock.wallMs(), time.nowMs()));
   }
+}
+
+/** Rule 3. Every release replaces a header that says "clean" before it changes a page. */
+function describesTrees(header: PageFileHeader, logEpoch: number): boolean {
+  const { isClean, format = FIRST_FORMAT, history } = header;
+  return isClean || format >= FORMAT_25.format || history?.logEpoch === logEpoch - 1;
+}
+
+function storedLimitOf(stored: HeaderHistory | undefined): HeaderHistory["maxBytes"] {
+  return stored === undefined || stored.windowMs === 0 ? "auto" : stored.maxBytes;
 }

@@ -2,7 +2,9 @@ import { type Environment, type FileLock, KvsError, type Random } from "@kvs/env
 import { NO_PAGE, type PageFileHeader, Pager, createPageFile, toPageLsn } from "@kvs/pager";
 import { Wal, type WalOptions } from "@kvs/wal";
 import { MAIN_TREE } from "./commit/batch-format.ts";
+import { type StreamSettings, findStreamSettings } from "./commit/stream-settings.ts";
 import { keptLogBytes, smallestSegmentBytes } from "./commit/space-reservation.ts";
+import { refuseForeignData } from "./foreign-data.ts";
 import { CATALOG_TREE, Forest } from "./forest.ts";
 import { KeyRing, keyRingPath } from "./keys/key-ring.ts";
 import { LogHolds } from "./recovery/log-holds.ts";
@@ -22,6 +24,8 @@ export interface OpenedEngine {
   readonly keys: KeyRing | undefined;
   /** Who still reads the log. */
   readonly holds: LogHolds;
+  /** `undefined` if the store has no commit stream. */
+  readonly stream: StreamSettings | undefined;
   readonly wal: Wal;
   readonly pager: Pager;
   readonly guard: MutationGuard;
@@ -63,6 +67,7 @@ export async function openEngine(
 ): Promise<OpenedEngine> {
   const { disk } = environment;
   const paths = storePaths(options.path);
+  await refuseForeignData(environment, options.path);
   await disk.makeDirectory(options.path); // its name is made durable when there is a store
   const lock = await disk.lock(paths.lock);
   const closers: (() => Promise<void>)[] = [() => lock.release()];
@@ -196,6 +201,7 @@ async function openParts(opening: Opening, before: PageFileHeader): Promise<Open
     lock,
     keys,
     holds,
+    stream: await findStreamSettings(environment, options, keys),
     wal,
     pager,
     guard,

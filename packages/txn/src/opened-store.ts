@@ -4,6 +4,7 @@ import { type Environment } from "@kvs/env";
 import { definedOptions, requirePath, withChecks } from "@kvs/env/internal";
 import { BatchMemory, MAIN_TREE, checkBatch } from "./commit/batch-format.ts";
 import { type StoreOptions } from "./store-options.ts";
+import { refuseServerFolder } from "./foreign-data.ts";
 import { Store } from "./store.ts";
 import { type Timestamp } from "./timestamp.ts";
 import { type DirectWrites } from "./transactions/direct-writes.ts";
@@ -31,6 +32,7 @@ export async function openWithTransactions(
 ): Promise<OpenedStore> {
   requirePath(path);
   checkOpenOptions("options", options);
+  await refuseServerFolder(environment, path);
   const store = await Store.open(environment, { ...definedOptions(options), path });
   const closeFiles = store.close.bind(store);
   try {

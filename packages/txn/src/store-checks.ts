@@ -43,6 +43,7 @@ const UINT32_MAX: number = 2 ** 32 - 1;
 const aTree = optional(integerFrom(0, UINT32_MAX));
 const anInterval = objectWith({ gte: requireBytes, lt: requireBytes });
 const anError = satisfying("a KvsError", (value) => value instanceof KvsError);
+const streamOptions = objectWith({ holdBytes: numberFrom(0) });
 const copyOptions = optionsOf({ bytesPerSecond: aPositiveNumber });
 
 /** A lone surrogate would be stored as U+FFFD, and the tree would have another name after a restart. */
@@ -86,12 +87,12 @@ export const checkOpenOptions: Check = optionsOf({
   checkpointLogBytes: numberFrom(0),
   checkpointIntervalMs: numberFrom(0),
   historyMs: integerFrom(0, HISTORY_MS_MAX),
-  historyBytes: aPositiveNumber,
+  historyBytes: (name, value) => value === "auto" || aPositiveNumber(name, value),
   encryption: secretObjectWith({
     provider: secretObjectWith({ wrap: requireFunction, unwrap: requireFunction }),
   }),
   archive: objectWith({ seal: requireFunction, from: optional(numberFrom(0)) }),
-  commitStream: objectWith({ holdBytes: numberFrom(0) }),
+  commitStream: (name, value) => value === false || streamOptions(name, value),
   compression: optionsOf({ values: aBoolean, log: aBoolean }),
   mayBlock: aBoolean,
   initialFormat: integerFrom(1),

@@ -103,7 +103,8 @@ function assembleReading(foundation: Foundation): ReadingDependencies {
     ? new CountingClock(clock, committedTs)
     : new HybridClock(clock, newestTs, windowMs > 0);
   const logEpoch = wal.stats().epoch;
-  const history = new History({ clock, time, publisher, header, logEpoch, windowMs });
+  const maxBytes = options.historyBytes;
+  const history = new History({ clock, time, publisher, header, logEpoch, windowMs, maxBytes });
   // Long values are compressed densely, for they are read more often than written.
   const unpacking = { compressor: compressors.zstd };
   const packing = options.compression?.values === true ? unpacking : undefined;
@@ -160,8 +161,7 @@ function assembleWriting(
   const { checkpointLogBytes: logBytes, checkpointIntervalMs: intervalMs } = options;
   const schedule = new CheckpointSchedule({ environment, checkpointer, logBytes, intervalMs });
   const streaming = { environment, path, wal, publisher, checkpointer, requireOpen };
-  const stream =
-    options.commitStream && new CommitStream({ ...streaming, ...options.commitStream });
+  const stream = engine.stream && new CommitStream({ ...streaming, ...engine.stream });
   const onLogFull = (): void => {
     stream?.noteFullDisk();
     schedule.noteFullLog();
@@ -225,16 +225,8 @@ function assembleUpkeep(
   const rewriter = new PageRewriter({ pager, wal, mini, guard, queue });
   const loading = { hooks, space, checkpointer, packing, logsAll: options.archive !== undefined };
   const rotating = { environment, pager, wal, queue, checkpointer, rewriter, holds, requireOpen };
-  const { path, historyBytes: maxBytes } = options;
-  const historyLimit = new HistoryLimit({
-    environment,
-    pager,
-    history,
-    path,
-    maxBytes,
-    isNew: engine.isNew,
-    isInherited: options.historyMs === undefined,
-  });
+  const { path } = options;
+  const historyLimit = new HistoryLimit({ environment, pager, history, path, isNew: engine.isNew });
   return {
     compactor,
     historyLimit,
@@ -264,7 +256,7 @@ function mayDeferCheckpoint({ engine, history }: StoreDependencies): boolean {
   // and the next open would clear the log.
   const isBeingMade = engine.isNew || sequence === FIRST_CHECKPOINT_SEQUENCE;
   // Rule 3 of history.ts does not let the checkpoint after a recovery wait.
-  return !isBeingMade && !isClean && !history.isOn;
+  return !isBeingMade && !isClean && !history.isOn && !engine.header.history?.windowMs;
 }
 
 /**
@@ -322,6 +314,7 @@ export async function endStore(deps: StoreDependencies): Promise<void> {
     }
   } finally {
     logSync.stop();
+    await deps.stream?.idle();
     await closeFiles(deps);
     publisher.fail(guard.error("unknown")); // whom a full disk kept waiting
   }

@@ -1,7 +1,7 @@
 import { FIRST_FORMAT } from "@kvs/codec";
 import { SHARED_PAGES } from "@kvs/codec/internal";
 import { type KeyProvider } from "@kvs/env";
-import { badArgument, requireInteger, requirePath } from "@kvs/env/internal";
+import { aPositiveNumber, badArgument, requireInteger, requirePath } from "@kvs/env/internal";
 import { type WalArchive } from "@kvs/wal";
 import type { CommitStreamOptions } from "./commit/commit-stream.ts";
 import { HISTORY_MS_MAX } from "./history.ts";
@@ -48,16 +48,15 @@ export interface StoreOptions {
    * the value with which the store was last opened, so that opening it with a tool does not discard
    * an application's history. For a new store, it is 0.
    */
-  readonly historyMs?: number;
+  readonly historyMs?: number | undefined;
   /**
    * The size limit for past versions on disk. At the limit, the oldest are dropped early.
    * `Infinity` means no limit.
    *
-   * By default, history may grow until it is as large as the remaining free disk space, and always
-   * to at least 64 MiB. If `historyMs` is omitted, that allowance is in addition to the history
-   * that the store already has.
+   * With `"auto"`, history may grow until it is as large as the remaining free disk space, and
+   * always to at least 64 MiB. The default is the stored limit, which is `"auto"` at first.
    */
-  readonly historyBytes?: number | undefined;
+  readonly historyBytes?: number | "auto" | undefined;
   /**
    * Encrypts everything that is written to disk, with AES-256-GCM. An unencrypted store encrypts
    * its new writes, and `rotateKeys` encrypts the rest. An encrypted store cannot be opened without
@@ -72,9 +71,12 @@ export interface StoreOptions {
   readonly archive?: WalArchive;
   /**
    * Retains the commits for a reader, such as a continuous backup. See `CommitStream`. It cannot be
-   * combined with `isReplicated`. Default: none.
+   * combined with `isReplicated`.
+   *
+   * Once a stream was started, an open without this option goes on retaining commits for the
+   * reader's return, until they exceed `holdBytes`. `false` ends that at once.
    */
-  readonly commitStream?: CommitStreamOptions;
+  readonly commitStream?: CommitStreamOptions | false;
   /**
    * Compresses long values, the log, or both. You can change this setting each time you open the
    * store. Default: none.
@@ -169,13 +171,13 @@ export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions
   };
   if (!(resolved.memoryBytes >= 4 * 4096))
     throw badArgument("memoryBytes", "a number of at least 16384", resolved.memoryBytes);
-  const { historyMs = 0, historyBytes = Infinity, commitStream } = options;
+  const { historyMs = 0, historyBytes = "auto", commitStream } = options;
   requireInteger("historyMs", historyMs, 0, HISTORY_MS_MAX);
   requireInteger("initialFormat", resolved.initialFormat, FIRST_FORMAT, SHARED_PAGES.format);
-  if (!(historyBytes > 0)) throw badArgument("historyBytes", "a positive number", historyBytes);
-  if (resolved.isReplicated && commitStream !== undefined)
+  if (historyBytes !== "auto") aPositiveNumber("historyBytes", historyBytes);
+  if (resolved.isReplicated && commitStream)
     throw badArgument("commitStream", "omitted when `isReplicated` is set", commitStream);
-  const passesCommits = resolved.isReplicated || (options.archive ?? commitStream) !== undefined;
+  const passesCommits = resolved.isReplicated || Boolean(options.archive ?? commitStream);
   if (resolved.readOnly && passesCommits)
     throw badArgument(
       "readOnly",

@@ -1,9 +1,13 @@
+import { FORMAT_25 } from "@kvs/codec/internal";
 import { type Clock, type Environment, type Random, createRandom, sleep } from "@kvs/env";
 import { Pager, PAGE_BYTES } from "@kvs/pager";
 import { InstantWorld, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
 import { type Mutation, Store, timestampFromMs } from "../src/index.ts";
+import { openEngine } from "../src/open-store.ts";
+import { RECORD_PADDING } from "../src/recovery/engine-record.ts";
+import { resolveStoreOptions } from "../src/store-options.ts";
 import { copyOf, restored } from "./copy-fixture.ts";
 import { SMALL, bytes, contentOf, del, newStorage, put, text, withStore } from "./fixture.ts";
 
@@ -128,11 +132,33 @@ test("history survives a close, a crash, a copy, and a tool that does not set it
   expect(read).toHaveLength(60);
 });
 
+test("history survives a second crash that interrupts the recovery from the first", async () => {
+  const [storage, model] = [newStorage(), new Model()];
+  const churn = async (store: Store): Promise<void> => {
+    await store.raiseFormat(FORMAT_25.format);
+    await model.churn(store, createRandom(4), 20);
+  };
+  await withStore(storage, churn, KEEPING);
+  const world = new InstantWorld(storage);
+  await world.run(async (environment) => {
+    const { wal } = await openEngine(environment, resolveStoreOptions(SMALL));
+    wal.append(RECORD_PADDING, new Uint8Array(8));
+    await wal.sync();
+  });
+  storage.processDied(world.environment.disk);
+
+  const read = await withStore(storage, (store) => model.expectKept(store));
+
+  expect(read).toHaveLength(20);
+});
+
 test.each(["closes", "crashes"])(
   "a program without history that prunes and %s leaves none behind",
   async (end) => {
     const [storage, model] = [newStorage(), new Model()];
-    await withStore(storage, (store) => model.churn(store, createRandom(5), 20), KEEPING);
+    await withStore(storage, (store) => model.churn(store, createRandom(5), 20), {
+      store: { ...KEEPING.store, initialFormat: 1 },
+    });
     const headers = storage.readFile("store/pages.kvs").slice(0, 2 * PAGE_BYTES);
     const prune = async (store: Store, { disk }: Environment): Promise<void> => {
       await model.churn(store, createRandom(6), 20);

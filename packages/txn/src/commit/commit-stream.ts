@@ -12,6 +12,8 @@
  *    timestamp that no record has, and the stream reports that the commits before it are gone.
  * 4. The log is kept from the first record that was not released; after an open, from its head. That hold is given up when it
  *    outgrows its limit or half of the free space, or when the disk is full. No write waits for the reader.
+ * 5. A store that is opened without its reader goes on recording (stream-settings.ts). If it has to give up the hold, the
+ *    stream has a gap anyway, so recording ends until a reader starts it again.
  */
 import { ByteReader, ByteSlabs, ByteWriter, COMMIT_STREAM } from "@kvs/codec";
 import { type Environment, TurnBudget, isKvsError } from "@kvs/env";
@@ -20,6 +22,7 @@ import { type StampedBatch } from "./batch-run.ts";
 import type { Checkpointer } from "../recovery/checkpoint.ts";
 import { RECORD_BATCH } from "../recovery/engine-record.ts";
 import { type Publisher } from "./publisher.ts";
+import { type StreamSettings, forgetStream, rememberStream } from "./stream-settings.ts";
 import { type Timestamp } from "../timestamp.ts";
 
 const HEAD_BYTES = 16;
@@ -48,7 +51,7 @@ export type StreamedCommits =
   /** The store never had a commit with this timestamp. */
   | { readonly type: "diverged" };
 
-export interface CommitStreamDependencies extends CommitStreamOptions {
+export interface CommitStreamDependencies extends StreamSettings {
   readonly environment: Environment;
   readonly path: string;
   readonly wal: Wal;
@@ -79,7 +82,8 @@ export class CommitStream {
   readonly holdBytes: number;
   readonly #deps: CommitStreamDependencies;
   readonly #record = new ByteWriter();
-  #isStarted = false;
+  #isStarted: boolean;
+  #forgetting: Promise<void> | undefined;
   /** `undefined` while no record waits for its release. */
   #hold: WalRetention | undefined;
   #newestTs: Timestamp;
@@ -91,6 +95,7 @@ export class CommitStream {
   constructor(deps: CommitStreamDependencies) {
     this.holdBytes = deps.holdBytes;
     this.#deps = deps;
+    this.#isStarted = !deps.hasReader;
     this.#newestTs = deps.publisher.publishedTs;
     this.#hold = deps.wal.retain(HOLD_NAME);
     deps.checkpointer.beforeTruncation = () => this.#limitHold();
@@ -103,9 +108,17 @@ export class CommitStream {
    * @throws {KvsError} The errors of `Store.raiseFormat`.
    */
   async start(): Promise<void> {
-    this.#deps.requireOpen();
-    await this.#deps.checkpointer.raiseFormat(COMMIT_STREAM.format);
+    const { environment, path, checkpointer, requireOpen } = this.#deps;
+    requireOpen();
+    await checkpointer.raiseFormat(COMMIT_STREAM.format);
+    await this.#forgetting;
+    await rememberStream(environment, path, this.holdBytes);
     this.#isStarted = true;
+  }
+
+  /** Resolves once the stream changes no file. Only the store calls this. */
+  async idle(): Promise<void> {
+    await this.#forgetting;
   }
 
   /**
@@ -156,10 +169,10 @@ export class CommitStream {
 
   /** Logs a batch that is about to be applied. Only the store calls this. */
   record(batch: Uint8Array, timestamp: Timestamp): void {
+    if (this.#isStarted) this.#limitHold(); // which may end the recording
     if (!this.#isStarted) return;
     const { wal, publisher } = this.#deps;
     const record = this.#record;
-    this.#limitHold();
     record.reset();
     record.u64(timestamp);
     record.u64(publisher.appliedTs);
@@ -224,6 +237,10 @@ export class CommitStream {
       fields,
     );
     this.#letGo();
+    const { environment, path, hasReader } = this.#deps;
+    if (hasReader) return;
+    this.#isStarted = false;
+    this.#forgetting = forgetStream(environment, path);
   }
 
   #letGo(): void {

@@ -23,6 +23,7 @@ import {
   decodeEnd,
   readFrames,
 } from "./hot-copy-format.ts";
+import { refuseForeignData } from "../foreign-data.ts";
 import { decodeRing } from "../keys/key-ring-format.ts";
 import { keyRingPath } from "../keys/key-ring.ts";
 import {
@@ -73,6 +74,7 @@ export async function restoreCopy(
   if (isBytes(source)) throw badArgument("source", "an iterable of chunks", source);
   requirePath(path);
   const { disk } = environment;
+  await refuseForeignData(environment, path);
   await makeDirectory(environment, path);
   const lock: FileLock = await disk.lock(storePaths(path).lock);
   try {

@@ -7,7 +7,8 @@
  * 2. The store grows by no more than is written. So a count is urgent only when the last one, plus the writes since, exceeds the limit.
  * 3. Any other write is followed by a count after a long pause. That finds deletes of long values, and keeps the figure current.
  * 4. Without a limit of its own, history may take as much as it leaves free on the disk. It is then cut only when space runs short.
- * 5. A tool that takes over the stored window does not know the limit of the program. So rule 4 holds only for what the tool adds.
+ * 5. Older releases did not record their limit, which may have been higher. If their history exceeds rule 4, that rule
+ *    holds only for what is added.
  */
 import { type Environment } from "@kvs/env";
 import { PAGE_BYTES, type Pager } from "@kvs/pager";
@@ -34,12 +35,8 @@ export interface HistoryLimitDependencies {
   readonly history: History;
   /** The store's directory. */
   readonly path: string;
-  /** `undefined`: by rule 4. */
-  readonly maxBytes: number | undefined;
   /** Whether the store was made by this open, and so has no history. */
   readonly isNew: boolean;
-  /** Whether the window is the stored one, because this open has named none. */
-  readonly isInherited: boolean;
 }
 
 /** The size of the history when it was last measured, and its limit. */
@@ -106,8 +103,12 @@ export class HistoryLimit {
     const nowMs = environment.clock.monotonicMs();
     this.#dueMs = nowMs + Math.max(PAUSE_MS_MIN, PAUSE_FACTOR * (nowMs - beganMs));
     this.#countedAtBytes = writtenBytes;
-    if (this.#bytes === undefined && this.#deps.isInherited) this.#inheritedBytes = ages.totalBytes;
+    const isFirstCount = this.#bytes === undefined;
     this.#bytes = ages.totalBytes;
+    if (isFirstCount && history.maxBytes === undefined) {
+      if (ages.totalBytes <= this.#maxBytes) history.maxBytes = "auto";
+      else this.#inheritedBytes = ages.totalBytes;
+    }
     const maxBytes = this.#maxBytes;
     if (ages.totalBytes <= maxBytes) return true;
     const { cutTs, keptBytes } = ages.cutTo(maxBytes * KEPT_SHARE);
@@ -127,9 +128,11 @@ export class HistoryLimit {
   }
 
   get #maxBytes(): number {
+    const { maxBytes } = this.#deps.history;
+    if (typeof maxBytes === "number") return maxBytes;
     const addedBytes = (this.#bytes ?? 0) - this.#inheritedBytes;
     const ofDisk = Math.floor((this.#freeBytes + addedBytes) / 2);
-    return this.#deps.maxBytes ?? this.#inheritedBytes + Math.max(DEFAULT_BYTES_MIN, ofDisk);
+    return this.#inheritedBytes + Math.max(DEFAULT_BYTES_MIN, ofDisk);
   }
 }
 

@@ -159,7 +159,9 @@ test("a new tree, a load and a time without the stream are gaps, and a foreign t
     expect(await streamed(store, afterLoad)).toEqual({ b0: "" });
     return last;
   });
-  const afterPause = await withStore(storage, (store) => write(store, "unseen", 1));
+  const afterPause = await withStore(storage, (store) => write(store, "unseen", 1), {
+    store: { commitStream: false },
+  });
 
   await withStore(
     storage,
@@ -239,3 +241,38 @@ test("the hold also ends when the page file cannot grow", () =>
     },
     { store: { ...STREAMING, segmentBytes: 1 << 20 } },
   ));
+
+test("opens without the stream keep their commits for its reader, through checkpoints, a crash and a close", async () => {
+  const storage = newStorage();
+  const startTs = await withStream(storage, (store) => write(store, "a", 1));
+  await withStore(storage, (store) => write(store, "b", 40).then(() => store.checkpoint()));
+  await withStore(storage, (store) => write(store, "c", 40).then(() => store.close()));
+
+  const content = await withStream(storage, (store) => streamed(store, startTs));
+
+  expect(Object.keys(content)).toHaveLength(80);
+});
+
+test.each<[string, number, Partial<StoreOptions>]>([
+  ["its commits exceed holdBytes", 20_000, {}],
+  ["it is opened with `commitStream: false`", 1 << 30, { commitStream: false }],
+  ["encryption is turned on", 1 << 30, { encryption: { provider: testProvider() } }],
+])("a store without its reader stops keeping commits once %s", async (_, holdBytes, options) => {
+  const storage = newStorage();
+  const startTs = await withStream(storage, (store) => write(store, "a", 1), {
+    commitStream: { holdBytes },
+  });
+  const fill = async (store: Store): Promise<void> => {
+    await write(store, "b", 60);
+    await store.checkpoint();
+    await store.close();
+  };
+
+  await withStore(storage, fill, { store: options });
+
+  const { encryption } = options;
+  const later = { ...(encryption && { encryption }) };
+  const stream = await withStore(storage, async (store) => store.commitStream, { store: later });
+  expect(stream).toBeUndefined();
+  expect(await withStream(storage, (store) => streamed(store, startTs), later)).toBe("gone");
+});

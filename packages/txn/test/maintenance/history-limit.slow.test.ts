@@ -2,7 +2,8 @@ import { type Clock, type Disk, type Environment, sleep } from "@kvs/env";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
 
-import { Store } from "../../src/index.ts";
+import { History } from "../../src/history.ts";
+import { Store, type StoreOptions } from "../../src/index.ts";
 import { copyOf, restored } from "../copy-fixture.ts";
 import { bytes, del, newStorage, put, text, withStore } from "../fixture.ts";
 
@@ -174,7 +175,7 @@ test("without a limit, history is whole while the disk has room, and gives way w
     expect(store.stats().dataBytes).toBeLessThan(64 << 20);
   }));
 
-test("a tool that takes over the window keeps the history that it finds, and limits what it adds", () =>
+test("a store whose header records no limit keeps the history that it has, and limits what is added", () =>
   new InstantWorld(newStorage()).run(async (environment: Environment) => {
     const { clock, disk } = environment;
     const options = { path: "store", memoryBytes: DAY.memoryBytes, segmentBytes: 16 << 20 };
@@ -187,9 +188,16 @@ test("a tool that takes over the window keeps the history that it finds, and lim
       freeBytes: 20 << 20,
       totalBytes: 2 ** 40,
     });
+    // Release 0.2.0 writes its headers without the limit.
+    const toHeader = Reflect.get(History.prototype, "toHeader");
+    const unrecorded = vi.spyOn(History.prototype, "toHeader");
+    unrecorded.mockImplementation(function (this: History) {
+      return { ...toHeader.call(this)!, maxBytes: undefined };
+    });
     const program = await Store.open(environment, { ...DAY, ...options, historyBytes: Infinity });
     await fill(program);
     await program.close();
+    unrecorded.mockRestore();
 
     await using tool = await Store.open(environment, options);
     await sleep(clock, 70_000);
@@ -199,3 +207,16 @@ test("a tool that takes over the window keeps the history that it finds, and lim
     await sleep(clock, 70_000);
     expect(tool.history!.isShortened).toBe(true);
   }));
+
+test("an open without historyBytes keeps the stored limit, and `auto` removes it", async () => {
+  const storage = newStorage();
+  const limitWith = (options: Partial<StoreOptions>): Promise<number | undefined> =>
+    withStore(storage, async (store) => store.stats().history!.maxBytes, { store: options });
+  await limitWith(LIMITED.store);
+
+  const limits = [await limitWith({}), await limitWith(DAY)];
+  await limitWith({ historyBytes: "auto" });
+
+  expect(limits).toEqual([LIMIT_BYTES, LIMIT_BYTES]);
+  expect(await limitWith({})).toBeUndefined();
+});
