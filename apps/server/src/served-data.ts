@@ -63,7 +63,7 @@ export async function nodeOptionsOf(
       segmentBytes: config.walSegmentSize,
       checkpointIntervalMs: config.checkpointInterval,
       historyMs: config.history,
-      historyBytes: config.historySize === 0 ? undefined : config.historySize,
+      historyBytes: config.historySize === 0 ? "auto" : config.historySize,
       compression: { values: config.compressValues, log: config.compressLog },
       ...encryptionOf(config),
       mayBlock: false, // others are to be answered, and heard, while the disk hangs

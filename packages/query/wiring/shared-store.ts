@@ -25,7 +25,6 @@ import {
   type OpenOptions,
   historyMsOf,
   shortcutsOffOf,
-  storeHistoryOf,
 } from "../src/engine/open/open-database.ts";
 import { identifyFile } from "./folder-path.ts";
 import { openHandle } from "./open-handle.ts";
@@ -130,7 +129,7 @@ class SharedStore implements JoinableStore {
       ...options
     } = this.#options;
     const { key, path } = this.#place;
-    const backup = url === undefined ? undefined : await this.#planBackup(url);
+    const backup = url ? await this.#planBackup(url) : undefined;
     const onFailure = (error: unknown): void => {
       this.#failure = { error };
       const listeners = this.#opened === undefined ? [options.onFailure] : this.#handles.values();
@@ -139,7 +138,8 @@ class SharedStore implements JoinableStore {
     try {
       const store = {
         ...options,
-        ...storeHistoryOf(options),
+        historyMs: historyMsOf(options),
+        ...(url === false && { commitStream: false as const }),
         path,
         ...(options.readOnly === true && { temporaryPath: withoutLinks(tmpdir()) }),
         onFailure,
@@ -270,7 +270,7 @@ function settingsOf(options: OpenOptions): Readonly<Record<string, unknown>> {
     segmentBytes,
     checkpointLogBytes,
     checkpointIntervalMs,
-    history: options.history === undefined ? undefined : historyMsOf(options),
+    history: historyMsOf(options),
     historyBytes: options.historyBytes,
     shortcutsOff: shortcutsOffOf(options)?.join(),
     mayBlock,

@@ -88,7 +88,10 @@ export class Owner {
         address: socket.address,
         secret: wrapped?.bytes ?? socket.secret,
         ...(wrapped && { masterKeyName: wrapped.masterKeyName }),
-        settings: commonSettings(environment, request),
+        settings: {
+          ...commonSettings(environment, request),
+          history: opened.store.history?.windowMs ?? 0,
+        },
       };
       await writeNote(disk, path, note);
       return new Owner({ opened, server, lock, note });
@@ -123,14 +126,17 @@ interface OwnerParts {
   readonly note: OwnerNote;
 }
 
-/** The options that a takeover must not change, since data would be lost. A URL may hold credentials, so it is hashed. */
+/**
+ * The options that a takeover must not change, since data would be lost. A URL may hold
+ * credentials, so it is hashed. An omitted `history` keeps the stored window, so it is not listed.
+ */
 export function commonSettings(
   environment: Environment,
   { backup, store }: FolderRequest,
 ): OwnerNote["settings"] {
   return {
     backupTo: toHex(hashesOf(environment).sha256(encodeUtf8(backup?.url ?? ""))),
-    history: store.historyMs ?? 0,
+    ...(store.historyMs !== undefined && { history: store.historyMs }),
   };
 }
 

@@ -230,6 +230,20 @@ test.each(Object.entries(COMMON_OPTIONS))(
   },
 );
 
+test("a process that omits history joins, and keeps the window when it takes over", async () => {
+  const machine = new Machine();
+  const keeping = { store: { ...STORE, historyMs: 3_600_000 } };
+  const owner = await machine.open(machine.a, keeping);
+  const script = await machine.open(machine.b);
+  const { version } = await machine.until(owner.kv.put("key", "old"));
+  await machine.until(owner.close());
+  await machine.until(script.kv.put("key", "new"));
+
+  const again = await machine.open(machine.c, keeping);
+
+  expect(await machine.until(again.at(version).kv.get("key"))).toBe("old");
+});
+
 test("the note of another folder leads nowhere", async () => {
   const machine = new Machine();
   await machine.open(machine.a);

@@ -116,9 +116,11 @@ function helpLine(flag: string, summary: string): string {
   return `  ${flag.padEnd(FLAG_COLUMNS)}  ${summary}`;
 }
 
+const NO_DEFAULT: ReadonlySet<unknown> = new Set([undefined, false, ""]);
+
 /** Formats a setting's default as a user would type it. Returns `undefined` if it is off or empty. */
 function formatDefault({ flag, fallback }: Setting): string | undefined {
-  if (fallback === false || fallback === "") return undefined;
+  if (NO_DEFAULT.has(fallback)) return undefined;
   if (typeof fallback === "number" && fallback > 0) {
     if (flag.endsWith("<time>")) return showTime(fallback).replace(" ", "");
     if (flag.endsWith("<size>")) return showSize(fallback).replace(" ", "");

@@ -1,5 +1,5 @@
 import { type TraceLevel } from "@kvs/env";
-import type * as z from "zod/mini";
+import * as z from "zod/mini";
 import { AUDIT_SETTINGS, type AuditConfig } from "./audit-settings.ts";
 import { BACKUP_SETTINGS, type BackupConfig } from "./backup-settings.ts";
 import { ENGINE_SETTINGS, type EngineConfig } from "./engine-settings.ts";
@@ -81,9 +81,9 @@ export interface ServerConfig
   readonly walSegmentSize: number;
   /** In milliseconds. */
   readonly checkpointInterval: number;
-  /** In milliseconds. */
-  readonly history: number;
-  readonly historySize?: number;
+  /** In milliseconds. If this or `historySize` is absent, the stored value applies. */
+  readonly history?: number | undefined;
+  readonly historySize?: number | undefined;
   /** File with the master keys; "" for none. */
   readonly keyFile: string;
   /** Environment variable with the master keys; "" for none. */
@@ -272,18 +272,19 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     path: "storage.history",
     variable: "KVS_HISTORY",
     flag: "--history <time>",
-    description: "how long to keep past versions readable, such as 1h; 0: keep none",
-    schema: duration(0, 366 * 24 * 3_600_000),
-    fallback: 0,
+    description:
+      "how long to keep past versions readable, such as 1h; 0: keep none; default: the last value, at first 0",
+    schema: z.optional(duration(0, 366 * 24 * 3_600_000)),
+    fallback: undefined,
   },
   historySize: {
     path: "storage.history_size",
     variable: "KVS_HISTORY_SIZE",
     flag: "--history-size <size>",
     description:
-      "maximum disk space for past versions, such as 10GB; 0: at most as much as the remaining free space",
-    schema: size(0, 2 ** 50),
-    fallback: 0,
+      "maximum disk space for past versions, such as 10GB; 0: at most as much as the remaining free space; default: the last value, at first 0",
+    schema: z.optional(size(0, 2 ** 50)),
+    fallback: undefined,
   },
   keyFile: {
     path: "storage.encryption.key_file",

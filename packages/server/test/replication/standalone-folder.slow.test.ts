@@ -51,7 +51,7 @@ function countInProgram(storage: SimStorage, onCall?: () => undefined): Promise<
 }
 
 const newStorage = (): SimStorage => new SimStorage({ random: createRandom(1) });
-const REFUSED = { code: "TXN_READ_ONLY", message: expect.stringContaining("stop it with Ctrl-C") };
+const REFUSED = { code: "BAD_OPTION", message: expect.stringContaining("stop it with Ctrl-C") };
 
 test("a program and a server take turns in one folder, and each sees what the other wrote", async () => {
   const storage = newStorage();
@@ -89,7 +89,7 @@ test("a server that stops between a commit and its application still hands its f
   expect(await countInProgram(storage)).toBe(3);
 });
 
-test("after a server was killed a program only reads, until a server has stopped there", async () => {
+test("after a server was killed a program is refused, until a server has stopped there", async () => {
   const storage = newStorage();
   await countInServer(storage);
   await countInServer(storage, "kill");

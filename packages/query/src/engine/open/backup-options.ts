@@ -14,9 +14,12 @@ import {
 export interface OpenBackupOptions {
   /**
    * The target of a continuous backup of the database's folder: another folder,
-   * `s3://bucket/prefix` or `azblob://container/prefix`. Default: no backup.
+   * `s3://bucket/prefix` or `azblob://container/prefix`. Default: no uploads.
+   *
+   * A folder that has been backed up keeps its log while this option is omitted, up to
+   * `backup.holdBytes`, and uploads it when the option is given again. `false` drops that log.
    */
-  readonly backupTo?: string | undefined;
+  readonly backupTo?: string | false | undefined;
   /** The settings of the continuous backup. They have no effect without `backupTo`. */
   readonly backup?: BackupOptions | undefined;
 }
@@ -32,7 +35,10 @@ export interface BackupOptions {
    * `"30 2 * * *"`. Default: `"1d"`.
    */
   readonly schedule?: string | undefined;
-  /** How long backups are kept, which is how far back you can restore. Default: `"7d"`. */
+  /**
+   * How long backups are kept, which is how far back you can restore. Default: the value that is
+   * stored in the target, which is `"7d"` at first.
+   */
   readonly keepFor?: string | undefined;
   /**
    * When to test the newest backup by restoring it and comparing it with the database. The format
@@ -140,7 +146,8 @@ export function uploadIntervalMsOf({ uploadInterval: text }: BackupOptions): num
 /** @throws {KvsError} `BAD_OPTION`. */
 export function checkBackupOptions({ backupTo, backup }: OpenBackupOptions): void {
   const { holdBytes, takeOver, onError, keyProvider, ...texts } = BACKUP_OPTIONS.read(backup);
-  for (const [name, value] of Object.entries({ backupTo, ...texts })) {
+  const target = backupTo === false ? {} : { backupTo };
+  for (const [name, value] of Object.entries({ ...target, ...texts })) {
     if (value === undefined || (typeof value === "string" && value !== "")) continue;
     throw badArgument(
       name,

@@ -47,9 +47,10 @@ export interface OpenOptions
   readonly shared?: boolean | undefined;
   /**
    * How far into the past `db.at` can read, in milliseconds or as a duration such as `"1h"`. The
-   * maximum is one year. Default: 0, which keeps no history.
+   * maximum is one year, and 0 discards all history. Default: the folder's stored window, which is
+   * 0 at first.
    */
-  readonly history?: number | string;
+  readonly history?: number | string | undefined;
   /**
    * The optimizations to turn off when you diagnose a problem. Pass names from docs/shortcuts.md,
    * or `["all"]`. Default: none.
@@ -113,13 +114,14 @@ export function readOpenOptions(options?: OpenOptions): OpenOptions {
   checkAmount("checkpointLogBytes", read.checkpointLogBytes);
   checkAmount("checkpointIntervalMs", read.checkpointIntervalMs);
   historyMsOf(read);
-  if (read.historyBytes !== Infinity) checkInteger("historyBytes", read.historyBytes, 1);
+  if (read.historyBytes !== Infinity && read.historyBytes !== "auto")
+    checkInteger("historyBytes", read.historyBytes, 1);
   shortcutsOffOf(read);
   checkListener("onProgress", read.onProgress);
   checkListener("onFailure", read.onFailure);
   COMPRESSION.read(read.compression);
   checkBackupOptions(read);
-  if (read.backupTo !== undefined && read.isReplicated === true) {
+  if (read.backupTo && read.isReplicated === true) {
     throw badArgument("backupTo", "backupTo cannot be combined with isReplicated");
   }
   if (encryption !== undefined && typeof encryption?.provider?.wrap !== "function") {
@@ -157,20 +159,15 @@ export function chooseCacheBytes(limitBytes: number): number {
   return Math.floor(Math.max(ofSmall, Math.min(limitBytes / 32, 1 << 30)));
 }
 
-/** The window that these options ask for; 0 if there is none. @throws {KvsError} `BAD_OPTION`. */
-export function historyMsOf({ history = 0 }: OpenOptions): number {
+/** The window that these options ask for; `undefined` keeps the stored one. @throws {KvsError} `BAD_OPTION`. */
+export function historyMsOf({ history }: OpenOptions): number | undefined {
+  if (history === undefined) return undefined;
   if (history === "0") return 0;
   const ms = typeof history === "string" ? durationMsOf(history) : history;
   if (Number.isInteger(ms) && ms! >= 0 && ms! <= HISTORY_MS_MAX) return ms!;
   const expected =
     '"history" must be a duration of at most a year, such as "30m" or "7d", or a whole number of milliseconds';
   throw badArgument("history", `${expected}, but got ${describeGiven(history)}`);
-}
-
-/** The window for the store. A reader that asks for none gets the past that the writer has kept. */
-export function storeHistoryOf(options: OpenOptions): Pick<StoreOptions, "historyMs"> {
-  const isInherited = options.readOnly === true && options.history === undefined;
-  return isInherited ? {} : { historyMs: historyMsOf(options) };
 }
 
 /** The shortcuts that these options turn off; `undefined` if they do not say. @throws {KvsError} `BAD_OPTION`. */
@@ -239,11 +236,12 @@ export interface BackupPlan {
 /**
  * Opens a store and serves its databases.
  *
- * It takes over the folder of a server that was always alone and has stopped cleanly: see server-folder.ts. The data of any
- * other server are open for reading alone. With `readOnly`, it reads the first kind of folder as it is, and refuses the other.
+ * It takes over the folder of a server that was always alone and has stopped cleanly: see server-folder.ts. With `readOnly`,
+ * it reads such a folder as it is. Any other server's store may lack acknowledged writes, and is refused. A tool that accepts
+ * this passes `isReplicated`, and can only read.
  *
  * @param wrapLog Makes the engine's commit log of the store's.
- * @throws {KvsError} as `Store.open`; `BAD_OPTION` for the folder of a server whose store is elsewhere.
+ * @throws {KvsError} as `Store.open`; `BAD_OPTION` for such a server's folder.
  */
 export async function openEngine(
   environment: Environment,
@@ -299,7 +297,7 @@ export async function openDatabase(
   if (shared === true)
     throw badArgument("shared", '"shared" requires a folder, and cannot be used with ":memory:"');
   checkDatabaseName(database);
-  if (storeOptions.backupTo !== undefined) {
+  if (storeOptions.backupTo) {
     throw badArgument(
       "backupTo",
       '"backupTo" requires a database opened in a folder, and cannot be used with ":memory:"',
@@ -309,7 +307,7 @@ export async function openDatabase(
   const world = shortcutsOff === undefined ? environment : { ...environment, shortcutsOff };
   const opened = await openEngine(world, {
     ...storeOptions,
-    ...storeHistoryOf(storeOptions),
+    historyMs: historyMsOf(storeOptions),
     path,
   });
   return opened.engine.database(database, () => opened.close());
@@ -340,18 +338,11 @@ async function openOn(
       wrapLog ? { ...deps, log: wrapLog(store.commitLog) } : deps,
     );
   }
-  if (startBackup !== undefined) {
-    throw badArgument(
-      "backupTo",
-      `${quote(path)} belongs to a server; start the server with --backup-to instead`,
-    );
-  }
+  if (isReplicated !== true) throw incompleteStoreError(path);
   const refuse = (): Promise<never> => {
     const message =
-      `the data in ${quote(path)} is read-only, because it belongs to a server that was killed or was part of ` +
-      "a cluster. If the server always ran as a single node, start kvs-server in this folder, stop it with " +
-      "Ctrl-C or SIGTERM, and open the folder again. " +
-      "Otherwise write through connect(), or restore a backup into a new folder with kvsctl backup restore";
+      `the data in ${quote(path)} is read-only, because it belongs to a node of a cluster; ` +
+      "write through connect(), or restore a backup into a new folder with kvsctl backup restore";
     return Promise.reject(new KvsError("TXN_READ_ONLY", message, { outcome: "none" }));
   };
   const parts = storePartsOf(environment, store, path);
@@ -370,13 +361,8 @@ async function openToRead(
   path: string,
   verifier: FolderVerifier,
 ): Promise<DatabaseEngine> {
-  if ((await isServerFolder(environment, path)) && !(await isStandalone(environment, path))) {
-    const message =
-      `the data in ${quote(path)} belongs to a server that was killed or was part of a cluster, and may be ` +
-      "missing the latest writes. If the server always ran as a single node, start kvs-server in this folder, " +
-      "and stop it with Ctrl-C or SIGTERM. Otherwise restore a backup into a new folder with kvsctl backup restore";
-    throw badArgument("path", message);
-  }
+  if ((await isServerFolder(environment, path)) && !(await isStandalone(environment, path)))
+    throw incompleteStoreError(path);
   const preparedTree = store.trees().get(PREPARED_TREE);
   return DatabaseEngine.open(environment, {
     ...storePartsOf(environment, store, path),
@@ -386,6 +372,15 @@ async function openToRead(
     enable: ({ format }) => store.raiseFormat(format),
     isReadOnly: true,
   });
+}
+
+function incompleteStoreError(path: string): KvsError {
+  const message =
+    `the data in ${quote(path)} belongs to a server that was killed or was part of a cluster, and may be ` +
+    "missing the latest writes. If the server always ran as a single node, start kvs-server in this folder, " +
+    "and stop it with Ctrl-C or SIGTERM, or read the folder with kvsctl --data-dir. " +
+    "Otherwise use connect(), or restore a backup into a new folder with kvsctl backup restore";
+  return badArgument("path", message);
 }
 
 /**

@@ -140,7 +140,24 @@ test("an option that is undefined is not given", async () => {
   });
 });
 
-test("the data of a server can be read, and are written by the server alone", async () => {
+test("an open without `history` keeps the stored window, and 0 discards it", async () => {
+  await inWorld(async (environment) => {
+    const application = await openDatabase(environment, "data", { ...SMALL, history: "7d" });
+    const { version } = await application.kv.put("key", "old");
+    await application.kv.put("key", "new");
+    await application.close();
+    const readPast = async (history: number | string | undefined): Promise<unknown> => {
+      await using database = await openDatabase(environment, "data", { ...SMALL, history });
+      return await database.at(version).kv.get("key");
+    };
+
+    expect([await readPast(undefined), await readPast("7d")]).toEqual(["old", "old"]);
+    await expect(readPast(0)).rejects.toThrow("HISTORY_OFF");
+    await expect(readPast(undefined)).rejects.toThrow("HISTORY_OFF");
+  });
+});
+
+test("a killed server's folder is refused, and a tool that passes isReplicated can only read it", async () => {
   await inWorld(async (environment) => {
     const before = await openDatabase(environment, "data", SMALL);
     await before.kv.put("key", 1);
@@ -150,7 +167,10 @@ test("the data of a server can be read, and are written by the server alone", as
     await before.close();
     await write(environment, "data/node.json");
 
-    const database = await openDatabase(environment, "data", SMALL);
+    await expect(openDatabase(environment, "data", SMALL)).rejects.toThrow(
+      /BAD_OPTION: .* may be missing the latest writes/,
+    );
+    const database = await openDatabase(environment, "data", { ...SMALL, isReplicated: true });
     await sleep(environment.clock, 60_000); // what has expired is not removed either
     const things = database.collection<object>("things");
     expect(await database.kv.get("key")).toBe(1);
