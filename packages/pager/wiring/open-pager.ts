@@ -17,7 +17,8 @@ export type OpenPagerOptions = Partial<Omit<PagerOptions, "path" | "readOnly">>;
 
 /**
  * Opens the page file in a folder, or creates one that holds only its header. The folder stays
- * locked until the pager is closed.
+ * locked until the pager is closed. Without a `gate`, `close` first writes and syncs all changed
+ * pages, because no log holds those changes.
  *
  * @param path A folder for the pager alone, which is created if necessary. The file in it is called
  *   `pages`.
@@ -46,7 +47,7 @@ export async function openPager(path: string, options: OpenPagerOptions = {}): P
       await createEmptyFile(environment, settings);
     }
     const pager = await Pager.open(environment, settings);
-    const closeFile = pager.close.bind(pager);
+    const closeFile = gate === noLog ? flushingClose(pager) : pager.close.bind(pager);
     let closing: Promise<void> | undefined;
     // A second `Pager.close` returns at once, and must not release the lock while the first still waits for writes.
     pager.close = () => (closing ??= closeFile().finally(() => lock.release()));
@@ -58,6 +59,17 @@ export async function openPager(path: string, options: OpenPagerOptions = {}): P
     await lock.release();
     throw error;
   }
+}
+
+/** Returns a `close` that saves all changes first, unless the pager has already failed. */
+function flushingClose(pager: Pager): () => Promise<void> {
+  const flushBefore = pager.flushBefore.bind(pager);
+  const datasync = pager.datasync.bind(pager);
+  const close = pager.close.bind(pager);
+  return () =>
+    pager.error === undefined
+      ? flushBefore(toPageLsn(Number.MAX_SAFE_INTEGER)).then(datasync).finally(close)
+      : close();
 }
 
 function createEmptyFile(environment: Environment, options: PagerOptions): Promise<void> {

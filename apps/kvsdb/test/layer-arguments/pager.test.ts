@@ -199,6 +199,22 @@ test("the free space, toPageId and toPageLsn refuse wrong arguments", async () =
   });
 });
 
+test("closing a pager that has no log saves its changed pages", async () => {
+  const path = await newFolder();
+  const pager = await openPager(path);
+  await pager.grow(10);
+  const frame = pager.create(id, view);
+  formatPage(view, id, PAGE_LEAF);
+  view.u8[view.base + 100] = 7;
+  pager.dirtied(frame, lsn);
+
+  await pager.close();
+
+  await using reopened = await openPager(path);
+  await reopened.attempt(() => reopened.fetch(id, view));
+  expect(view.u8[view.base + 100]).toBe(7);
+});
+
 test("a closed pager refuses to change a page that is still in its cache", async () => {
   const { pager, frame } = await openWithPage();
   const closed = expect.objectContaining({ code: "PAGER_CLOSED" });
