@@ -218,10 +218,17 @@ describe("what a user of mongosh types", () => {
     ["const late = { n: db.users.count() }; await db.users.insert(late)", "romise"],
     ["db.users.findOne().age()", "TypeError: (…).age is not a function"],
     ["db.users.find({ filter: { age: 7 }, limt: 1 })", "did you mean limit?"],
-    ['db.users.find({ comment: "x" })', "find({ filter: { comment:"],
     ["db.users.remove()", "filter"],
   ])("%s names the cause", async (code, message) => {
     expect((await run("shell", "--eval", code)).stderr).toContain(message);
+  });
+
+  test("find refuses an object that may be a filter on the field comment", async () => {
+    expect(await run("shell", "--eval", 'db.users.find({ comment: "x" })')).toMatchObject({
+      exitCode: 1,
+      stdout: "",
+      stderr: expect.stringContaining("find({ filter: { comment:"),
+    });
   });
 });
 

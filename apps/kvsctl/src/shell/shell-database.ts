@@ -151,8 +151,9 @@ function queryOf(given: readonly unknown[]): Parameters<Collection<object>["find
     Object.keys(first).length === 1
   ) {
     const [name] = Object.keys(first);
-    process.stderr.write(
-      `${name} is an option of find; to filter by a field of that name, write find({ filter: { ${name}: … } })\n`,
+    throw new CommandFailure(
+      `${name} is an option of find; to filter by a field of that name, write find({ filter: { ${name}: … } }), ` +
+        `and to find all documents, write find({ filter: {}, ${name}: … })`,
     );
   }
   const query = (isFilter ? { filter: first } : first) as FindQuery | undefined;
