@@ -225,6 +225,8 @@ export interface File {
  * - `DISK_LOCK_LOST`: KVS has stopped using the folder, because the folder or its lock file was removed, replaced or taken
  *   over. With `readOnly`, it can also mean that another process changed the data. Close the database, find out what else
  *   uses the folder, and open it again.
+ * - `DISK_LOCK_UNRELIABLE`: file locks do not keep other processes out of this mount. Use a local disk or a named volume,
+ *   or set `KVS_SINGLE_PROCESS=1` if only one process uses the folder at a time.
  * - `DISK_NOT_EMPTY`: the directory to remove still contains files.
  * - `DISK_CLOSED`: the file or disk is closed.
  */
@@ -239,6 +241,7 @@ export type DiskErrorCode =
   | "DISK_TOO_MANY_FILES"
   | "DISK_LOCKED"
   | "DISK_LOCK_LOST"
+  | "DISK_LOCK_UNRELIABLE"
   | "DISK_NOT_EMPTY"
   | "DISK_CLOSED";
 

@@ -5,10 +5,29 @@
  * Source: proc_pid_mountinfo(5); nfs(5), `local_lock`; mount.cifs(8), `nobrl`; https://github.com/docker/for-mac/issues/7004.
  */
 import { readFile, realpath } from "node:fs/promises";
+import { KvsError } from "@kvs/env";
 import { mountOf } from "../mounts.ts";
 
+/**
+ * Refuses a folder in which a lock would not keep a second process out. A user who guarantees that
+ * there is no second process sets `KVS_SINGLE_PROCESS=1`.
+ *
+ * @throws {KvsError} `DISK_LOCK_UNRELIABLE`.
+ */
+export async function requireReliableLocks(folder: string): Promise<void> {
+  const doubt = await lockDoubtOf(folder);
+  if (doubt === undefined || process.env["KVS_SINGLE_PROCESS"] === "1") return;
+  const message =
+    `a second process could open "${folder}" and damage the data: ${doubt}, ` +
+    "or set KVS_SINGLE_PROCESS=1 if only one process will ever use the folder at a time";
+  throw new KvsError("DISK_LOCK_UNRELIABLE", message, {
+    outcome: "none",
+    details: { path: folder },
+  });
+}
+
 /** Says why the lock of a file may not keep others out, and what to do; `undefined` if nothing is known against it. */
-export async function lockDoubtOf(path: string): Promise<string | undefined> {
+async function lockDoubtOf(path: string): Promise<string | undefined> {
   if (process.platform !== "linux") return undefined;
   try {
     const [table, real] = await Promise.all([

@@ -17,7 +17,7 @@ import * as fs from "node:fs/promises";
 import { basename, dirname, resolve, sep } from "node:path";
 import { diskError, errnoOf, fromSystemError } from "./disk-error.ts";
 import { type HeldLock, lockFile, lockedError, shareLock } from "./file-lock.ts";
-import { lockDoubtOf } from "./lock-doubt.ts";
+import { requireReliableLocks } from "./lock-doubt.ts";
 import { openNodeFile } from "./node-file.ts";
 import { IS_WINDOWS, problemOfName, removeFile, renameFile, whileHeld } from "./windows-files.ts";
 import { WriteTimes } from "./write-times.ts";
@@ -53,7 +53,6 @@ export class NodeDisk implements Disk {
   readonly #locks = new Map<string, HeldLock | undefined>();
   /** Directories whose sync failed: never synced again. Bounded by what such an engine does next. */
   readonly #poisoned = new Map<string, KvsError<DiskErrorCode>>();
-  #hasWarnedOfLocks = false;
 
   constructor(root: string, trace: Trace) {
     this.#root = resolve(root);
@@ -175,6 +174,7 @@ export class NodeDisk implements Disk {
     if (this.#locks.has(place)) throw lockedError(path, process.pid);
     this.#locks.set(place, undefined);
     try {
+      await requireReliableLocks(dirname(place));
       const held = await lockFile(place);
       this.#locks.set(place, held);
       const { reach } = held;
@@ -183,25 +183,11 @@ export class NodeDisk implements Disk {
           "the folder's lock may be lost if this process copies the lock file: install perl to prevent this";
         this.#trace.event("info", "node.disk", message, { path, keepsOut: reach });
       }
-      await this.#warnOfDoubt(place);
       return { release: () => this.#release(place, held) };
     } catch (error) {
       this.#locks.delete(place);
       throw error;
     }
-  }
-
-  /** One process alone is safe on such a mount, so it is not refused. A program that embeds KVS may have no log. */
-  async #warnOfDoubt(place: string): Promise<void> {
-    if (this.#hasWarnedOfLocks) return;
-    const doubt = await lockDoubtOf(place);
-    if (doubt === undefined || this.#hasWarnedOfLocks) return;
-    this.#hasWarnedOfLocks = true;
-    const message =
-      "file locking is unreliable, so a second process could open " +
-      `the folder and damage the data ("${dirname(place)}"): ${doubt}`;
-    this.#trace.event("warn", "node.disk", message, {});
-    process.emitWarning(message, { type: "KvsLockWarning" });
   }
 
   async #release(place: string, held: HeldLock): Promise<void> {

@@ -344,19 +344,18 @@ function withMounts(table: string): string[] {
 const canMount = isLinux && spawnSync("unshare", [...withMounts(HOLDER), "-e", ""]).status === 0;
 
 test.skipIf(!canMount)(
-  "locks on a host folder of Docker Desktop come with one warning",
+  "a host folder of Docker Desktop can be locked only with KVS_SINGLE_PROCESS=1",
   async () => {
     const { path } = await lockPath();
     await writeFile(`${path}.table`, "1 0 0:1 / / rw - fakeowner /run/host_mark/Users rw\n");
 
     const command = [...withMounts(`${path}.table`), HOLDER, path];
-    const { stdout, stderr } = spawnSync("unshare", command, {
-      input: `${path}2\n`,
-      encoding: "utf8",
-    });
+    const lock = (variables: object): string =>
+      spawnSync("unshare", command, { env: { ...process.env, ...variables }, encoding: "utf8" })
+        .stdout;
 
-    expect(stdout).toBe("locked\nlocked\n");
-    expect(stderr.match(/KvsLockWarning.*use a named volume/g)).toHaveLength(1);
+    expect(lock({})).toMatch(/^DISK_LOCK_UNRELIABLE.*use a named volume.*KVS_SINGLE_PROCESS=1/);
+    expect(lock({ KVS_SINGLE_PROCESS: "1" })).toBe("locked\n");
   },
 );
 
