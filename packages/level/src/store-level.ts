@@ -6,6 +6,7 @@ import {
   type StoreStats,
   storePaths,
 } from "@kvs/txn";
+import { refuseServerFolder } from "@kvs/txn/internal";
 import { type AbstractDatabaseOptions, AbstractLevel, AbstractSnapshot } from "abstract-level";
 import { type Environment, KvsError, assert } from "@kvs/env";
 import { type ByteBounds, toByteRange } from "./byte-range.ts";
@@ -89,10 +90,7 @@ export class StoreLevel<K = string, V = string> extends AbstractLevel<Uint8Array
   async _open(options: Partial<StoreOptions> & StoreOpenOptions): Promise<void> {
     const { createIfMissing = true, errorIfExists = false } = options;
     const path = this.location;
-    if ((await this.#environment.disk.stat(`${path}/node.json`)) !== undefined) {
-      const message = `${JSON.stringify(path)} is a server's data directory; use another directory`;
-      throw new KvsError("DISK_EXISTS", message, NOTHING_HAPPENED);
-    }
+    await refuseServerFolder(this.#environment, path);
     const isThere = (await this.#environment.disk.stat(storePaths(path).pages)) !== undefined;
     if (!isThere && !createIfMissing) {
       throw new KvsError("DISK_NOT_FOUND", `the store ${path} does not exist`, NOTHING_HAPPENED);

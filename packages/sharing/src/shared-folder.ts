@@ -30,6 +30,7 @@ import {
 import { type DatabaseExecutor, badArgument, handleClosed } from "@kvs/protocol";
 import { type FolderRequest, type FolderStore } from "@kvs/query/engine";
 import { makeDirectory } from "@kvs/txn";
+import { refuseForeignData } from "@kvs/txn/internal";
 import { type Purpose, greetOwner } from "./local-connection.ts";
 import { type OwnerNote, SECRET_CONTEXT, readNote, sharedPaths } from "./owner-note.ts";
 import { Owner, SERVER_ADDRESS, commonSettings } from "./owner.ts";
@@ -92,6 +93,7 @@ export class SharedFolder implements FolderStore {
    *   `BAD_OPTION` if the owner has another `backupTo`, `history` or `encryption`; `NET_DENIED`.
    */
   static async open(environment: Environment, request: FolderRequest): Promise<SharedFolder> {
+    await refuseForeignData(environment, request.store.path);
     await makeDirectory(environment, sharedPaths(request.store.path).directory);
     return new SharedFolder(environment, request, true).#enter();
   }
