@@ -13,6 +13,7 @@ import { type NamedManifest, type TimelineFindings, inspectTimeline } from "./in
 import { backupIdOf, numberOf } from "./layout.ts";
 import { type LogHead, type LogShipper } from "./log-shipper.ts";
 import { applyRetention } from "./retention.ts";
+import { type Retention, findRetention, storeRetention } from "./stored-retention.ts";
 import { type FullBackup } from "./survey.ts";
 import { TargetClient, lastOf } from "./target-client.ts";
 import { verifyBackup } from "./verify.ts";
@@ -48,7 +49,6 @@ export interface BackupJobsDependencies extends Pick<
   readonly options: BackupWriterOptions;
   readonly signal: CancelSignal;
   readonly fullSchedule: Schedule;
-  readonly retainMs: number;
   readonly shipper: LogShipper;
   readonly renewLogKey: () => void;
   readonly report: (error: unknown, before: KvsError | undefined) => KvsError;
@@ -84,6 +84,8 @@ export class BackupJobs extends ManyFields {
   #timeline: TimelineState | undefined;
   #startedMs = 0;
   #retention: Retry = { dueMs: Infinity };
+  /** The retention time. It is read together with the timeline's state. */
+  #retained: Retention | undefined;
   #verification: Retry | undefined;
   /** On the monotonic clock: the last check with the log's newest segment then, and how far the allowance is spent. */
   #checked = { atMs: 0, segment: -1, spentUntilMs: -Infinity };
@@ -228,6 +230,7 @@ export class BackupJobs extends ManyFields {
     const findings = await this.#inspect(undefined);
     if (findings.type === "moved") return this.#confirmOwnership().then(() => MOVED_MS);
     const proof = await lastOf(this.#target.list("proofs/"));
+    await this.#findRetention(timeline);
     const { full, hashedTs, damage, reason } = findings;
     this.#timeline = {
       timelineId,
@@ -241,6 +244,26 @@ export class BackupJobs extends ManyFields {
     if (damage !== undefined) this.#deps.onDamage(damage);
     else if (full === undefined && (reason === "gap" || isPromoted)) this.#deps.onOpenGap();
     return 0;
+  }
+
+  async #findRetention(timeline: number): Promise<Retention> {
+    const { environment, options } = this.#deps;
+    const found = await findRetention(this.#target, {
+      timeline,
+      retainMs: options.retainMs,
+      initialMs: this.#retained?.retainMs,
+      nowMs: environment.clock.wallMs(),
+    });
+    if (found.newName !== undefined) this.#retention = { ...this.#retention, dueMs: 0 };
+    if (
+      this.#retained === undefined &&
+      options.retainMs === undefined &&
+      found.retainMs === Infinity
+    ) {
+      const message = "the backup target keeps all backups; set keepFor or backup.keep_for";
+      environment.trace.event("warn", "archive", message);
+    }
+    return (this.#retained = found);
   }
 
   #joinCheck(begin: () => Promise<boolean>): Promise<boolean> {
@@ -309,15 +332,18 @@ export class BackupJobs extends ManyFields {
   }
 
   async #applyRetention(): Promise<void> {
-    const { environment, retainMs, shipper, report, signal } = this.#deps;
-    await this.#confirmOwnership();
+    const { environment, shipper, report, signal } = this.#deps;
+    const head = await this.#confirmOwnership();
     const idleWriters = [...shipper.earlierWriters, shipper.writerId];
     try {
-      await applyRetention(environment, this.#target, {
-        retainMs,
-        idleWriters,
-        abandoned: this.#abandoned,
-      });
+      const isStored = this.#retained!.newName === undefined;
+      const retained = isStored ? this.#retained! : await this.#findRetention(head.timeline);
+      const rule = { retainMs: retained.retainMs, idleWriters, abandoned: this.#abandoned };
+      // A full target can take the new value only after the deletions.
+      await storeRetention(this.#target, head, retained).finally(() =>
+        applyRetention(environment, this.#target, rule),
+      );
+      this.#retained = { ...retained, newName: undefined };
       this.#retention = { dueMs: Infinity };
     } catch (cause) {
       throwIfCanceled(signal);

@@ -59,7 +59,10 @@ export interface BackupWriterOptions {
   readonly holdBytes?: number | undefined;
   /** When full backups are taken. Default: a day after the last. */
   readonly fullSchedule?: Schedule | undefined;
-  /** Every moment of this time before now stays restorable. Default: seven days. */
+  /**
+   * Every moment of this time before now stays restorable. It is stored in the target. Default: the
+   * stored value, which is seven days in a new target.
+   */
   readonly retainMs?: number | undefined;
   /** When and where the newest backup is restored and compared with the source. Default: never. */
   readonly verify?: ScheduledVerification | undefined;
@@ -185,7 +188,6 @@ export class BackupWriter extends ManyFields {
       options,
       signal,
       fullSchedule: options.fullSchedule ?? DAY_MS,
-      retainMs: options.retainMs ?? 7 * DAY_MS,
       partBytes: options.partBytes ?? PART_BYTES_DEFAULT,
       shipper: this.#shipper,
       renewLogKey: () => target.renewKey(),

@@ -8,6 +8,7 @@
  *   manifests/T/BACKUP     written last: the full backup is complete, and the log has caught up with it
  *   hashes/T/VERSION       a hash of the source's contents at that version
  *   proofs/T/TIME          a restore has matched a hash
+ *   retention/T/N          the Nth value of the retention time; the last one is in force
  *
  * 1. A timeline is one unbroken sequence of commits. Its log segments are numbered from 0, and each names the last timestamp of its
  *    predecessor. A listing therefore shows a missing segment, and reading shows a wrong one.
@@ -29,7 +30,8 @@ export type Folder =
   | "parts"
   | "manifests"
   | "hashes"
-  | "proofs";
+  | "proofs"
+  | "retention";
 
 /** Digits of a timeline's number, and of every other number in a name. */
 const TIMELINE_DIGITS = 6;
@@ -57,11 +59,16 @@ export function isOwnName(name: string): boolean {
 }
 
 const OWN_NAME =
-  /^(?:timelines\/\d{6}|(?:log|deletions|hashes|proofs)\/\d{6}\/\d{16}|manifests\/\d{6}\/\d{16}-[\da-f]{16}|parts\/\d{6}\/\d{16}-[\da-f]{16}\/\d{16})$/;
+  /^(?:timelines\/\d{6}|(?:log|deletions|hashes|proofs|retention)\/\d{6}\/\d{16}|manifests\/\d{6}\/\d{16}-[\da-f]{16}|parts\/\d{6}\/\d{16}-[\da-f]{16}\/\d{16})$/;
 
 /** BACKUP in a name: when the full backup began, and which writer makes it. */
 export function backupIdOf(startedMs: number, writerId: string): string {
   return `${pad(startedMs, NUMBER_DIGITS)}-${writerId}`;
+}
+
+/** When the full backup with this manifest's name began. */
+export function startedMsOf(manifestName: string): number {
+  return Number.parseInt(manifestName.split("/")[2]!, 10);
 }
 
 /** The id of a timeline or of a writer: 16 hexadecimal digits. */
@@ -114,6 +121,12 @@ export interface Manifest extends Pick<TimelineRecord, "notBeforeTs" | "lineageI
 /** `hashes/T/VERSION`. */
 export interface HashRecord {
   readonly hash: string;
+}
+
+/** `retention/T/N`. */
+export interface RetentionRecord {
+  /** `null` keeps every backup. */
+  readonly retainMs: number | null;
 }
 
 export function encodeRecord(record: object): Uint8Array {

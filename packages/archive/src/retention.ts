@@ -2,7 +2,7 @@ import { type Environment } from "@kvs/env";
 import { type Folder, numberOf, timelineOf } from "./layout.ts";
 import { isLocked } from "./object-store.ts";
 import { type FoundBackup, Survey } from "./survey.ts";
-import { type TargetClient } from "./target-client.ts";
+import { type TargetClient, lastOf } from "./target-client.ts";
 
 /** Deletions under way at a time. */
 const DELETES_MAX = 16;
@@ -62,6 +62,8 @@ export async function applyRetention(
     if (isAbandoned) abandoned.add(id);
     return isAbandoned;
   });
+  const inForce = (await lastOf(target.list("retention/"))) ?? "";
+  await remove(target, "retention", (name) => name < inForce);
   if (first === undefined) return;
   const { timeline, version } = first;
   const inTimeline = backupsFrom(survey.backups, first).filter(

@@ -1,3 +1,4 @@
+import { isoOf } from "@kvs/codec";
 import { type Environment, KvsError, isKvsError, quote } from "@kvs/env";
 import { type Store, type Timestamp, makeDirectory, removeTree, timestampToMs } from "@kvs/txn";
 import { archiveError, damagedObject } from "./archive-error.ts";
@@ -7,7 +8,7 @@ import { isArchived } from "./object-store.ts";
 import { Replay } from "./replay.ts";
 import { type ReadOptions, type RestoreOptions, replayOptionsOf, surveyOf } from "./restore.ts";
 import { type RestoreWindow, type Survey, type UsableBackup } from "./survey.ts";
-import { TargetClient } from "./target-client.ts";
+import { TargetClient, unlessLost } from "./target-client.ts";
 
 export interface VerifyOptions extends ReadOptions, Pick<RestoreOptions, "store" | "onProgress"> {
   /** A folder with room for the store. The restore is made in its subfolder `verify.partial`, which is removed afterwards. */
@@ -23,7 +24,7 @@ export interface BackupProof {
   readonly hash: string;
   /** The log was replayed on from there, to this commit. */
   readonly replayedToVersion: Timestamp;
-  /** If `window.problems` is not empty, objects outside this restore are missing or damaged: report that as a failure. */
+  /** If `window.problems` is not empty, objects outside this restore are missing or damaged, or commits never reached the target: report that as a failure. */
   readonly window: RestoreWindow;
 }
 
@@ -92,7 +93,30 @@ export async function verifyBackup(
     .catch((error: unknown) => {
       if (!isKvsError(error) || !/^(?:TARGET|KEY)_/.test(error.code)) throw error;
     });
-  return { ...proof, window: await survey.window() };
+  return { ...proof, window: await withLostCommits(target, await survey.window()) };
+}
+
+/**
+ * Adds a problem for each gap in which the source has lost commits before their upload. The pause
+ * before a takeover, or before the first encrypted backup, is intended.
+ */
+async function withLostCommits(
+  target: TargetClient,
+  window: RestoreWindow,
+): Promise<RestoreWindow> {
+  const problems = [...window.problems];
+  for (const [at, { timeline, fromMs }] of window.ranges.entries()) {
+    const before = window.ranges[at - 1];
+    if (before === undefined || before.timeline === timeline) continue;
+    const record = await target.readTimeline(before.timeline + 1).catch(unlessLost);
+    if (record?.reason !== "gap") continue;
+    const message =
+      `the commits between ${isoOf(before.toMs)} and ${isoOf(fromMs)} are not in the backup, ` +
+      "so that period cannot be restored";
+    const object = nameOf("timelines", before.timeline + 1);
+    problems.push({ object, code: "ARCHIVE_GAP", message });
+  }
+  return { ...window, problems };
 }
 
 interface Proving {
@@ -153,7 +177,7 @@ async function requireSpace({ disk }: Environment, path: string, bytes: number):
 async function checkAll(target: TargetClient, survey: Survey): Promise<void> {
   const checks: Promise<void>[] = [];
   const check = async (name: string): Promise<void> => {
-    if (name.startsWith("timelines/")) return checkRecord(target, name);
+    if (/^(?:timelines|retention)\//.test(name)) return checkRecord(target, name);
     const object = await target.fetchObject(name);
     const reader = survey.readerOf(timelineOf(name));
     // Retention has removed the object, or only its checksum can be checked.
@@ -164,7 +188,7 @@ async function checkAll(target: TargetClient, survey: Survey): Promise<void> {
     if (isEnd || backup === undefined || backup.timelineId === object.timelineId) return;
     throw damagedObject(name, "belongs to another database");
   };
-  for (const prefix of ["timelines/", "parts/", "log/", "deletions/", "hashes/"]) {
+  for (const prefix of ["timelines/", "retention/", "parts/", "log/", "deletions/", "hashes/"]) {
     for await (const name of target.list(prefix)) {
       const checking = check(name).catch((error: unknown) => survey.noteProblem(error, name));
       checking.catch(() => undefined); // it is reported when its turn comes
@@ -174,11 +198,14 @@ async function checkAll(target: TargetClient, survey: Survey): Promise<void> {
   await Promise.all(checks);
 }
 
-/** No restore needs the record of a timeline, so it may lie in an archive tier. */
+/** No restore needs the record of a timeline or of the retention time, so it may lie in an archive tier. */
 async function checkRecord(target: TargetClient, name: string): Promise<void> {
-  await target.readTimeline(timelineOf(name)).catch((error: unknown) => {
-    if (!isArchived(error)) throw error;
-  });
+  await target
+    .withoutKey()
+    .readRecord(name)
+    .catch((error: unknown) => {
+      if (!isArchived(error)) throw error;
+    });
 }
 
 /** Objects that are checked at a time. */

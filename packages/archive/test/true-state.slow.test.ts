@@ -210,7 +210,8 @@ describe("checks of the target", () => {
       expect(scene.errors).toEqual([codeIs("ARCHIVE_GAP")]);
       expect(scene.errors[0]!.message).toContain("lifecycle rule");
       const options = { target: scene.target, scratchPath: "scratch", store: SMALL };
-      expect((await verifyBackup(scene.environment, options)).window.problems).toEqual([]);
+      const { window } = await verifyBackup(scene.environment, options);
+      expect(window.problems).toEqual([codeIs("ARCHIVE_GAP")]);
       await expectRestorable(scene, writer);
     }));
 

@@ -7,7 +7,6 @@ import {
   type RestoreOptions,
   listDeletions,
   openTarget,
-  readRestoreWindow,
   restoreBackup,
   verifyBackup,
 } from "@kvs/archive";
@@ -89,18 +88,38 @@ test("the first deletion that is listed for a dropped database lies before its f
   ]);
 });
 
-test("close uploads what is left, and only writes without backupTo are a gap", async () => {
+test("writes of an open without backupTo are uploaded by the next open with it", async () => {
+  await put("data", "first", backedUp);
+  await using script = await open(at("data"));
+  const { version } = await script.kv.put("script", 1);
+  await script.kv.delete("script");
+  await script.close();
+
+  await put("data", "last", backedUp);
+
+  const target = openTarget(at("target"));
+  const { window } = await verifyBackup(environment, { target, scratchPath: folder });
+  expect(window).toMatchObject({ ranges: [{ timeline: 1 }], gaps: [], problems: [] });
+  expect(errors).toEqual([]);
+  await restore("restored", { at: { version } });
+  await using restored = await open(at("restored"));
+  expect(await restored.kv.get("script")).toBe(1);
+});
+
+test("close uploads what is left, and writes with `backupTo: false` are a gap that fails verification", async () => {
   await put("data", "first", backedUp);
   await (await open(at("data"))).close();
   await put("data", "second", backedUp);
   expect(errors).toEqual([]);
 
-  await put("data", "unseen");
+  await put("data", "unseen", { backupTo: false });
   await put("data", "last", backedUp);
 
   expect(errors).toMatchObject([{ code: "ARCHIVE_GAP" }]);
-  const { ranges } = await readRestoreWindow(environment, { target: openTarget(at("target")) });
-  expect(ranges.map(({ timeline }) => timeline)).toEqual([1, 2]);
+  const target = openTarget(at("target"));
+  const { window } = await verifyBackup(environment, { target, scratchPath: folder });
+  expect(window.ranges.map(({ timeline }) => timeline)).toEqual([1, 2]);
+  expect(window.problems).toMatchObject([{ code: "ARCHIVE_GAP" }]);
   await restore("restored");
   await using restored = await open(at("restored"));
   expect(await restored.kv.get("unseen")).toBe("secret value");

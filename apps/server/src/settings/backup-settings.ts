@@ -1,17 +1,18 @@
+import * as z from "zod/mini";
 import { keySource } from "./key-settings.ts";
 import { duration, place, size, text, whole } from "./setting-schemas.ts";
 import type { Setting } from "./settings.ts";
 
 /** The settings of the continuous backup. Absent from a configuration that a program wrote before they existed. */
 export interface BackupConfig {
-  /** The target's URL; "" for no backup. */
+  /** The target's URL; "" for none, and "off" to end a backup. */
   readonly backupTo?: string;
   /** In milliseconds. */
   readonly backupUploadInterval?: number;
   /** An interval or a cron expression. */
   readonly backupSchedule?: string;
-  /** In milliseconds. */
-  readonly backupKeepFor?: number;
+  /** In milliseconds. If it is absent, the value that is stored in the target applies. */
+  readonly backupKeepFor?: number | undefined;
   /** As `backupSchedule`, or "off". */
   readonly backupVerifySchedule?: string;
   /** "" for the data directory. */
@@ -27,7 +28,7 @@ export interface BackupConfig {
 const DAY_MS = 86_400_000;
 
 type BackupSettings = {
-  readonly [Name in keyof BackupConfig]-?: Setting<Exclude<BackupConfig[Name], undefined>>;
+  readonly [Name in keyof BackupConfig]-?: Setting<Required<BackupConfig>[Name]>;
 };
 
 export const BACKUP_SETTINGS: BackupSettings = {
@@ -61,10 +62,10 @@ export const BACKUP_SETTINGS: BackupSettings = {
     path: "backup.keep_for",
     variable: "KVS_BACKUP_KEEP_FOR",
     flag: "--backup-keep-for <time>",
-    description: "how far back you can restore",
+    description: "how far back you can restore; default: the last value, at first 7d",
     // A number without its unit, such as 30 for days, would remove nearly the whole restore window.
-    schema: duration(3_600_000, 36_600 * DAY_MS),
-    fallback: 7 * DAY_MS,
+    schema: z.optional(duration(3_600_000, 36_600 * DAY_MS)),
+    fallback: undefined,
   },
   backupVerifySchedule: {
     path: "backup.verify_schedule",

@@ -50,7 +50,7 @@ test("--help-all shows each default time and size with a unit that the setting a
     ({ flag, fallback }) => /<(?:time|size)>$/.test(flag) && Number(fallback) > 0,
   );
 
-  expect(quantities).toContain(SETTINGS.backupKeepFor);
+  expect(quantities).toContain(SETTINGS.backupHoldSize);
   for (const { flag, schema, fallback } of quantities) {
     const line = lines.find((each) => each.startsWith(`  ${flag} `))!;
     const shown = /default (\d+[A-Za-z]+)\)$/.exec(line)?.[1];

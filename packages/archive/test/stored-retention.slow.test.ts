@@ -1,0 +1,93 @@
+import { expect, test } from "vitest";
+import { type BackupWriterOptions } from "../src/index.ts";
+import { HOUR_MS, type Scene, withScene } from "./fixture.ts";
+import { testProvider } from "./test-keys.ts";
+
+const DAY_MS = 24 * HOUR_MS;
+const LONG_RUN = { limitMs: 1000 * DAY_MS };
+
+/** Every ten days, a writer starts, takes a full backup and closes. Returns the window's length in days. */
+async function backUp(
+  scene: Scene,
+  runs: number,
+  options: Partial<BackupWriterOptions> = {},
+): Promise<number> {
+  for (let run = 0; run < runs; run++) {
+    await scene.pause(10 * DAY_MS);
+    const writer = scene.start({ fullSchedule: 1000 * DAY_MS, ...options });
+    for (let segment = 0; segment < 3; segment++) {
+      await scene.work(1);
+      await writer.flush();
+    }
+    if (writer.status().lastFullBackupMs! < scene.environment.clock.wallMs() - DAY_MS)
+      await writer.takeFullBackup();
+    await writer.close();
+  }
+  const { ranges } = await scene.window();
+  return Math.round((ranges.at(-1)!.toMs - ranges[0]!.fromMs) / DAY_MS);
+}
+
+/** Leaves the target as release 0.2.0 writes it. */
+function removeStoredRetention(scene: Scene): void {
+  for (const name of scene.names("retention/")) scene.target.objects.delete(name);
+}
+
+test("a writer without retainMs applies the stored time, and an explicit time replaces it", () =>
+  withScene(async (scene) => {
+    await backUp(scene, 3, { retainMs: 35 * DAY_MS });
+
+    const omitted = await backUp(scene, 4);
+    await backUp(scene, 1, { retainMs: 15 * DAY_MS });
+    const shortened = await backUp(scene, 2);
+
+    expect([omitted, shortened]).toEqual([40, 20]);
+    expect(scene.names("retention/")).toHaveLength(1);
+    expect(scene.errors).toEqual([]);
+  }, LONG_RUN));
+
+test("a new target keeps seven days by default", () =>
+  withScene(async (scene) => {
+    expect(await backUp(scene, 4)).toBe(10);
+  }, LONG_RUN));
+
+test("a longer time is stored by a writer that takes no full backup", () =>
+  withScene(async (scene) => {
+    await backUp(scene, 2);
+    const writer = scene.start({ retainMs: Infinity });
+    await writer.close();
+
+    expect(await backUp(scene, 3)).toBe(40);
+  }, LONG_RUN));
+
+test("the stored time outlasts turning encryption on", () =>
+  withScene(async (scene) => {
+    await backUp(scene, 1, { retainMs: 90 * DAY_MS });
+    const stored = scene.names("retention/");
+    const writer = scene.start({ keyProvider: testProvider() });
+
+    await writer.flush();
+    await writer.close();
+
+    expect(scene.names("retention/")).toEqual(stored);
+    expect(scene.errors).toEqual([]);
+  }, LONG_RUN));
+
+test("a target without a stored time keeps every backup if it has never deleted one", () =>
+  withScene(async (scene) => {
+    await backUp(scene, 3, { retainMs: 90 * DAY_MS });
+    removeStoredRetention(scene);
+
+    expect(await backUp(scene, 4)).toBe(60);
+    expect(await backUp(scene, 1, { retainMs: 15 * DAY_MS })).toBe(20);
+  }, LONG_RUN));
+
+test("a target without a stored time keeps at least its window if it has deleted backups", () =>
+  withScene(async (scene) => {
+    expect(await backUp(scene, 6, { retainMs: 25 * DAY_MS })).toBe(30);
+    removeStoredRetention(scene);
+
+    const lengths = [await backUp(scene, 1), await backUp(scene, 6)];
+
+    expect(lengths[0]).toBe(40);
+    expect([40, 50]).toContain(lengths[1]);
+  }, LONG_RUN));
