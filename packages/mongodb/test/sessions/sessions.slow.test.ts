@@ -164,6 +164,7 @@ test("a locked document fails another transaction, and holds an autocommit write
     const [first, second] = [cluster.session(), cluster.session()];
     const transient = { codeName: "WriteConflict", errorLabels: ["TransientTransactionError"] };
     await play(ask, [
+      [{ create: FIND.find }, OK],
       [{ ...insert(1), ...first.start(1) }, OK],
       [{ ...insert(1), ...second.start(1) }, transient],
       [{ ...insert(1), maxTimeMS: 100 }, "MaxTimeMSExpired"],
