@@ -506,6 +506,27 @@ test("a move ends if its copy is dropped, and does not hand over an empty tenant
   expect(await codeOf(db.kv.put("k", 2))).toBe("ok");
 });
 
+test("a move restores the grants that the drop of an earlier copy revoked, unless another account would gain them", async () => {
+  await createTenant("again");
+  const users = roots.old.users();
+  await users.setRole("auditor", [{ access: "read", database: "again" }]);
+  const apiKey = await users.createApiKey("auditor", { tenant: "again", roles: ["auditor"] });
+  const cancelled = move("again", async (request) => {
+    if (stepOf(request) === "pause") await roots.new.tenants().drop("again");
+  });
+  expect(await codeOf(cancelled)).toBe("TENANT_UNKNOWN");
+  const command = `tenant move again --to kvs://root@${hostOf("new")} --max-pause 120000`;
+
+  await roots.new.users().create("outsider", { password: "outsider", roles: ["auditor"] });
+  const whileHeld = await run(command);
+  await roots.new.users().remove("outsider");
+  const afterwards = await run(command);
+
+  expect(whileHeld).toMatch(/^1 .*define the role auditor differently/);
+  expect(afterwards).toContain("has moved to");
+  expect(await (await open("new", "again", { apiKey })).kv.get("k")).toBeUndefined();
+});
+
 test("a move that cannot work says why, and one that was made can be taken back", async () => {
   const login = await createTenant("twice");
   const to = `--to kvs://root@${hostOf("new")} --max-pause 120000`;

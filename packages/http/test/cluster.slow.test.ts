@@ -562,6 +562,79 @@ test("a token counts on every node and across a failover, until its logout", () 
     expect(await statusesOf(kept, others)).toEqual([401, 401]);
   }));
 
+async function tokenFrom({ ask }: Cluster, node: string): Promise<Headers> {
+  const { token } = (await ask(node, "POST /login", undefined, ROOT)).body;
+  return { authorization: `Bearer ${token}` };
+}
+
+/** Crashes and restarts every node, and waits until each has caught up. */
+async function restartAll(cluster: Cluster, names = NAMES): Promise<void> {
+  for (const name of names) cluster.crash(name);
+  for (const name of names) cluster.restart(name);
+  await cluster.roles();
+  await cluster.wait(2000);
+}
+
+function statusesWith({ ask }: Cluster, token: Headers, names = NAMES): Promise<number[]> {
+  return Promise.all(
+    names.map(async (node) => (await ask(node, "GET /me", undefined, token)).status),
+  );
+}
+
+test.each([
+  ["a single server", ["n1"], 0],
+  ["the leader", NAMES, 0],
+  ["a follower", NAMES, 1],
+])("a logout at %s holds on every node after a crash of all nodes", (_, names, role) =>
+  withCluster({ ...WITH_ROOT, names }, async (cluster) => {
+    const node = (await cluster.roles())[role]!;
+    const ended = await tokenFrom(cluster, node);
+    const kept = await tokenFrom(cluster, node);
+
+    expect((await cluster.ask(node, "POST /logout", undefined, ended)).status).toBe(204);
+    await restartAll(cluster, names);
+
+    expect(await statusesWith(cluster, ended, names)).toEqual(names.map(() => 401));
+    expect(await statusesWith(cluster, kept, names)).toEqual(names.map(() => 200));
+  }),
+);
+
+test("a node that was down during a logout serves no read to that token when it returns", () =>
+  withCluster(WITH_ROOT, async (cluster) => {
+    const [leader, follower] = await cluster.roles();
+    const token = await tokenFrom(cluster, follower!);
+    await cluster.wait(60_000);
+    cluster.crash(follower!);
+    expect((await cluster.ask(leader, "POST /logout", undefined, token)).status).toBe(204);
+    await cluster.ask(leader, `PUT ${SHOP}/keys/k`, 1, ROOT);
+
+    cluster.restart(follower!);
+    let status = 0;
+    while (status === 0 || status === 503)
+      ({ status } = await cluster.ask(follower!, `GET ${SHOP}/keys/k`, undefined, token));
+
+    expect(status).toBe(401);
+  }));
+
+test("a logout without a majority is not confirmed, applies at once, and can be repeated", () =>
+  withCluster(WITH_ROOT, async (cluster) => {
+    const [leader, follower, other] = await cluster.roles();
+    const token = await tokenFrom(cluster, follower!);
+    const logOut = async (): Promise<string> =>
+      outcomeOf(await cluster.ask(follower!, "POST /logout", undefined, token));
+    for (const name of [leader, other!]) cluster.crash(name);
+
+    const withoutMajority = await logOut();
+    for (const name of [leader, other!]) cluster.restart(name);
+    await cluster.roles();
+    const beforeRepeat = await statusesWith(cluster, token, [follower!]);
+    const repeated = await logOut();
+    await restartAll(cluster);
+
+    expect([withoutMajority, beforeRepeat, repeated]).toEqual(["503 NOT_LEADER", [401], "204"]);
+    expect(await statusesWith(cluster, token)).toEqual([401, 401, 401]);
+  }));
+
 test("a follower passes a verification and a repair to the leader, and reports their verdicts", () =>
   withCluster({}, async ({ ask, roles, wait }) => {
     const [, follower, other] = await roles();

@@ -73,6 +73,15 @@ test("a logout ends its own token, not an earlier one of the same user and addre
   expect([await me(earlier), await me(later)]).toEqual(["200", "401 UNAUTHENTICATED"]);
 });
 
+test("a token stays refused after its user is disabled and enabled again", async () => {
+  await addUser("dan");
+  const token = await logIn("dan");
+
+  for (const isDisabled of [true, false]) await world.ask("PATCH /users/dan", { isDisabled }, ROOT);
+
+  expect([await me(token), await me(await logIn("dan"))]).toEqual(["401 UNAUTHENTICATED", "200"]);
+});
+
 test("a token with the claims of another is refused", async () => {
   const [own, other] = await Promise.all(
     ["ann", "root"].map(async (name) =>

@@ -65,7 +65,7 @@ async function begin(client: Peer, options = {}): Promise<[number, string]> {
 }
 
 test("a record says who did what, where, and how it ended; like requests in a row share a line", () =>
-  audited({ rules: "all" }, async ({ client, requests, metric }) => {
+  audited({ rules: "all", sync: "periodic" }, async ({ client, requests, metric }) => {
     for (const key of ["a", "b", "c"]) await client.ask(PUT, ...put(key, "private"));
     await client.ask(PUT, ...put("a"), 0);
     await client.ask(PUT, ...put("d"));
@@ -94,7 +94,7 @@ test("a record says who did what, where, and how it ended; like requests in a ro
   }));
 
 test("mixed reads and writes share lines, but not across an administrative request", () =>
-  audited({ rules: "all" }, async ({ client, requests }) => {
+  audited({ rules: "all", sync: "periodic" }, async ({ client, requests }) => {
     for (const step of ["a", "b", "drop", "c", "d"]) {
       if (step === "drop") await client.ask(DROP, "c");
       await client.ask(INSERT, "c", [encodeDocument({})]);
@@ -265,7 +265,7 @@ test("a transaction with a recorded request has one record of its end, however i
   }));
 
 test("with `wait`, audited requests wait for a full disk, in order, and those that time out have no effect", () =>
-  audited({ rules: "write" }, async (world) => {
+  audited({ rules: "write", sync: "periodic" }, async (world) => {
     const { client, host, server, sleep, requests } = world;
     const other = await world.peer();
     const [transaction] = await begin(other);
@@ -334,6 +334,17 @@ test.each<[string, RequestCode, DocumentValue[]]>([
     }
   },
 );
+
+test("with default settings, the record of an acknowledged drop survives a power cut", () =>
+  audited({}, async ({ client, host }) => {
+    host.configureDisk({ latencyMinMicros: 20_000 });
+    await client.ask(DROP, "c");
+
+    host.crash("worst-case");
+    host.restart(() => undefined);
+
+    expect(requestsIn(await recordsOf(host.environment)).map(brief)).toEqual(["drop c ok"]);
+  }));
 
 test("reads that wait for their records keep their own values", () =>
   audited({ rules: "read", sync: "answer" }, async ({ client }) => {
@@ -465,7 +476,7 @@ test("no secret of an account or a node is recorded, even with `values`", async 
 
 test("a waiting write that takes several turns to begin holds back those behind it", () =>
   withHost(async (host, wait) => {
-    const log = await openLog(host.environment);
+    const log = await openLog(host.environment, { sync: "periodic" });
     const caller = { principal: ANN, database: "app", client: "", end() {}, onEnd() {} };
     const begun: string[] = [];
     let release = (): void => undefined;

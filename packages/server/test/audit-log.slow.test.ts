@@ -164,6 +164,17 @@ test("a stop does not wait for ever for a hanging disk, and fails the answers th
     expect(await answer).toMatchObject({ code: "AUDIT_UNAVAILABLE", outcome: "unknown" });
   }));
 
+test("an event that is noted with a wait survives a power cut right afterwards", () =>
+  withHost(async (host) => {
+    const log = await openLog(host.environment);
+
+    await log.noteAndWait({ category: "admin", action: "setup", principal: ANN, outcome: "ok" });
+    host.crash("worst-case");
+    host.restart(() => undefined);
+
+    expect((await recordsOf(host.environment)).at(-1)).toMatchObject({ action: "setup" });
+  }));
+
 function addNumber(log: AuditLog, number: number): Promise<void> {
   const members = `,"category":"write","action":"put","details":{"number":${number}}`;
   return log.whenWritten(log.add(new Map(), members, { hasBegun: true, isOrdered: true }))!;

@@ -64,7 +64,7 @@ export const AUDIT_SETTINGS: AuditSettings = {
     description:
       "when to sync audit records: periodic (every 200 ms) or answer (before the response is sent)",
     schema: choice("periodic", "answer"),
-    fallback: "periodic",
+    fallback: "answer",
   },
   auditOnFailure: {
     path: "audit.on_failure",

@@ -242,6 +242,74 @@ test("a later tenant of the same name gets nothing of a dropped one, not its cha
     expect(await codeOf(second.at(version + 1).kv.get("old"))).toBe("MOMENT_TOO_OLD");
   }));
 
+test("dropping a tenant revokes the roles and grants that name it, and no others", () =>
+  withAccess({ nodes: THREE }, async (world) => {
+    const { users } = world;
+    await tenant(world, "acme");
+    const kept = { access: "read", database: "app" } as const;
+    await users.setRole("reports", [{ access: "read", database: "acme" }, kept]);
+    await users.create("ada", { password: "ada", roles: ["write@acme", "read@acme2"] });
+    const direct = await users.createApiKey("direct", { roles: ["read@acme"] });
+    const byRole = await users.createApiKey("byRole", { roles: ["reports"] });
+    const open = await world.connect({ apiKey: direct }, "acme");
+
+    await world.root.tenants().drop("acme");
+    await (await tenant(world, "acme")).kv.put("k", 1);
+
+    const logins = [{ apiKey: direct }, { apiKey: byRole }, { user: "ada", password: "ada" }];
+    const attempts = [open.kv.get("k"), ...logins.map((login) => world.connect(login, "acme"))];
+    expect(await Promise.all(attempts.map(codeOf))).toEqual(Array(4).fill("FORBIDDEN"));
+    const { accounts } = world.node(await world.leader());
+    expect(accounts.roles.get("reports")).toEqual([kept]);
+    expect(accounts.user("ada")?.roles).toEqual(["read@acme2"]);
+  }));
+
+test("a role that is granted while its tenant is being dropped is revoked when the drop ends", () =>
+  withAccess({}, async (world) => {
+    await tenant(world, "acme");
+    await world.users.create("ada", { password: "ada" });
+    const { accounts } = world.node("n1");
+    await accounts.commit(() => {
+      const value = { ...accounts.tenants.get("acme")!, state: "dropping" };
+      return [{ type: "put", key: ["tenants", "acme"], value }];
+    });
+    await accounts.change({ action: "changeUser", name: "ada", grant: ["read@acme"] }, {});
+
+    await world.root.tenants().drop("acme");
+
+    expect(accounts.user("ada")?.roles).toEqual([]);
+  }));
+
+test.each(["read@acme", "reports"])(
+  "while a key has the role %s, which names a database, a tenant of that name must be adopted",
+  (role) =>
+    withAccess({}, async (world) => {
+      await world.users.setRole("reports", [{ access: "read", database: "acme" }]);
+      const apiKey = await world.users.createApiKey("old", { roles: [role] });
+
+      const refusal = await failureOf(tenant(world, "acme"));
+      await (await tenant(world, "acme", { adopt: true })).kv.put("k", 1);
+
+      expect(refusal).toMatchObject({
+        code: "TENANT_EXISTS",
+        message: expect.stringContaining(`"old" has the role ${role}`),
+      });
+      expect(await (await world.connect({ apiKey }, "acme")).kv.get("k")).toBe(1);
+    }),
+);
+
+test("only an account with a role for all databases reads the outdated copy of a moved tenant", () =>
+  withAccess({}, async (world) => {
+    await (await tenant(world, "acme")).kv.put("k", 1);
+    const apiKey = await world.users.createApiKey("reports", { roles: ["read@acme"] });
+    const reports = await world.connect({ apiKey }, "acme");
+
+    await world.root.tenants().setState("acme", "moved", "kvs://b:5000/acme");
+
+    expect(await codeOf(reports.kv.get("k"))).toBe("TENANT_MOVED");
+    expect(await (await world.connect(ROOT, "acme")).kv.get("k")).toBe(1);
+  }));
+
 test("at its quota of storage a tenant reads and deletes, and then writes again", () =>
   withAccess({}, async (world) => {
     const acme = await tenant(world, "acme", { quotas: { storageBytes: 50_000 } });

@@ -76,12 +76,14 @@ export interface HttpCaller {
   /** A token that stands for the password with which the request has logged in. @throws {KvsError} `FORBIDDEN` without one. */
   newToken(request: HttpRequest): Promise<{ readonly token: string; readonly expiresAtMs: number }>;
   /**
-   * Ends the caller's token on this node.
+   * Ends the caller's token on this node, until the node restarts.
    *
    * @returns The other nodes that accept it.
    * @throws {KvsError} `FORBIDDEN` if the caller has no token.
    */
   logOut(): readonly string[];
+  /** Ends the token permanently, on all nodes. Call it after `logOut`. @throws {KvsError} `NOT_LEADER`, and as a write. */
+  storeLogout(): Promise<void>;
 }
 
 /** The error of an exchange that has passed its deadline. */

@@ -9,6 +9,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Accounts, type UserAccount } from "../accounts/account-view.ts";
+import { isLoggedOut } from "../accounts/logouts.ts";
 import { type Need, Rights, grantsOf } from "../accounts/rights.ts";
 import { Tenancy } from "../accounts/tenancy.ts";
 import { type Caller, type Guard } from "../base/guard.ts";
@@ -239,10 +240,12 @@ export class Access {
   }
 
   /** The roles of a user or a key; `undefined` unless its account is the one that was proven, and is in use. */
-  #rolesOf({ type, name, keyId = "", stamp }: Principal): readonly string[] | undefined {
+  #rolesOf(principal: Principal): readonly string[] | undefined {
+    const { type, name, keyId = "", stamp } = principal;
     const { accounts } = this.#deps;
     const account = type === "key" ? accounts?.key(keyId) : accounts?.user(name);
     if (account === undefined || account.stamp !== stamp) return undefined;
+    if (isLoggedOut(accounts!.logouts, principal)) return undefined;
     return "isDisabled" in account && account.isDisabled ? undefined : account.roles;
   }
 
@@ -253,7 +256,7 @@ export class Access {
     principal?: Principal,
   ): Rights {
     this.#forgetIfRedefined();
-    const tenancy = this.#tenancyOf(principal, database);
+    const tenancy = this.#tenancyOf(principal, grants, database);
     const label = `${database ?? ""} ${who}${tenancy?.label ?? ""}`;
     let rights = this.#remembered.get(label);
     if (rights === undefined) {
@@ -264,14 +267,20 @@ export class Access {
     return rights;
   }
 
-  #tenancyOf(principal: Principal | undefined, database = ""): Tenancy | undefined {
+  #tenancyOf(
+    principal: Principal | undefined,
+    grants: () => readonly Grant[],
+    database = "",
+  ): Tenancy | undefined {
     const { accounts } = this.#deps;
     const own = principal && accounts?.tenantOf(principal);
     if (own !== undefined) return new Tenancy(own, true);
     const opened = accounts?.tenants.get(database);
-    return opened === undefined || (opened.state === "active" && opened.move?.phase !== "paused")
-      ? undefined
-      : new Tenancy(opened, false, principal?.type === "user" ? principal.name : undefined);
+    if (opened === undefined || (opened.state === "active" && opened.move?.phase !== "paused"))
+      return undefined;
+    const user = principal?.type === "user" ? principal.name : undefined;
+    const isServerWide = grants().some((grant) => grant.database === undefined);
+    return new Tenancy(opened, false, user, isServerWide);
   }
 
   #forgetIfRedefined(): void {

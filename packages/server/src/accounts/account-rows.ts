@@ -6,7 +6,7 @@
  *   ["keys", id]     a `KeyAccount`
  *   ["roles", name]  a list of `Grant`
  *
- * tenant-rows.ts has the rows of tenants.
+ * tenant-rows.ts has the rows of tenants, and logouts.ts those of logouts.
  *
  * Format: docs/formats/accounts.md.
  */
@@ -16,6 +16,7 @@ import { type FollowedKey } from "@kvs/query/engine";
 import * as z from "zod/mini";
 import { serverError } from "../base/server-error.ts";
 import { type KeyAccount, type UserAccount } from "./account-view.ts";
+import { type Logouts } from "./logouts.ts";
 import {
   type ReportMark,
   type TenantRecord,
@@ -38,6 +39,7 @@ export class AccountRows {
   readonly keys: Map<string, KeyAccount> = new Map();
   readonly roles: Map<string, readonly Grant[]> = new Map();
   readonly tenants: Map<string, TenantRecord> = new Map();
+  readonly logouts: Map<string, Logouts> = new Map();
   readonly usage: UsageRows = new UsageRows();
   tokenKey: Uint8Array | undefined;
 
@@ -62,6 +64,7 @@ export class AccountRows {
     else if (table === "keys") update(this.keys, name, KEY, value);
     else if (table === "roles") update(this.roles, name, GRANTS, value);
     else if (table === "tenants") update(this.tenants, name, TENANT_ROW, value);
+    else if (table === "logouts") update(this.logouts, name, LOGOUTS, value);
     else return false;
     return true;
   }
@@ -92,6 +95,8 @@ const BYTES = z.pipe(
 );
 
 const TIME = z.number();
+
+const LOGOUTS = z.object({ floorMs: TIME, expiries: z.array(TIME) });
 
 const ACCOUNT = {
   name: z.string(),

@@ -9,6 +9,7 @@ import {
   type ScramVerifier,
 } from "@kvs/protocol";
 import { type DatabaseEngine } from "@kvs/query/engine";
+import { type LogoutTable } from "./logouts.ts";
 import { type ReportMark, type TenantRecord, type UsageRow } from "./tenant-rows.ts";
 
 /**
@@ -54,6 +55,7 @@ export interface Accounts extends AccountView {
   /** Those that were defined, without the built-in ones. */
   readonly roles: ReadonlyMap<string, readonly Grant[]>;
   readonly tenants: ReadonlyMap<string, TenantRecord>;
+  readonly logouts: LogoutTable;
   /** It changes without a new revision. */
   readonly usage: UsageView;
   /** The tenant to which the account of a principal is bound. A ruled JWT is bound to the one in which it has all its rights. */
@@ -99,7 +101,10 @@ interface UsageView {
 
 export interface UserAccount {
   readonly name: string;
-  /** Changes with the password, and when the name is used anew. A principal or a token with another one is void. */
+  /**
+   * Changes with the password, when the user is disabled or enabled, and when the name is used anew. A principal or a
+   * token with another stamp is void.
+   */
   readonly stamp: string;
   /** Absent for a user who logs in by certificate alone. */
   readonly scram?: ScramVerifier | undefined;

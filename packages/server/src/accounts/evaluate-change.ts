@@ -89,8 +89,11 @@ class Evaluation {
   changeUser(): BatchOperation {
     const before = this.#user();
     const { name, verifier, isDisabled = before.isDisabled } = this.#change;
-    const password = verifier && { scram: verifier, stamp: this.#stamp() };
-    const user = { ...this.#changed(before), isDisabled, ...password };
+    // Enabling also ends the sessions, because an earlier release disabled users without a new stamp.
+    const endsSessions = verifier !== undefined || isDisabled !== before.isDisabled;
+    const stamp = endsSessions ? this.#stamp() : before.stamp;
+    const password = verifier && { scram: verifier };
+    const user = { ...this.#changed(before), isDisabled, stamp, ...password };
     this.#requireAdministrator(this.#rows.roles, [name, user]);
     return put("users", name, user);
   }

@@ -20,13 +20,19 @@ export class Tenancy {
   readonly #tenant: Pick<TenantRecord, "name" | "state" | "movedTo">;
   /** Whether a move or a restore keeps the caller from writing, although an administrator may write a suspended tenant. */
   readonly #isPaused: boolean;
+  readonly #isServerWide: boolean;
 
-  /** @param user The caller's name, if it is a user. */
-  constructor(tenant: TenantRecord, isBound: boolean, user?: string) {
+  /**
+   * @param user The caller's name, if it is a user.
+   * @param isServerWide Whether the caller has a grant for all databases. Only such a caller may use the outdated copy
+   *   of a moved tenant. It follows from the caller's roles, so the label omits it.
+   */
+  constructor(tenant: TenantRecord, isBound: boolean, user?: string, isServerWide = false) {
     const { name, movedTo } = tenant;
     const state = stateOf(tenant);
     this.#isPaused =
       tenant.move?.phase === "paused" || (isBeingFilled(tenant) && user !== copyingUser(name));
+    this.#isServerWide = isServerWide;
     this.isBound = isBound;
     this.label = `${isBound} ${name} ${state} ${movedTo} ${this.#isPaused}`;
     this.#tenant = { name, state, movedTo };
@@ -35,8 +41,8 @@ export class Tenancy {
   /** Why the caller may do nothing at all; `undefined` if it may. */
   halt(): KvsError | undefined {
     const { name, state } = this.#tenant;
+    if (state === "moved" && !this.#isServerWide) return this.#moved();
     if (!this.isBound || state === "active" || state === "readOnly") return undefined;
-    if (state === "moved") return this.#moved();
     const message = `the tenant ${quote(name)} is suspended; ask the server's administrator`;
     return protocolError("TENANT_SUSPENDED", message);
   }

@@ -43,7 +43,7 @@ export interface AuditOptions extends AuditFileOptions {
   readonly rules?: string | undefined;
   /** What records hold of users' data: nothing, keys and ids, or also filters and values. Default: `none`. */
   readonly data?: AuditData | undefined;
-  /** When a record is durable: 200 ms after its answer, or before it. Default: `periodic`. */
+  /** When a record is durable: before the response to its request, or up to 200 ms later. Default: `answer`. */
   readonly sync?: "periodic" | "answer" | undefined;
   /** What audited requests do while the log cannot be written. Default: `wait`. */
   readonly onFailure?: "wait" | "continue" | undefined;
@@ -147,7 +147,7 @@ export class AuditLog extends ManyFields implements AuditSink {
     this.#options = options;
     this.rules = parseAuditRules(options.rules ?? DEFAULT_AUDIT_RULES);
     this.data = oneOf("data", options.data, ["none", "keys", "values"]);
-    this.isSynchronous = oneOf("sync", options.sync, ["periodic", "answer"]) === "answer";
+    this.isSynchronous = oneOf("sync", options.sync, ["answer", "periodic"]) === "answer";
     this.#waits = oneOf("onFailure", options.onFailure, ["wait", "continue"]) === "wait";
     this.#writer = new AuditWriter(environment, options, nodeId);
   }
@@ -194,7 +194,18 @@ export class AuditLog extends ManyFields implements AuditSink {
     return this.#environment.clock.monotonicMs() < this.#lostMs + LOSS_SHOWN_MS ? "warn" : "ok";
   }
 
-  note({ category, action, principal, outcome, details = {} }: AuditEvent): void {
+  note(event: AuditEvent): void {
+    this.#addEvent(event);
+  }
+
+  async noteAndWait(event: AuditEvent): Promise<void> {
+    const line = this.#addEvent(event);
+    if (line !== undefined) await this.whenWritten(line);
+  }
+
+  /** @returns `undefined` if no rule asks for the event, or if its record is lost. */
+  #addEvent(event: AuditEvent): QueuedRecord | undefined {
+    const { category, action, principal, outcome, details = {} } = event;
     const { database } = details;
     const target = {
       user: principal.name,
@@ -202,7 +213,7 @@ export class AuditLog extends ManyFields implements AuditSink {
       collection: undefined,
     };
     const isDenied = outcome === "FORBIDDEN" && isAskedFor(this.rules, "denied", target);
-    if (!isDenied && !isAskedFor(this.rules, category, target)) return;
+    if (!isDenied && !isAskedFor(this.rules, category, target)) return undefined;
     const facts = Object.entries(details)
       .filter(([name]) => name !== "database")
       .slice(0, DETAILS_MAX)
@@ -212,7 +223,7 @@ export class AuditLog extends ManyFields implements AuditSink {
       principalMembers(principal) +
       member("database", target.database) +
       (facts.length === 0 ? "" : `,"details":{${facts.join(",")}}`);
-    this.add(this.#events, members, EVENT);
+    return this.add(this.#events, members, EVENT);
   }
 
   /**

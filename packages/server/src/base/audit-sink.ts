@@ -4,6 +4,8 @@ import { type Principal } from "@kvs/protocol";
 export interface AuditSink {
   /** Records an event if a rule asks for it. It neither throws nor waits. */
   note(event: AuditEvent): void;
+  /** Records an event, and waits as the response to an audited request does. @throws {KvsError} `AUDIT_UNAVAILABLE`. */
+  noteAndWait(event: AuditEvent): Promise<void>;
 }
 
 /** Something that happened at a listener of the server, or to the server itself. */

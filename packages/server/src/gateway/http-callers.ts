@@ -26,6 +26,7 @@ import { forwardedPrincipal } from "./http-forwarding.ts";
 
 /** A client that asks more often than this keeps its caller, and gets only one record of its login. */
 const IDLE_MS = 5000;
+const LOGOUT_PATH = "/v1/logout";
 const CLIENT = "http";
 const DETAILS = { client: CLIENT };
 
@@ -51,9 +52,10 @@ export class HttpCallers {
     const origin: Origin = { connection: 0, address, identity, action: "http", details: DETAILS };
     // A witness has no accounts and no data. Asking costs time, and a node that has callers is none.
     if (this.#callers.size === 0 && logins.isWitness) throw logins.redirect();
+    const isLogout = request.path === LOGOUT_PATH;
     const principal =
       this.#principalWithoutLogin(origin, request) ??
-      (await principalOfHeader(logins, origin, headers.get("authorization")));
+      (await principalOfHeader(logins, origin, headers.get("authorization"), isLogout));
     const shown = identity ?? request.proxy?.identity;
     const key = keyOf(principal, shown?.fingerprint);
     const known = this.#callers.get(key);
@@ -161,7 +163,7 @@ export class SharedCaller implements HttpCaller {
     return this.#refusal !== undefined;
   }
 
-  /** The guards notice a change of the accounts, but not that a key, a JWT or a token expires, or that a token is logged out. */
+  /** The guards notice a change of the accounts, but not an expiry, or a logout that is not stored yet. */
   get refusal(): KvsError | undefined {
     const { access, logins } = this.#host;
     if (this.hasEnded) return this.#refusal;
@@ -191,6 +193,10 @@ export class SharedCaller implements HttpCaller {
     return nodesWithData(status)
       .map(({ name }) => name)
       .filter((name) => name !== status.nodeName);
+  }
+
+  storeLogout(): Promise<void> {
+    return this.#host.logins.storeLogout(this.principal);
   }
 
   open(database: string): GatewayUse | Promise<GatewayUse> {

@@ -74,11 +74,17 @@ export class HttpLogin {
   }
 }
 
-/** Checks the header `Authorization`, or without one the certificate. @throws {KvsError} as the methods of `Logins`. */
+/**
+ * Checks the header `Authorization`, or without one the certificate.
+ *
+ * @param isLogout As for `Logins.withHttpToken`.
+ * @throws {KvsError} as the methods of `Logins`.
+ */
 export async function principalOfHeader(
   logins: Logins,
   origin: Origin,
   header: string | undefined,
+  isLogout = false,
 ): Promise<Principal> {
   if (header === undefined || mayBeOfProxy(logins, header))
     return logins.withoutCredentials(origin);
@@ -90,7 +96,7 @@ export async function principalOfHeader(
   if (logins.isWitness) {
     throw refuse("a witness stores no accounts; authenticate with a JWT or a node certificate");
   }
-  if (isToken) return logins.withHttpToken(origin, bearer);
+  if (isToken) return logins.withHttpToken(origin, bearer, isLogout);
   if (bearer !== undefined) return logins.withKey(origin, bearer);
   const basic = basicOf(header);
   if (basic === undefined)

@@ -5,12 +5,18 @@
  * 1. They are signed with a key of their own, derived from the token key. A connection would outlive its token, so the wire
  *    must not accept these long-lived ones.
  * 2. Every node accepts a token until it expires, or its account gets another stamp.
- * 3. A logout is remembered in memory, by each node that is told of it. A user's tokens differ in their expiry, which
- *    therefore names one.
+ * 3. A logout is stored with the accounts (accounts/logouts.ts). Each node that is told of a logout also remembers it in
+ *    memory, so that it applies at once, and also while it cannot be stored, as on a standby or without a leader.
  */
 import { encodeUtf8 } from "@kvs/codec";
 import { type Environment, hashesOf } from "@kvs/env";
 import { type Principal } from "@kvs/protocol";
+import {
+  type Logouts,
+  isLoggedOut,
+  usersWithExpiredLogouts,
+  withLogout,
+} from "../accounts/logouts.ts";
 import { type TokenClaims, readToken, signToken } from "./login-token.ts";
 
 export const HTTP_TOKEN_PREFIX = "kvt_";
@@ -21,15 +27,6 @@ const HTTP_TOKEN_MS = 8 * 3_600_000;
  * clock that was once ahead, would prolong the tokens of all users.
  */
 const LATER_MS_MAX = 10_000;
-/** Of one user. Beyond these, all tokens end that are not newer than the oldest logout. */
-const LOGOUTS_MAX = 100;
-
-interface Logouts {
-  /** Tokens that expire up to this time have ended. */
-  floorMs: number;
-  /** The expiries of the others that have ended, in ascending order. */
-  readonly expiries: number[];
-}
 
 export interface HttpToken {
   readonly token: string;
@@ -67,26 +64,17 @@ export class HttpTokens {
     );
   }
 
-  /** Ends the token with which a principal has logged in. */
+  /** Revokes the token with which a principal has logged in, in this node's memory. */
   logOut(principal: Principal): void {
+    const logouts = this.#logouts;
     const nowMs = this.#environment.clock.wallMs();
-    for (const [name, { expiries }] of this.#logouts) {
-      if (expiries.at(-1)! <= nowMs) this.#logouts.delete(name);
-    }
-    if (this.isLoggedOut(principal)) return;
-    const logouts = this.#logouts.get(principal.name) ?? { floorMs: 0, expiries: [] };
-    this.#logouts.set(principal.name, logouts);
-    logouts.expiries.push(principal.expiresAtMs!);
-    logouts.expiries.sort((one, other) => one - other);
-    if (logouts.expiries.length > LOGOUTS_MAX) logouts.floorMs = logouts.expiries.shift()!;
+    for (const name of usersWithExpiredLogouts(logouts, nowMs)) logouts.delete(name);
+    if (!this.isLoggedOut(principal)) logouts.set(principal.name, withLogout(logouts, principal));
   }
 
-  isLoggedOut({ method, name, expiresAtMs = Infinity }: Principal): boolean {
-    const logouts = method === "token" ? this.#logouts.get(name) : undefined;
-    return (
-      logouts !== undefined &&
-      (expiresAtMs <= logouts.floorMs || logouts.expiries.includes(expiresAtMs))
-    );
+  /** Whether this node was told of the logout. The accounts may have further logouts. */
+  isLoggedOut(principal: Principal): boolean {
+    return isLoggedOut(this.#logouts, principal);
   }
 
   #keyOf(tokenKey: Uint8Array): Uint8Array {

@@ -30,7 +30,7 @@ const NAME_SHOWN_MAX = 128;
 export class LoginLog {
   readonly floods: Floods;
   readonly #environment: Environment;
-  readonly #audit: AuditSink | undefined;
+  readonly #audit: Pick<AuditSink, "note"> | undefined;
   #acceptedCount = 0;
   #refusedCount = 0;
   #throttledCount = 0;
@@ -38,7 +38,7 @@ export class LoginLog {
   #writtenCount = 0;
   #omittedCount = 0;
 
-  constructor(environment: Environment, audit: AuditSink | undefined) {
+  constructor(environment: Environment, audit: Pick<AuditSink, "note"> | undefined) {
     this.floods = new Floods(environment.clock);
     this.#environment = environment;
     this.#audit = audit;

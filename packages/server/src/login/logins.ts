@@ -32,8 +32,9 @@ import {
   scramNonce,
 } from "@kvs/protocol";
 import { type Accounts, type UserAccount } from "../accounts/account-view.ts";
+import { evaluateLogout, isLoggedOut } from "../accounts/logouts.ts";
 import { grantsOf, isRuled } from "../accounts/rights.ts";
-import { type AuditSink } from "../base/audit-sink.ts";
+import { type AuditEvent, type AuditSink } from "../base/audit-sink.ts";
 import { countedAddress, plainAddress } from "../base/networks.ts";
 import { type JoinGuard } from "../base/peer-listener.ts";
 import { nodeNameOf } from "../tls/node-identity.ts";
@@ -122,7 +123,10 @@ export class Logins {
     this.#throttle = new LoginThrottle(environment.clock);
     this.httpTokens = new HttpTokens(environment);
     this.log = new LoginLog(environment, audit);
-    const created = (name: string): void => this.#created({ connection: 0, address: "" }, name);
+    const created = (name: string): void => {
+      const event = this.#logCreated({ connection: 0, address: "" }, name);
+      audit?.note(event);
+    };
     this.#first =
       accounts &&
       new FirstAdministrator(environment, accounts, options.firstAdministrator, created);
@@ -344,14 +348,21 @@ export class Logins {
     return isProven ? userAs(origin, user, "token") : undefined;
   }
 
-  /** As a right key, a right token is never throttled. @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`. */
-  async withHttpToken(origin: Origin, token: string): Promise<Principal> {
+  /**
+   * As a right key, a right token is never throttled.
+   *
+   * @param isLogout Accepts a token whose logout is not stored yet, so that a failed logout can be repeated.
+   * @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`.
+   */
+  async withHttpToken(origin: Origin, token: string, isLogout = false): Promise<Principal> {
+    const { accounts } = this.#deps;
     const find = (): Principal | undefined => {
-      const key = this.#deps.accounts?.tokenKey;
+      const key = accounts?.tokenKey;
       const claims = key && this.httpTokens.read(key, token);
       const user = this.#withClaims(origin, claims);
       const principal = user && { ...user, expiresAtMs: claims!.expiresAtMs };
-      return principal && !this.httpTokens.isLoggedOut(principal) ? principal : undefined;
+      if (principal === undefined || isLoggedOut(accounts!.logouts, principal)) return undefined;
+      return isLogout || !this.httpTokens.isLoggedOut(principal) ? principal : undefined;
     };
     const known = find();
     if (known !== undefined) return known;
@@ -370,6 +381,13 @@ export class Logins {
     const clientKey = verifier && (await this.#clientKeyOf(password, verifier));
     if (clientKey === undefined) throw protocolError("UNAUTHENTICATED", WRONG_PASSWORD);
     return this.httpTokens.sign(this.#deps.accounts!.tokenKey!, { name, stamp: stamp!, clientKey });
+  }
+
+  /** Stores the logout of a token that `withHttpToken` has accepted. @throws {KvsError} as `Accounts.commit`. */
+  async storeLogout(principal: Principal): Promise<void> {
+    const accounts = this.#deps.accounts!;
+    const { clock } = this.#environment;
+    await accounts.commit(() => evaluateLogout(accounts.logouts, principal, clock.wallMs()));
   }
 
   #tokenFor({ name, stamp }: Principal, clientKey: Uint8Array): string {
@@ -471,7 +489,7 @@ export class Logins {
 
   /** Where no login is needed, anybody may create accounts, and needs no code. */
   async #setUp(origin: Origin, name: string, setup: Setup): Promise<void> {
-    const { accounts } = this.#deps;
+    const { accounts, audit } = this.#deps;
     const attempt: Attempt = {
       origin,
       claim: { type: "user", name, method: "setup" },
@@ -488,7 +506,8 @@ export class Logins {
       throw this.#refuse(attempt, `the setup code is missing or wrong; ${SETUP_ADVICE}`);
     }
     await accounts.createFirstAdministrator(name, verifierOf(setup));
-    this.#created(origin, name);
+    const event = this.#logCreated(origin, name);
+    await audit?.noteAndWait(event);
   }
 
   #prepareFirst(): Promise<void> | undefined {
@@ -496,11 +515,15 @@ export class Logins {
     return isWanted ? this.#first?.prepare() : undefined;
   }
 
-  #created({ connection, address }: Pick<Origin, "connection" | "address">, name: string): void {
+  /** Logs the creation of the first administrator, and returns its event for the audit log. */
+  #logCreated(
+    { connection, address }: Pick<Origin, "connection" | "address">,
+    name: string,
+  ): AuditEvent {
     const principal: Principal = { type: "user", name, method: "setup", connection, address };
     const message = "the first administrator was created";
     this.#environment.trace.event("info", "server.login", message, { user: name });
-    this.#deps.audit?.note({ category: "admin", action: "setup", principal, outcome: "ok" });
+    return { category: "admin", action: "setup", principal, outcome: "ok" };
   }
 
   /** The roles of a principal now. */

@@ -96,6 +96,10 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     return this.#rows.tenants;
   }
 
+  get logouts(): Accounts["logouts"] {
+    return this.#rows.logouts;
+  }
+
   get usage(): Accounts["usage"] {
     return this.#rows.usage;
   }

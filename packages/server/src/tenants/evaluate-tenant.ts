@@ -17,12 +17,13 @@ import {
   isBeingFilled,
   tenantKey,
 } from "../accounts/tenant-rows.ts";
+import { requireNoGrants, revokeGrants } from "./tenant-grants.ts";
 
 /** As many as a server holds databases open. Every node has them in memory: some 100 MB at this bound. */
 const TENANTS_MAX = 50_000;
 const ID_BYTES = 8;
 
-type Rows = Pick<Accounts, "tenants" | "users" | "keys">;
+type Rows = Pick<Accounts, "tenants" | "users" | "keys" | "roles">;
 
 /** The database of a new tenant, as it is now. */
 export interface FoundDatabase {
@@ -54,6 +55,7 @@ export function evaluateCreate(
       "able to read; choose another name, or adopt the database";
     throw protocolError("TENANT_EXISTS", message);
   }
+  if (change.adopt !== true) requireNoGrants(rows, name);
   const createdAtMs = Math.floor(environment.clock.wallMs());
   const record: TenantRecord = {
     name,
@@ -149,14 +151,20 @@ function refuseIfHandedOver({ name, move, movedTo: address = "" }: TenantRecord)
   throw protocolError("TENANT_MOVED", message, { details: { address } });
 }
 
-/** The first step of a drop: the accounts go. The record stays until the data are gone, so that no new tenant gets them. */
-export function evaluateDrop({ tenants, users, keys }: Rows, name: string): BatchOperation[] {
+/**
+ * The first step of a drop: deletes the tenant's accounts, and revokes the permissions that name it. The record stays until
+ * the data are gone, so that no new tenant gets them.
+ */
+export function evaluateDrop(rows: Rows, name: string): BatchOperation[] {
+  const { tenants, users, keys } = rows;
   const tenant = tenants.get(name);
   if (tenant === undefined || tenant.state === "dropping") return [];
   const { movedTo: _movedTo, move: _move, ...kept } = tenant;
   const operations: BatchOperation[] = [
     { type: "put", key: tenantKey("tenants", name), value: { ...kept, state: "dropping" } },
+    ...revokeGrants(rows, name),
   ];
+  // This overrides the revocation of the copying user's role, because the last operation on a key counts.
   if (isBeingFilled(tenant))
     operations.push({ type: "delete", key: accountKey("users", copyingUser(name)) });
   for (const [table, accounts] of [["users", users] as const, ["keys", keys] as const]) {
@@ -165,6 +173,16 @@ export function evaluateDrop({ tenants, users, keys }: Rows, name: string): Batc
     }
   }
   return operations;
+}
+
+/** The last step of a drop: deletes the record, and revokes the permissions that were granted since the first step. */
+export function evaluateRemoval(rows: Rows, { name, id }: TenantRecord): BatchOperation[] {
+  if (rows.tenants.get(name)?.id !== id) return [];
+  return [
+    { type: "delete", key: tenantKey("tenants", name) },
+    { type: "delete", key: tenantKey("usage", name) },
+    ...revokeGrants(rows, name),
+  ];
 }
 
 /** @throws {KvsError} `ACCOUNT_NEEDED`, `ACCOUNT_EXISTS`, `TOO_MANY_ACCOUNTS`. */

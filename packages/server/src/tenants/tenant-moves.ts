@@ -49,6 +49,7 @@ import {
 } from "../accounts/tenant-rows.ts";
 import { MOVE } from "../accounts/tenant-schemas.ts";
 import { type FoundDatabase, beingRestored, evaluateCreate } from "./evaluate-tenant.ts";
+import { findUnboundHolder, withoutDatabase } from "./tenant-grants.ts";
 
 type Rows = Pick<Accounts, "tenants" | "users" | "keys" | "roles">;
 
@@ -292,9 +293,14 @@ function replaceAccounts(rows: Rows, { name, users, keys, roles }: Parcel): Batc
     operations.push({ type: "put", key: accountKey("users", value.name), value });
   for (const value of keys)
     operations.push({ type: "put", key: accountKey("keys", value.id), value });
+  return [...operations, ...defineRoles(rows, name, roles)];
+}
+
+function defineRoles(rows: Rows, tenant: string, roles: Parcel["roles"]): BatchOperation[] {
+  const operations: BatchOperation[] = [];
   for (const { name: role, grants } of roles) {
     const own = grantsOfRole(rows, role);
-    if (own === undefined)
+    if (own === undefined || isLeftOver(rows, role, grants, tenant))
       operations.push({ type: "put", key: accountKey("roles", role), value: grants });
     else if (textOf(own) !== textOf(grants)) {
       const message = `the two clusters define the role ${role} differently; make the definitions identical`;
@@ -302,6 +308,17 @@ function replaceAccounts(rows: Rows, { name, users, keys, roles }: Parcel): Batc
     }
   }
   return operations;
+}
+
+/**
+ * Whether a role has the definition that the drop of an earlier copy of the tenant has left, and no unbound account would
+ * gain a permission if the move restored its grants.
+ */
+function isLeftOver(rows: Rows, role: string, grants: readonly Grant[], tenant: string): boolean {
+  const own = rows.roles.get(role);
+  if (own === undefined || own.length === grants.length) return false;
+  if (textOf(own) !== textOf(withoutDatabase(grants, tenant))) return false;
+  return findUnboundHolder(rows, (held) => splitHeldRole(held).role === role) === undefined;
 }
 
 /** Whether a step brings accounts that have the access `ruled`. */

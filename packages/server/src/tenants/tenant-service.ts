@@ -39,7 +39,7 @@ import {
 } from "@kvs/protocol";
 import { type Access } from "../access/access.ts";
 import { type Accounts } from "../accounts/account-view.ts";
-import { type TenantRecord, byteHoursAt, stateOf, tenantKey } from "../accounts/tenant-rows.ts";
+import { type TenantRecord, byteHoursAt, stateOf } from "../accounts/tenant-rows.ts";
 import { type Caller } from "../base/guard.ts";
 import { type Service } from "../base/service.ts";
 import { isCall } from "../calls/admit.ts";
@@ -49,6 +49,7 @@ import {
   type FoundDatabase,
   evaluateCreate,
   evaluateDrop,
+  evaluateRemoval,
   evaluateUpdate,
   requireRoom,
 } from "./evaluate-tenant.ts";
@@ -261,15 +262,13 @@ export class TenantService implements Service {
   }
 
   /** The second step of a drop: the data go, and then the record. */
-  #remove({ name, id, state }: TenantRecord): Promise<void> {
+  #remove(tenant: TenantRecord): Promise<void> {
+    const { name, id, state } = tenant;
     assert(state === "dropping", "only the data of a tenant that is being dropped are removed");
     const accounts = this.#accounts;
     const remove = async (): Promise<void> => {
       await accounts.leaderEngine().database(name).dropDatabase();
-      const keys = [tenantKey("tenants", name), tenantKey("usage", name)];
-      await accounts.commit(() =>
-        accounts.tenants.get(name)?.id === id ? keys.map((key) => ({ type: "delete", key })) : [],
-      );
+      await accounts.commit(() => evaluateRemoval(accounts, tenant));
     };
     const removal = this.#removals.get(id) ?? remove().finally(() => this.#removals.delete(id));
     this.#removals.set(id, removal);

@@ -100,3 +100,19 @@ test("a change of a user keeps what it does not mention", () => {
   expect(rows.users.get("ada")).toEqual(rowsAfter(changes).users.get("ada"));
   expect(rows.users.get("ada")).toMatchObject({ isDisabled: true, limits: { connections: 1 } });
 });
+
+test("disabling a user changes its stamp, and so does enabling it", () => {
+  const changes: AccountChange[] = [
+    { action: "createUser", name: "ada" },
+    { action: "changeUser", name: "ada", isDisabled: false },
+    { action: "changeUser", name: "ada", isDisabled: true },
+    { action: "changeUser", name: "ada", isDisabled: false },
+  ];
+
+  const [created, unchanged, disabled, enabled] = changes.map(
+    (_, index) => rowsAfter(changes.slice(0, index + 1)).users.get("ada")!.stamp,
+  );
+
+  expect(unchanged).toBe(created);
+  expect(new Set([created, disabled, enabled]).size).toBe(3);
+});

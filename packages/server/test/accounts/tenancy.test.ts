@@ -42,9 +42,10 @@ test.each<[TenantRecord, string, string]>([
   [tenantIn("suspended", "arriving"), "acme.move", "ok ok ok ok"],
   [tenantIn("suspended", "restoring"), "root", "ok READ_ONLY READ_ONLY ok"],
   [tenantIn("moved"), "root", "ok MOVED ok ok"],
+  [tenantIn("moved"), "reports", "MOVED MOVED MOVED MOVED"],
   [tenantIn("dropping"), "root", "ok READ_ONLY READ_ONLY ok"],
 ])("in the database of the tenant %j, the unbound user %s gets: %s", (tenant, user, outcomes) => {
-  expect(outcomesOf(new Tenancy(tenant, false, user))).toBe(outcomes);
+  expect(outcomesOf(new Tenancy(tenant, false, user, user === "root"))).toBe(outcomes);
 });
 
 test.each([

@@ -120,11 +120,11 @@ export function openKvsForMany(networkThread: "on" | "off"): OpenKeyValues {
   };
 }
 
-/** One server that checks the role of its client, and records every write in its audit log. */
+/** One server that checks the role of its client, and records every write in its audit log, which it syncs periodically. */
 export const openAuditedKvs: OpenKeyValues = (context) => {
   const folder = join(context.folder, "kvs-audited");
   const audit = ["--audit-dir", `${folder}-log`, "--audit-rules", "login,admin,denied,write"];
-  return openAsWriter(context, folder, audit);
+  return openAsWriter(context, folder, [...audit, "--audit-sync", "periodic"]);
 };
 
 /** One server with a continuous backup. */
