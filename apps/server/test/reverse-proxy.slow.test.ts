@@ -1,7 +1,8 @@
 /** WebSockets and idle sockets behind a proxy. packages/http/test/proxy.slow.test.ts has the requests of the HTTP API. */
 import { connectWith } from "@kvs/client";
-import { MemoryDisk } from "@kvs/env";
+import { type KvsError, MemoryDisk, type Network } from "@kvs/env";
 import { createNodeEnvironment, createThreadedNetwork } from "@kvs/node";
+import { amongNodes } from "@kvs/server";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
@@ -9,6 +10,7 @@ import { loadConfig } from "../src/settings/load-config.ts";
 import { runServer } from "../src/run-server.ts";
 
 const environment = createNodeEnvironment();
+const OPEN_PROXY = { trustedProxies: "127.0.0.1", login: "optional" };
 
 async function startServer(more: object, network = environment.network): Promise<number> {
   const flags = { port: 0, memory: "4MB", walSegmentSize: "1MB", ...more };
@@ -42,7 +44,7 @@ test.each(["main", "network"])(
   "on the %s thread, the lists and limits of connections go by the client of a proxy",
   async (thread) => {
     const port = await startServer(
-      { trustedProxies: "127.0.0.1", networkAllow: "192.0.2.0/24", limitAddressConnections: 1 },
+      { ...OPEN_PROXY, networkAllow: "192.0.2.0/24", limitAddressConnections: 1 },
       thread === "main" ? undefined : createThreadedNetwork(environment.trace),
     );
     const connectFrom = async (client: string) => {
@@ -63,7 +65,7 @@ test.each(["main", "network"])(
 );
 
 test("the clients of a proxy cannot open the paths of nodes", async () => {
-  const port = await startServer({ trustedProxies: "127.0.0.1" });
+  const port = await startServer(OPEN_PROXY);
   const proxy = await startProxy(port, "192.0.2.1");
   const { network } = environment;
 
@@ -74,6 +76,85 @@ test("the clients of a proxy cannot open the paths of nodes", async () => {
   await expect(network.connect(`ws://${proxy}/db/kvs/peer`)).rejects.toMatchObject({
     details: { status: 403 },
   });
+});
+
+/** Starts a server with an account, so that it requires a login. */
+async function startWithLogin({ hasNewestFormat = false } = {}): Promise<number> {
+  const port = await startServer({});
+  await using db = await connectWith(environment, `kvs://127.0.0.1:${port}`);
+  if (hasNewestFormat) await db.compact({ convert: true });
+  await db.users().create("root", { password: "a long password", roles: ["admin"] });
+  return port;
+}
+
+function handshake(network: Network, url: string): Promise<unknown> {
+  return network.connect(url).then(
+    (connection) => {
+      connection.start({ frame: () => undefined, closed: () => undefined });
+      connection.close();
+      return "accepted";
+    },
+    (error: KvsError) => error.details["status"],
+  );
+}
+
+async function statusOf(
+  url: string,
+  headers: Record<string, string>,
+  method = "GET",
+): Promise<number> {
+  const options = { method, headers: new Map(Object.entries(headers)) };
+  return (await environment.network.request(url, options)).status;
+}
+
+test("with login, the clients of an unlisted proxy cannot use the routes between nodes", async () => {
+  const port = await startWithLogin();
+  const proxy = await startProxy(port, "192.0.2.1");
+  const { network } = amongNodes(environment, undefined);
+  const url = `http://127.0.0.1:${port}/cluster`;
+
+  for (const path of ["peer", "replica"])
+    expect(await handshake(network, `ws://${proxy}/db/kvs/${path}`)).toBe(403);
+  expect(await handshake(network, `ws://${proxy}/db/kvs/v1`)).toBe("accepted");
+  for (const header of ["x-forwarded-for", "forwarded", "via", "x-real-ip"]) {
+    const headers = { [header]: "192.0.2.1" };
+    expect(await statusOf(url, headers), header).toBe(401);
+    expect(await statusOf(`${url}/site`, headers, "POST"), header).toBe(404);
+  }
+});
+
+test.each([
+  [false, "accepted", 400],
+  [true, 403, 404],
+])(
+  "with login and format 25 %s, an unmarked handshake at /peer is %s, and a node's is accepted",
+  async (hasNewestFormat, unmarked, unmarkedStatus) => {
+    const host = `127.0.0.1:${await startWithLogin({ hasNewestFormat })}`;
+    const site = `http://${host}/cluster/site`;
+    const ofNode = amongNodes(environment, undefined).network;
+
+    expect(await handshake(environment.network, `ws://${host}/peer`)).toBe(unmarked);
+    expect(await statusOf(site, {}, "POST")).toBe(unmarkedStatus);
+    expect(await handshake(ofNode, `ws://${host}/peer`)).toBe("accepted");
+    expect(await statusOf(site, { connection: "close, kvs-direct" }, "POST")).toBe(400);
+  },
+);
+
+test.each([
+  [{}, 403, 403],
+  [{ trustedProxies: "127.0.0.1" }, 403, 403],
+  [{ login: "optional" }, "accepted", 200],
+  [{ insecure: true }, "accepted", 200],
+])("with %j and no account, a handshake through a proxy is %s", async (flags, outcome, status) => {
+  const port = await startServer(flags);
+  const proxy = await startProxy(port, "192.0.2.1");
+  const url = `http://127.0.0.1:${port}/v1/databases`;
+  const proxied = { "x-forwarded-for": "192.0.2.1" };
+
+  expect(await handshake(environment.network, `ws://${proxy}/db/kvs/v1`)).toBe(outcome);
+  expect(await statusOf(url, proxied)).toBe(status);
+  expect(await statusOf(url, { ...proxied, "kvs-forwarded": "e30=" })).toBe(status);
+  expect(await statusOf(url, {})).toBe(200);
 });
 
 test.each([

@@ -196,6 +196,8 @@ export interface ConnectOptions {
   readonly timeoutMs?: number;
   /** Cancels the attempt to connect, as a timeout would. It has no effect on an open connection. */
   readonly signal?: CancelSignal | undefined;
+  /** A token to add to the handshake's `Connection` header. A simulated network ignores it. */
+  readonly connectionOption?: string;
 }
 
 /**

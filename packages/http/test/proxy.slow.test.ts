@@ -17,7 +17,8 @@ import {
   startWorld,
 } from "./world.ts";
 
-const TRUSTED = { networks: { proxies: ["127.0.0.1", "10.0.0.0/8"] } };
+const OPEN = { login: { mode: "optional" } } as const;
+const TRUSTED = { ...OPEN, networks: { proxies: ["127.0.0.1", "10.0.0.0/8"] } };
 const SECRET = "a secret of more than thirty-two bytes";
 
 const from = (client: string): Headers => ({ "x-forwarded-for": client });
@@ -58,7 +59,7 @@ test("the client is the last address of X-Forwarded-For that is no trusted proxy
 test.each([[[]], [["10.0.0.0/8"]]])(
   "with the proxies %j, the headers of 127.0.0.1 count for nothing",
   async (proxies) => {
-    await using world = await startNoting({ networks: { proxies } });
+    await using world = await startNoting({ ...OPEN, networks: { proxies } });
     const forged = { ...from("192.0.2.1"), "x-forwarded-prefix": "/kvs", "kvs-forwarded": "e30=" };
 
     const { body } = await world.ask("GET /openapi.json", undefined, forged);
@@ -70,6 +71,7 @@ test.each([[[]], [["10.0.0.0/8"]]])(
 
 test("the lists of networks and the limits of an address go by the client", async () => {
   await using world = await startWorld({
+    ...OPEN,
     networks: { ...TRUSTED.networks, allow: ["192.0.2.0/24"], deny: ["192.0.2.66"] },
     addressLimits: { bytesPerSecond: 1000 },
   });

@@ -121,6 +121,9 @@ function openWebSocket(
     skipUTF8Validation: true, // a text message is refused whatever it holds
     followRedirects: false,
     finishRequest: (request) => {
+      const { connectionOption } = options;
+      if (connectionOption !== undefined)
+        request.setHeader("Connection", `Upgrade, ${connectionOption}`);
       request.on("socket", (opening) => opening.once("secureConnect", () => (isSecured = true)));
       request.end();
     },

@@ -42,6 +42,8 @@ export interface AccountView {
 export interface Accounts extends AccountView {
   /** Grows with every change. */
   readonly revision: number;
+  /** The data format that every member of the cluster has confirmed, as far as this node knows. */
+  readonly enabledFormat: number;
   /** Whether this node leads, so that no other has newer accounts. */
   readonly isLeading: boolean;
   /**

@@ -1,5 +1,6 @@
 import { type DocumentValue, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec";
 import { type Environment, type HttpResponse, assert } from "@kvs/env";
+import { DIRECT_OPTION } from "../base/proxy-headers.ts";
 import { nodeNameOf } from "../tls/node-identity.ts";
 import { FORWARDED_HEADER, type HttpCall, type Outgoing } from "./node-calls.ts";
 import { signed } from "./signature.ts";
@@ -19,7 +20,12 @@ export function send<Message>(
 ): Promise<HttpResponse> {
   const { target, ...request } = requestOf(environment, call, outgoing);
   const limits = { timeoutMs: call.timeoutMs(outgoing), maxBodyBytes: call.answerBytesMax };
-  return environment.network.request(`http://${address}${target}`, { ...request, ...limits });
+  const headers = new Map(request.headers).set("connection", `close, ${DIRECT_OPTION}`);
+  return environment.network.request(`http://${address}${target}`, {
+    ...request,
+    headers,
+    ...limits,
+  });
 }
 
 /** Whether the named node has given an answer. Without TLS nobody can tell, and every answer counts. */

@@ -2,6 +2,7 @@ import { decodeBase64, decodeUtf8, isUtf8 } from "@kvs/codec";
 import { type HttpRequest, type KvsError, isKvsError } from "@kvs/env";
 import { type Principal, protocolError } from "@kvs/protocol";
 import { plainAddress } from "../base/networks.ts";
+import { hasProxyHeader } from "../base/proxy-headers.ts";
 import { HTTP_TOKEN_PREFIX } from "./http-tokens.ts";
 import { NOBODY, type Origin } from "./login-log.ts";
 import { type Logins } from "./logins.ts";
@@ -43,7 +44,7 @@ export class HttpLogin {
     // A proxy in front of a server without accounts may pass on a header of its own.
     if (!logins.isNeeded && (header === undefined || !logins.hasAccounts)) return undefined;
     // Nodes find each other by this route, and without TLS they cannot prove who they are.
-    const mayBeNode = request.isEncrypted !== true && request.proxy === undefined;
+    const mayBeNode = request.isEncrypted !== true && !hasProxyHeader(request.headers);
     if (operation === "cluster" && mayBeNode) return undefined;
     // Probes of health come every few seconds, and are no failed logins.
     if (operation === "health" && header === undefined && identity === undefined) return PROBE;

@@ -78,6 +78,11 @@ export function refuseAddress(): HttpResponse {
   return text(403, "this address is blocked by the setting network.allow or network.deny\n");
 }
 
+/** Status 403, for a request that has come through a proxy. */
+export function refuseProxied(reason: string): HttpResponse {
+  return text(403, `${reason}\n`);
+}
+
 /** Status 403, for a web page that may not use the server. */
 export function refusePage(): HttpResponse {
   return text(

@@ -1,4 +1,4 @@
-import { DOCUMENT_RULES, USERS } from "@kvs/codec";
+import { DOCUMENT_RULES, FIRST_FORMAT, USERS } from "@kvs/codec";
 import { type Environment, Mutex, TurnBudget } from "@kvs/env";
 import {
   type AccountChange,
@@ -21,7 +21,7 @@ import { evaluateChange, storesRuled } from "../accounts/evaluate-change.ts";
 import { grantsOf } from "../accounts/rights.ts";
 import { type TenantRecord } from "../accounts/tenant-rows.ts";
 import { ClusterRows } from "./cluster-rows.ts";
-import { CLUSTER_DATABASE, listsMember } from "./membership/membership-store.ts";
+import { CLUSTER_DATABASE, FORMAT_KEY, listsMember } from "./membership/membership-store.ts";
 import { type Replica } from "./replica.ts";
 import { type StoreCopy } from "./replica-state.ts";
 
@@ -102,6 +102,10 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
 
   get usage(): Accounts["usage"] {
     return this.#rows.usage;
+  }
+
+  get enabledFormat(): number {
+    return (this.clusterRows.get(FORMAT_KEY) as number | undefined) ?? FIRST_FORMAT;
   }
 
   get isLeading(): boolean {

@@ -1,9 +1,11 @@
 import {
+  type Arrival,
   type Environment,
   type HttpRequest,
   type HttpResponse,
   type Listener,
   ManyFields,
+  type ProxiedClient,
   type Timer,
   TurnBudget,
   assert,
@@ -39,6 +41,7 @@ import { Admission } from "../limits/admission.ts";
 import { Eviction } from "../limits/eviction.ts";
 import { Limiter } from "../limits/limiter.ts";
 import { Owners } from "../limits/owners.ts";
+import { PROXY_NEEDS_LOGIN, ProxyGuard } from "../limits/proxy-guard.ts";
 import { RuledCallers } from "../limits/ruled-callers.ts";
 import { resolveRuledLimits } from "../limits/ruled-limits.ts";
 import { HttpLogin } from "../login/http-login.ts";
@@ -47,7 +50,7 @@ import { accountsOf } from "../nodes/accounts-of.ts";
 import { SoleNode } from "../nodes/cluster-control.ts";
 import { type NodeRole, roleOf } from "../nodes/node-role.ts";
 import { type HealthReport, reportHealth } from "../observe/health.ts";
-import { answerHttp, refuseAddress, refusePage } from "../observe/http-routes.ts";
+import { answerHttp, refuseAddress, refusePage, refuseProxied } from "../observe/http-routes.ts";
 import { NodeMonitor } from "../observe/node-monitor.ts";
 import { ServerMetrics, addClusterMetrics, addDatabaseMetrics } from "../observe/server-metrics.ts";
 import { verifyStatusOf } from "../observe/verify-health.ts";
@@ -85,6 +88,8 @@ const LATE_REQUESTS_MS = 100;
  * and never sends a request into a socket that is being closed.
  */
 const BALANCER_MARGIN_MS = 15_000;
+/** The prefix of the HTTP calls that only nodes make. */
+const NODE_PATHS = "/cluster/";
 
 /**
  * Serves the given databases to clients, and passes the connections of other nodes on to `peers`.
@@ -116,6 +121,7 @@ export class Server extends ManyFields implements AsyncDisposable {
   readonly #ruled: RuledCallers;
   readonly #eviction: Eviction;
   readonly #gate: AddressGate;
+  readonly #proxyGuard: ProxyGuard;
   readonly #logins: Logins;
   readonly #access: Access;
   /** Absent on a server whose databases are a program's own. */
@@ -179,6 +185,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     const [{ tls }, { registry }] = [options, this.#metrics];
     this.#tlsListener = tls && new TlsListener({ environment, tls, registry, audit });
     this.#gate = this.#makeGate(options);
+    this.#proxyGuard = this.#makeProxyGuard(options, accounts);
     const shared = this.#sharedWithGateways(options, accounts);
     this.#gateways = new Gateways(shared);
     this.#makeHttpApi = this.#httpApiMaker(shared, options);
@@ -366,6 +373,16 @@ export class Server extends ManyFields implements AsyncDisposable {
     });
   }
 
+  #makeProxyGuard({ insecure }: ServerOptions, accounts: Accounts | undefined): ProxyGuard {
+    return new ProxyGuard({
+      trace: this.#environment.trace,
+      logins: this.#logins,
+      accounts,
+      cluster: this.#role,
+      isOpenBySetting: insecure === true || this.#settings.login.mode === "optional",
+    });
+  }
+
   #addMetrics({ databases }: ServerOptions): void {
     this.#addGauges();
     const { registry } = this.#metrics;
@@ -505,11 +522,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       handshakeTimeoutMs: limits.handshakeTimeoutMs,
       idleTimeoutMs: limits.idleTimeoutMs + BALANCER_MARGIN_MS,
       admitSocket: (from) => this.#gate.admitToHttp(from),
-      clientOf: ({ remote, path }, headers) => {
-        const client = this.#gate.clientOf(remote.host, headers);
-        // Without TLS, the paths of nodes need no login. So a proxy's clients may not open them.
-        return client === undefined || path === WIRE_PATH ? client : false;
-      },
+      clientOf: (arrival, headers) => this.#clientOf(arrival, headers),
       acceptsHeaders: (headers, path) => this.#acceptsHandshake(headers, path),
       acceptsPath: (path) => {
         const isKnown = path === WIRE_PATH || this.#peers?.isPeerPath(path) === true;
@@ -536,6 +549,17 @@ export class Server extends ManyFields implements AsyncDisposable {
     if (open !== "") trace.event("warn", "server", "the server is insecure", { host, open });
   }
 
+  /** As `ListenOptions.clientOf`. Without TLS, the paths of nodes need no login. So a proxy's clients may not open them. */
+  #clientOf(
+    arrival: Arrival,
+    headers: ReadonlyMap<string, string>,
+  ): ProxiedClient | undefined | false {
+    if (!this.#proxyGuard.admitsClient(headers, arrival)) return false;
+    const client = this.#gate.clientOf(arrival.remote.host, headers);
+    if (arrival.path === WIRE_PATH) return client;
+    return client === undefined && this.#proxyGuard.admitsNode(headers, arrival) && undefined;
+  }
+
   /** Without TLS, the paths of nodes need no login. So no web page may open them, whatever its origin. */
   #acceptsHandshake(headers: ReadonlyMap<string, string>, path: string): boolean {
     if (this.#origins.mayConnect(headers)) {
@@ -548,6 +572,8 @@ export class Server extends ManyFields implements AsyncDisposable {
   #routeHttp(arrived: HttpRequest): HttpResponse | Promise<HttpResponse> {
     const request = this.#gate.requestOfClient(arrived, isForwarded(arrived));
     if (request === undefined) return refuseAddress();
+    if (request.path !== "/ready" && !this.#proxyGuard.admitsClient(request.headers, arrived))
+      return refuseProxied(PROXY_NEEDS_LOGIN);
     if (this.#makeHttpApi && isApiRequest(request) && this.#origins.mayAsk(request))
       return (this.#httpApi ??= this.#makeHttpApi()).answer(request);
     if (request.unreadBody === undefined)
@@ -559,7 +585,8 @@ export class Server extends ManyFields implements AsyncDisposable {
 
   /** Answers what another node asks. Nodes do not come through a proxy, and its clients must not pass for them. */
   #answerNode(request: HttpRequest): Promise<HttpResponse> | undefined {
-    if (request.proxy !== undefined) return undefined;
+    if (request.proxy !== undefined || !request.path.startsWith(NODE_PATHS)) return undefined;
+    if (!this.#proxyGuard.admitsNode(request.headers, request)) return undefined;
     let answer = this.#gateways.answerNode(request);
     for (const service of this.#services) answer ??= service.answerNode(request);
     return answer;

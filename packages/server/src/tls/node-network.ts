@@ -1,21 +1,29 @@
 import { type ClientTls, type Environment, type Network, isKvsError } from "@kvs/env";
+import { DIRECT_OPTION } from "../base/proxy-headers.ts";
 import { type NetworkTls, prefixed } from "./network-tls.ts";
 
 /**
- * The environment in which a node dials other nodes: its `ws://` and `http://` URLs get the node's TLS, and only
- * nodes may answer. Without `tls` it is the environment itself.
+ * The environment in which a node dials other nodes. Its connections are marked as direct. With `tls`, its `ws://` and
+ * `http://` URLs get the node's TLS, and only nodes may answer.
  */
 export function amongNodes(environment: Environment, tls: NetworkTls | undefined): Environment {
-  if (tls === undefined) return environment;
   const inner = environment.network;
   const network: Network = {
     listen: (options) => inner.listen(options),
     connect: (url, options) =>
-      dial(tls, url, (to, more) => inner.connect(to, { ...options, ...more })),
+      dial(tls, url, (to, more) =>
+        inner.connect(to, { ...options, ...more, connectionOption: DIRECT_OPTION }),
+      ),
     request: (url, options) =>
       dial(tls, url, (to, more) => inner.request(to, { ...options, ...more })),
   };
   return { ...environment, network };
+}
+
+type Open<T> = (url: string, options: { readonly tls?: ClientTls }) => Promise<T>;
+
+function dial<T>(tls: NetworkTls | undefined, url: string, open: Open<T>): Promise<T> {
+  return tls === undefined ? open(url, {}) : dialWithTls(tls, url, open);
 }
 
 /**
@@ -23,11 +31,7 @@ export function amongNodes(environment: Environment, tls: NetworkTls | undefined
  * spoke TLS before is not remembered: the way back to `none` would lose the quorum, and an `optional` node accepts
  * plain peers anyway.
  */
-async function dial<T>(
-  tls: NetworkTls,
-  url: string,
-  open: (url: string, options: { readonly tls?: ClientTls }) => Promise<T>,
-): Promise<T> {
+async function dialWithTls<T>(tls: NetworkTls, url: string, open: Open<T>): Promise<T> {
   const { certificate, key, authority } = tls.credentials;
   const own: ClientTls = {
     certificate,

@@ -66,7 +66,7 @@ test("a connection or request of a foreign page is refused with 403, whatever it
 });
 
 test("programs and the server's own pages are served, also behind names and proxies", async () => {
-  const port = await serve();
+  const port = await serve({ login: { mode: "optional" } });
   const served = [
     ["Host: kvs-0.kvs.svc.cluster.local"],
     ["Host: db.example.com", "X-Forwarded-For: 10.0.0.7", "User-Agent: Prometheus/3.0.0"],
