@@ -4,9 +4,9 @@
  *   tag of a key        "VERSION"
  *   tag of a document   "VERSION-COMMIT-PLACE"
  *
- * 1. The version of a key is that of its commit, so it never comes again. The `_version` of a document begins again with each
- *    insert, and with each history. So its tag also has the commit that wrote it, and a checksum of its row's key, which differs
- *    for the same id in another collection. A rename can bring that one under the same URL.
+ * 1. The version of a key is that of its commit, so it never comes again. The `_version` of a document can come again
+ *    after a restore, a forced promotion or a rolled-back transaction. So its tag also has the commit that wrote it, and a
+ *    checksum of its row's key, which differs for the same id in another collection.
  * 2. A write within a transaction has no commit yet. Its tag has 0 there, and holds only within that transaction.
  * 3. `If-Match` also takes a bare version, which is what programs of 3f42e9e0 give as the tag of a document.
  * 4. The database shows a write its row under the row's lock, so nothing comes between the check and the write.
@@ -123,6 +123,7 @@ export class TagWitness implements RowWitness {
   readonly #transaction: string;
   #key: Uint8Array | undefined;
   #found: WitnessedRow | undefined;
+  #inserted = 0;
   #commit = 0;
 
   /**
@@ -147,6 +148,10 @@ export class TagWitness implements RowWitness {
     throw unmetCondition(unmet);
   }
 
+  inserted(version: number): void {
+    this.#inserted = version;
+  }
+
   committed(version: number): void {
     this.#commit = version;
   }
@@ -158,7 +163,7 @@ export class TagWitness implements RowWitness {
 
   /** The same, once the request has written the document. */
   get after(): Tagged | undefined {
-    const version = (this.#found?.version ?? 0) + 1;
+    const version = this.#found === undefined ? this.#inserted : this.#found.version + 1;
     return this.#key && this.#tagged({ version, commit: this.#commit });
   }
 

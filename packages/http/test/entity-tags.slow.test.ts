@@ -37,10 +37,12 @@ test.for(["/collections/seats/documents/a", "/collections/seats", ""])(
     expect(await tagOf(`GET ${seats}/a`)).toBe(tag);
 
     await ask(`DELETE ${database}${part}`);
-    await ask(`POST ${seats}`, { _id: "a" });
+    const next = await tagOf(`POST ${seats}`, { _id: "a" });
 
+    expect(await tagOf(`GET ${seats}/a`)).toBe(next);
     await expectAllRefused(`${seats}/a`, tag);
-    expect(await outcome(`PUT ${seats}/a`, {}, match('"1"'))).toBe("204");
+    expect(await outcome(`PUT ${seats}/a`, {}, match('"1"'))).toBe(REFUSED);
+    expect(await outcome(`PUT ${seats}/a`, {}, match(next))).toBe("204");
   },
 );
 

@@ -32,6 +32,7 @@ import { AT_COMMIT_CASES } from "./cases/at-commit-cases.ts";
 import { VALUE_CASES } from "./cases/value-cases.ts";
 import { VECTOR_CASES } from "./cases/vector-cases.ts";
 import { VERIFY_CASES } from "./cases/verify-cases.ts";
+import { VERSION_CASES } from "./cases/version-cases.ts";
 import { WRITE_CASES } from "./cases/write-cases.ts";
 import { type ConformanceCase } from "./conformance-case.ts";
 
@@ -45,6 +46,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...COLLECTION_CASES,
   ...FIND_CASES,
   ...WRITE_CASES,
+  ...VERSION_CASES,
   ...INDEX_CASES,
   ...SCHEMA_CASES,
   ...DEFINITION_CASES,

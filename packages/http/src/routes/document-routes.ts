@@ -124,7 +124,7 @@ export const DOCUMENT_ROUTES: readonly Route[] = [
       const headers = { location: locationOf(call, ids[0]!) };
       return {
         ...json({ insertedId: call.data(ids[0]) }, 201),
-        ...(witness!.after ?? { version: 1 }),
+        ...witness!.after,
         headers,
       };
     },
@@ -301,11 +301,12 @@ function witnessOf(call: Call): TagWitness | undefined {
   return condition?.ifVersion === undefined ? undefined : call.witness("document", condition);
 }
 
-/** The tag after so many writes. Where the witness has seen nothing, the version that was demanded is all that is known. */
+/** The tag after so many writes. Where the witness has seen nothing, the version that was demanded is all that is known, and an insert has no tag. */
 function nextTag(call: Call, witness: TagWitness | undefined, writes: number): Tagged {
   if (witness === undefined) return {};
   const seen = writes === 0 ? witness.before : witness.after;
-  return seen ?? { version: versionOf(call).ifVersion! + writes };
+  const demanded = versionOf(call).ifVersion!;
+  return seen ?? (demanded === 0 ? {} : { version: demanded + writes });
 }
 
 function updated(call: Call, { upsertedId, ...counts }: UpdateResult<DocumentValue>): Reply {

@@ -131,6 +131,8 @@ export interface RowWitness {
    * @throws {KvsError} to refuse the write.
    */
   found(key: Uint8Array, row: WitnessedRow | undefined): number | undefined;
+  /** Called with the `_version` that a new document gets, each time that its write is evaluated. */
+  inserted?(version: number): void;
   /** Called when the write of a document is committed, unless it is a part of the caller's transaction. */
   committed(version: number): void;
 }

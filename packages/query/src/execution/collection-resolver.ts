@@ -89,6 +89,12 @@ export class CollectionResolver {
     if (this.#typeOf(space) !== type || !hasSameCollation) throw collectionMoved(name);
   }
 
+  /** What to add to a stored version to get the `_version`. @throws {KvsError} as `requireUnchanged`. */
+  versionBaseOf(collection: StoredCollection): number {
+    this.requireUnchanged(collection);
+    return this.spaces.catalogs.versions.baseOf(collection.space);
+  }
+
   #whenFound(name: string, finding: Promise<number | undefined>): Promise<ResolvedCollection> {
     return finding.then((space) => this.#describe(name, space));
   }

@@ -15,14 +15,16 @@ import {
   type RemoveRequest,
   type RequestContext,
   type RequestOf,
+  type RowWitness,
   type UpdateRequest,
+  type WitnessedRow,
   checkCollectionName,
   protocolError,
 } from "@kvs/protocol";
 import { type Evaluation, type VersionedValue, type WriteCall, timestampToMs } from "@kvs/txn";
 import { type Catalogs, describeIndexes } from "../indexes/catalog.ts";
 import { type Hold, collectionMoved } from "../indexes/named-writes.ts";
-import { type SpaceList } from "../indexes/space-list.ts";
+import { type Listed, type SpaceList, listKey, readListed } from "../indexes/space-list.ts";
 import { showValue } from "../language/show-value.ts";
 import { type CompiledUpdate } from "../language/update/compile-update.ts";
 import { traced } from "../language/update/update-trace.ts";
@@ -239,13 +241,23 @@ export class DocumentRows {
 
   /** The document together with its version and the time of its last write. */
   async fetchEnvelope(
-    { collection, id }: RequestOf<"fetchEnvelope">,
-    { decodes, witness }: RequestContext,
+    request: RequestOf<"fetchEnvelope">,
+    context: RequestContext,
   ): Promise<FoundDocument | undefined> {
-    const found = await this.#readById(collection, id, witness);
+    const { collection, id } = request;
+    const { decodes, witness } = context;
+    const read = new KeyWitness();
+    const found = await this.#readById(collection, id, read);
     if (found === NO_ID_INDEX) throw notById(collection);
     if (found === undefined) return undefined;
-    const { version: _version, data: stored, hasId } = decodeDocumentRow(found.value);
+    const { space, versionBase = 0 } = await this.#listed(collection);
+    if (space !== spaceOfRow(read.key!)) {
+      if (this.ruling !== undefined) throw collectionMoved(collection);
+      return this.fetchEnvelope(request, context);
+    }
+    const { version, data: stored, hasId } = decodeDocumentRow(found.value);
+    const _version = version + versionBase;
+    witness?.found(read.key!, { version: _version, commit: found.version });
     const { id: _id, rest: data } = hasId
       ? await splitCheckedSoon(stored, this.rows.budget)
       : { id, rest: stored };
@@ -254,12 +266,18 @@ export class DocumentRows {
     return { data, whole: { ...head, _id: toPlain(_id!), data: decodeDocument(data) } };
   }
 
+  #listed(collection: string): Soon<Listed> {
+    const view = this.ruling?.view;
+    if (view === undefined) return this.#spaces.listedFor(this.rows, this.database, collection);
+    return andThen(view.read(listKey(this.database, "collection", collection)), readListed);
+  }
+
   /** Replaces a document. @returns Whether it has written one. */
   async update(request: UpdateRequest, context: RequestContext): Promise<boolean> {
     const { collection, id, replacement, ifVersion, upsert = false } = request;
     checkCollectionName(collection);
     const idKey = checkedIdKey(id);
-    const target = { collection, idKey, ifVersion, creates: upsert, origin: context };
+    const target = { collection, id, idKey, ifVersion, creates: upsert, origin: context };
     const splitting =
       replacement instanceof Encoded
         ? splitReplacementSoon(replacement.bytes, this.rows.budget)
@@ -284,11 +302,10 @@ export class DocumentRows {
     const { collection, id, ifVersion } = request;
     checkCollectionName(collection);
     const idKey = checkedIdKey(id);
-    const target = { collection, idKey, ifVersion, creates: false, origin: context };
-    return this.#writeOne(target, (key, before, demanded) => {
-      requireVersion(id, demanded, before);
-      return before === undefined ? [] : [{ type: "delete", key, before }];
-    });
+    const target = { collection, id, idKey, ifVersion, creates: false, origin: context };
+    return this.#writeOne(target, (key, before) =>
+      before === undefined ? [] : [{ type: "delete", key, before }],
+    );
   }
 
   /** Changes one document. @returns Whether there was something to change. */
@@ -306,11 +323,14 @@ export class DocumentRows {
 
   async #writeRow(
     collection: ResolvedCollection,
-    { idKey, ifVersion, isLong, origin }: WriteTarget,
+    { id, idKey, ifVersion, isLong, origin }: WriteTarget,
     evaluate: RowEvaluator,
     call?: WriteCall,
   ): Promise<boolean> {
-    if (collection.type === "absent") return evaluate(idKey, undefined, ifVersion).length > 0;
+    if (collection.type === "absent") {
+      requireVersion(id, ifVersion);
+      return false;
+    }
     if (collection.type !== "documents") throw notById(collection.name);
     const [{ rows }, { witness }] = [this, origin];
     const key = rowKey(collection.space, idKey);
@@ -318,11 +338,15 @@ export class DocumentRows {
       found: VersionedValue | undefined,
       isHidden = false,
     ): Soon<Evaluation> => {
-      const demanded = witness ? witness.found(key, witnessed(found)) : ifVersion;
-      const changes = evaluate(key, found?.value, demanded);
+      if (witness !== undefined || ifVersion !== undefined) {
+        const row = this.#witnessed(collection, found);
+        requireVersion(id, witness ? witness.found(key, row) : ifVersion, row?.version);
+      }
+      const changes = evaluate(key, found?.value);
       if (isHidden && changes[0]?.type === "put")
         throw duplicateId(collection.name, idOf(storedDocument(key, changes[0].value)));
-      return mutationsFor(this.target(collection, true), changes);
+      const target = this.target(collection, true);
+      return mutationsFor(witness ? { ...target, witness } : target, changes);
     };
     const evaluateRow = (): Soon<Evaluation> => {
       const reading = rows.readForWrite(key);
@@ -337,6 +361,16 @@ export class DocumentRows {
     };
     const version = await rows.write([key], evaluateRow, origin.write, call, origin);
     return version !== undefined;
+  }
+
+  /** The `_version` and the commit of a row that a write has found. */
+  #witnessed(
+    collection: StoredCollection,
+    found: VersionedValue | undefined,
+  ): WitnessedRow | undefined {
+    const base = this.resolver.versionBaseOf(collection);
+    const row = witnessed(found);
+    return row && { ...row, version: row.version + base };
   }
 
   async #afterPause<T>(reading: Soon<T>): Promise<T> {
@@ -368,6 +402,7 @@ type RowTest = (key: Uint8Array, row: Uint8Array) => Soon<boolean>;
 /** The document that a replacement or a removal names. */
 interface WriteTarget {
   readonly collection: string;
+  readonly id: DocumentValue;
   readonly idKey: Uint8Array;
   readonly ifVersion: number | undefined;
   /** Whether the collection is created if it is absent. */
@@ -378,11 +413,7 @@ interface WriteTarget {
 }
 
 /** @param before The row of the document; `undefined` if it is absent. */
-type RowEvaluator = (
-  key: Uint8Array,
-  before: Uint8Array | undefined,
-  ifVersion: number | undefined,
-) => readonly DocumentChange[];
+type RowEvaluator = (key: Uint8Array, before: Uint8Array | undefined) => readonly DocumentChange[];
 
 /** @throws {KvsError} `QUERY_BAD_ID` if the replacement has another `_id`. */
 function replacing(
@@ -396,9 +427,9 @@ function replacing(
       `the document's _id must be ${showValue(id)}, but got ${showValue(given)}`,
     );
   }
-  return (key, before, ifVersion) => {
-    const version = requireVersion(id, ifVersion, before);
+  return (key, before) => {
     if (before === undefined && !upsert) return [];
+    const version = before === undefined ? 0 : decodeDocumentRow(before).version;
     // Equal numbers of different types are one id, and the document keeps its own.
     const kept =
       before === undefined || typeof id === "string" ? id : idOf(storedDocument(key, before));
@@ -406,14 +437,19 @@ function replacing(
   };
 }
 
-/** The `_version` of a row, 0 if there is none. @throws {KvsError} `VERSION_MISMATCH`. */
-function requireVersion(
-  id: DocumentValue,
-  ifVersion: number | undefined,
-  row: Uint8Array | undefined,
-): number {
-  const version = row === undefined ? 0 : decodeDocumentRow(row).version;
+/** @param version Omitted if the document is absent. @throws {KvsError} `VERSION_MISMATCH`. */
+function requireVersion(id: DocumentValue, ifVersion: number | undefined, version = 0): void {
   if (ifVersion !== undefined && ifVersion !== version)
     throw versionMismatch(id, ifVersion, version);
-  return version;
+}
+
+/** Learns the row key that a read by `_id` has used, and so the space of its document. */
+class KeyWitness implements RowWitness {
+  key: Uint8Array | undefined;
+
+  found(key: Uint8Array): undefined {
+    this.key = key;
+  }
+
+  committed(): void {}
 }

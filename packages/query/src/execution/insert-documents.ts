@@ -13,6 +13,7 @@ import type { DocumentChange } from "../rows/write-parts.ts";
 import type { StoredCollection } from "./collection-resolver.ts";
 import type { DocumentRows } from "./document-rows.ts";
 import { mutationsFor } from "./mutations-for.ts";
+import { InsertedRow } from "./versioned-changes.ts";
 
 /** What an insert needs besides its documents. */
 export interface InsertCall {
@@ -194,10 +195,15 @@ export class DocumentInsertion {
     const { documents, context, keeper } = this.#call;
     const { ids, hasOnlyOldTypes } = this.#insertion;
     const { sequences } = this.#request;
-    const target = Object.assign(documents.target(collection), { hasOnlyOldTypes, sequences });
+    const { witness } = context;
+    const target = Object.assign(documents.target(collection), {
+      hasOnlyOldTypes,
+      sequences,
+      witness,
+    });
     const mutationsIfAbsent = (taken: number): Soon<Evaluation> => {
       if (taken >= 0) throw duplicateId(collection.name, ids[taken]!);
-      context.witness?.found(keys[0]!, undefined);
+      witness?.found(keys[0]!, undefined);
       return mutationsFor(
         target,
         keys.map((key, at): DocumentChange => new InsertedRow(key, this.#rows![at]!)),
@@ -206,22 +212,6 @@ export class DocumentInsertion {
     const evaluate = (): Soon<Evaluation> =>
       andThen(firstTaken(documents.rows, keys), mutationsIfAbsent);
     return keeper?.around(evaluate, () => ({ inserted: [...ids.entries()] })) ?? evaluate;
-  }
-}
-
-/**
- * The change that stores a new document. It is no object literal, because V8 may come to make all objects of a literal
- * in the old space, where they keep their rows until a full collection.
- */
-class InsertedRow {
-  readonly type = "put";
-  readonly before = undefined;
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-
-  constructor(key: Uint8Array, value: Uint8Array) {
-    this.key = key;
-    this.value = value;
   }
 }
 

@@ -249,11 +249,15 @@ export class ModifyRows implements Modifier {
       const { documents, context } = this.#call;
       const update = compiled && documents.traced(compiled);
       const row = decodeDocumentRow(before);
-      const ifVersion = context.witness
-        ? context.witness.found(key, { version: row.version, commit })
-        : operation.given.ifVersion;
-      if (ifVersion !== undefined && ifVersion !== row.version)
-        throw versionMismatch(idOf(storedDocument(key, before)), ifVersion, row.version);
+      const { witness } = context;
+      if (witness !== undefined || operation.given.ifVersion !== undefined) {
+        const version = row.version + documents.resolver.versionBaseOf(this.collection);
+        const ifVersion = witness
+          ? witness.found(key, { version, commit })
+          : operation.given.ifVersion;
+        if (ifVersion !== undefined && ifVersion !== version)
+          throw versionMismatch(idOf(storedDocument(key, before)), ifVersion, version);
+      }
       if (update === undefined) return { type: "delete", key, before };
       const whole = wholeOfStored(storedDocument(key, before));
       return andThen(update.apply(whole, this.#call.updateContext()), (updated) => {

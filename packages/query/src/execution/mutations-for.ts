@@ -1,5 +1,6 @@
 import { NEW_VALUES, usesNewTypesSoon } from "@kvs/codec";
 import { assert } from "@kvs/env";
+import { type RowWitness } from "@kvs/protocol";
 import { type DependentWrite, type Evaluation, type Mutation } from "@kvs/txn";
 import { replacedMark } from "../rows/change-log-rows.ts";
 import { type Catalog, type Catalogs, newCatalogsOf } from "../indexes/catalog.ts";
@@ -11,6 +12,7 @@ import { decodeDocumentRow } from "../rows/rows.ts";
 import { type PartSize, type DocumentChange } from "../rows/write-parts.ts";
 import { OrderedWrite } from "./ordered-writes.ts";
 import type { RuledCollection } from "./ruled-collection.ts";
+import { versionedChanges } from "./versioned-changes.ts";
 
 /** A collection that is written. */
 export interface CollectionRows {
@@ -28,6 +30,8 @@ export interface CollectionRows {
   readonly marksReplaced?: boolean;
   /** As `InsertRequest.sequences`, if the changes are those of an insert. */
   readonly sequences?: readonly number[] | undefined;
+  /** Learns the version of an inserted document. */
+  readonly witness?: RowWitness | undefined;
   /** Counts the changes, if they are a part of a longer write. */
   readonly part?: PartSize | undefined;
 }
@@ -98,6 +102,17 @@ function withCatalog(
 }
 
 function withEntries(
+  target: CollectionRows,
+  catalog: Catalog,
+  changes: readonly DocumentChange[],
+): DependentWrite | Promise<DependentWrite> {
+  const versioned = versionedChanges(target, changes);
+  return versioned instanceof Promise
+    ? versioned.then((all) => withVersionedEntries(target, catalog, all))
+    : withVersionedEntries(target, catalog, versioned);
+}
+
+function withVersionedEntries(
   target: CollectionRows,
   catalog: Catalog,
   changes: readonly DocumentChange[],
@@ -189,9 +204,18 @@ async function withPackedIndexes(
 }
 
 function marked(target: CollectionRows, changes: readonly DocumentChange[]): readonly Mutation[] {
-  if (target.marksReplaced !== true) return changes;
-  const replaced = changes.filter(({ type, before }) => type === "put" && before !== undefined);
-  const noted = changes.map((change) => ({ ...change, note: REPLACEMENT_NOTE }));
+  const { rows, marksReplaced = false } = target;
+  // The net effect of a transaction that deletes a document and inserts its `_id` again is a replacement.
+  const mayReinsert = rows.type === "transaction" && rows.isLogging;
+  if (!marksReplaced && !mayReinsert) return changes;
+  const replaced = changes.filter(
+    ({ type, key, before }) =>
+      type === "put" &&
+      (before === undefined ? mayReinsert && rows.hasWritten(key) : marksReplaced),
+  );
+  const noted = marksReplaced
+    ? changes.map((change) => ({ ...change, note: REPLACEMENT_NOTE }))
+    : changes;
   return [...noted, ...replaced.map(({ key }) => replacedMark(key))];
 }
 

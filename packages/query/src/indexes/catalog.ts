@@ -40,6 +40,8 @@ import { PendingCache } from "./packed/pending-documents.ts";
 import type { DatabaseOf } from "./packed/step-memory.ts";
 import { RecentlyPacked } from "./series/recently-packed.ts";
 import type { Series } from "./series/series-rows.ts";
+import type { Listed } from "./space-list.ts";
+import { VersionFloors } from "./version-floors.ts";
 import { CompiledRules } from "../language/rules/compiled-rules.ts";
 
 /** What a collection has besides its documents, as its row in space 2 stores it. */
@@ -201,6 +203,7 @@ export class Catalogs extends ManyFields {
   readonly pending: PendingCache;
   readonly backlogs: Backlogs;
   readonly sequences: Sequences;
+  readonly versions: VersionFloors;
   readonly recentlyPacked: RecentlyPacked = new RecentlyPacked();
   readonly shapes: ShapeCache = new ShapeCache();
   readonly caches: CollectionCaches = new CollectionCaches();
@@ -218,7 +221,11 @@ export class Catalogs extends ManyFields {
   /** Called after a change of a collection's entry, also if nobody knows whether it took effect. */
   onChanged: ((space: number) => void) | undefined;
 
-  constructor(rows: RowStore, databaseOf: DatabaseOf = () => undefined) {
+  constructor(
+    rows: RowStore,
+    databaseOf: DatabaseOf = () => undefined,
+    listedOf: (space: number) => Listed | undefined = () => undefined,
+  ) {
     super();
     this.#rows = rows;
     this.#databaseOf = databaseOf;
@@ -226,6 +233,7 @@ export class Catalogs extends ManyFields {
     this.pending = new PendingCache(rows.clock, requestMemoryOf(rows.sortSpace), databaseOf);
     this.backlogs = new Backlogs(rows);
     this.sequences = new Sequences(rows);
+    this.versions = new VersionFloors(rows, listedOf);
   }
 
   /** Gets the warnings of schemas. */
@@ -317,6 +325,7 @@ export class Catalogs extends ManyFields {
     this.forgetSeen(space);
     this.#current.delete(space);
     this.sequences.forget(space);
+    this.versions.forget(space);
   }
 
   /** A row in this space for people, if it is that of an index which this engine has written. */

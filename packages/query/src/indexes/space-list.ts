@@ -11,7 +11,7 @@ import {
   keyPrefixRange,
   readValueKey,
 } from "@kvs/codec";
-import { KvsError, quote } from "@kvs/env";
+import { KvsError, type Soon, andThen, quote } from "@kvs/env";
 import { type CollectionDescription, protocolError } from "@kvs/protocol";
 import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn";
 import { Catalogs } from "./catalog.ts";
@@ -54,6 +54,10 @@ export interface Listed {
   readonly isView?: boolean | undefined;
   /** Whether the catalog has `timeseries`. A read or write by `_id` must know that, too. */
   readonly isSeries?: boolean | undefined;
+  /** Every `_version` in the name's earlier spaces was at most this, and every one in its present space is higher. */
+  readonly versionFloor?: number | undefined;
+  /** Added to a document's stored version to give its `_version`, after the space has replaced another. Needs `FORMAT_25`. */
+  readonly versionBase?: number | undefined;
 }
 
 /** Stands in `movedAt` for the version of the row itself, which its writer cannot know. */
@@ -110,7 +114,11 @@ export class SpaceList {
     this.#rows = rows;
     this.#isFollowing = isFollowing;
     this.writes = new NamedWrites(rows);
-    this.catalogs = new Catalogs(rows, (space) => this.databaseOfSpace(space));
+    this.catalogs = new Catalogs(
+      rows,
+      (space) => this.databaseOfSpace(space),
+      (space) => this.#bySpace.get(space)?.listed,
+    );
   }
 
   get isLogging(): boolean {
@@ -269,14 +277,17 @@ export class SpaceList {
     database: string,
     name: string,
   ): object | undefined | Promise<object | undefined> {
-    if (rows.type === "transaction" && rows.isReadOnly) {
-      const reading = rows.read(listKey(database, "collection", name));
-      return Promise.resolve(reading).then((row) => readListed(row).collation);
-    }
-    const space = this.find(database, "collection", name);
-    return space instanceof Promise
-      ? space.then((found) => this.collationOf(found))
-      : this.collationOf(space);
+    return andThen(this.listedFor(rows, database, name), ({ collation }) => collation);
+  }
+
+  /** The entry that a collection's name has for these rows. */
+  listedFor(rows: RowAccess, database: string, name: string): Soon<Listed> {
+    if (rows.type === "transaction" && rows.isReadOnly)
+      return andThen(rows.read(listKey(database, "collection", name)), readListed);
+    return andThen(
+      this.find(database, "collection", name),
+      (space) => this.#bySpace.get(space ?? -1)?.listed ?? {},
+    );
   }
 
   /** Rule 1. */
@@ -534,7 +545,12 @@ export class SpaceList {
       const made = { ...listed, space, isDropped: isHidden || undefined };
       const put = { type: "put", key, value: encodeDocument(made as DocumentObject) } as const;
       if (listed.space !== undefined) return [put];
-      return [{ type: "put", key: COUNTER_ROW, value: encodeDocument({ space }) }, put];
+      const versions = place.kind === "kv" ? [] : this.catalogs.versions.rowsOfNew(space);
+      return [
+        { type: "put", key: COUNTER_ROW, value: encodeDocument({ space }) },
+        put,
+        ...versions,
+      ];
     };
     // The write that needs the space waits for it: it must not wait for that one.
     await this.#rows.write([COUNTER_ROW, key], evaluate, undefined, UNORDERED);

@@ -149,6 +149,10 @@ export interface TransactionAccess extends CommonAccess {
   readonly isReadOnly: boolean;
   /** The collections that the transaction creates, if there are any. The layers above read them by `newCatalogsOf`. */
   readonly created: object | undefined;
+  /** Whether the change log is on. */
+  readonly isLogging: boolean;
+  /** Whether the transaction has put or deleted this row. */
+  hasWritten(row: Uint8Array): boolean;
   /** As `Transaction.ensure`. */
   ensureRow(row: Uint8Array, value: Uint8Array): Promise<void>;
   /** Lets the transaction commit only while this name keeps its space. @throws {KvsError} as `Transaction.dependOn`. */

@@ -20,6 +20,8 @@ const USUAL = {
   liveHistoryBytes: 262_144,
   /** The rows that wait for live queries, and for each query that runs: some 20,000 short documents. Beyond it, queries run again. */
   liveWaitingBytes: 8_388_608,
+  /** How far the stored ceiling of a collection's document versions rises at once. Each rise takes a commit. */
+  versionStep: 1_000_000,
 } as const;
 
 export type Thresholds = Readonly<Record<keyof typeof USUAL, number>>;

@@ -174,6 +174,14 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
     return this.#noteWrite();
   }
 
+  get isLogging(): boolean {
+    return this.#rows.isLogging;
+  }
+
+  hasWritten(row: Uint8Array): boolean {
+    return this.#transaction.hasWritten(row);
+  }
+
   ensureRow(row: Uint8Array, value: Uint8Array): Promise<void> {
     return this.#transaction.ensure(row, value);
   }
@@ -298,6 +306,8 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
       isImplicit: this.isImplicit,
       isReadOnly: this.isReadOnly,
       created: this.created,
+      isLogging: this.isLogging,
+      hasWritten: (row) => this.hasWritten(row),
       ensureRow: (row, value) => this.ensureRow(row, value),
       // A conflict ends the transaction, which the call learns at its first read or write.
       dependOnName: (name) =>

@@ -467,6 +467,14 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   /**
+   * Internal to KVS.
+   * Returns whether the transaction has put or deleted this key of the main tree.
+   */
+  hasWritten(key: Uint8Array): boolean {
+    return this.#writes.has(lockKeyOf(MAIN_TREE, key));
+  }
+
+  /**
    * Writes a row of the main tree unless it already exists. Use it only for a row to which every
    * writer gives the same value. Two such writers do not conflict, and the row is locked only at
    * the commit.

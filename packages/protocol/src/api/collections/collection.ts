@@ -110,7 +110,10 @@ export type Written<T, Id = string> = T | Stored<T, Id>;
 /** A document with its metadata. */
 export interface DocumentEnvelope<T, Id = string> {
   readonly _id: Id;
-  /** The document's version, which starts at 1 and counts its writes. */
+  /**
+   * The document's version, which grows by one with each write, and never matches a later document
+   * with the same `_id`. It starts at 1, or higher once the collection has had a delete or a drop.
+   */
   readonly _version: number;
   /** The time of the document's last write, in ISO 8601 format and UTC. */
   readonly _timestamp: string;

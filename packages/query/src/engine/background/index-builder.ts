@@ -25,6 +25,7 @@ import { IndexChanges } from "../../indexes/index-changes.ts";
 import { namesOf } from "../../indexes/indexed-members.ts";
 import type { Index } from "../../indexes/index-kind.ts";
 import { progressKey, rowKeyOfEntry, writeFieldKey } from "../../indexes/index-rows.ts";
+import { versionRowRemovals } from "../../indexes/version-floors.ts";
 import { type DocumentChange } from "../../rows/write-parts.ts";
 import { EXPIRY_MS, type ExpirySchedule } from "./expiry-schedule.ts";
 
@@ -339,7 +340,9 @@ export class IndexBuilder {
     const space = this.#space;
     if (await this.#removeSlice(space)) return 0;
     const entries = new Map([[space, undefined]]);
-    await this.#catalogs.changeAll({ spaces: [space], keys: [] }, async () => ({ entries }));
+    const rows = versionRowRemovals(space);
+    const keys = rows.map(({ key }) => key);
+    await this.#catalogs.changeAll({ spaces: [space], keys }, async () => ({ entries, rows }));
     this.isGone = true;
     return undefined;
   }

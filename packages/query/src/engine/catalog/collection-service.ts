@@ -15,7 +15,8 @@ import {
   entriesOf,
   isDocument,
 } from "@kvs/codec";
-import { KvsError, isKvsError, quote, sleep, withoutCode } from "@kvs/env";
+import { FORMAT_25 } from "@kvs/codec/internal";
+import { KvsError, type Soon, isKvsError, quote, sleep, withoutCode } from "@kvs/env";
 import {
   type Answers,
   CATALOG_OPTIONS,
@@ -69,6 +70,7 @@ import {
   listKey,
   readListed,
 } from "../../indexes/space-list.ts";
+import { ceilingKey } from "../../indexes/version-floors.ts";
 import { requireOpen, type DocumentChange } from "../../rows/write-parts.ts";
 import { tryEnable } from "../../rows/try-enable.ts";
 
@@ -88,6 +90,8 @@ interface Found {
   readonly listed: Listed;
   readonly exists: boolean;
   readonly entry: CatalogEntry;
+  /** No document under the name has had a higher `_version`. */
+  readonly highestVersion: number;
 }
 
 /** What becomes of a name, and of the catalog of the space that it had. What is absent stays. */
@@ -172,8 +176,16 @@ export class CollectionService {
       answer = exists ? compare(entry.options) : "created";
       if (exists) return [];
       const made = { ...entry, indexes: [...entry.indexes, ...indexes], options, ...layout };
-      const { space, movedAt } = listed;
-      const shown = { space, movedAt, collation, ...view, isSeries: layout && true };
+      const { space, movedAt, versionFloor, versionBase } = listed;
+      const shown = {
+        space,
+        movedAt,
+        collation,
+        ...view,
+        isSeries: layout && true,
+        versionFloor,
+        versionBase,
+      };
       return [{ listed: shown, entry: hasOptions ? made : undefined }];
     };
     await whileMoved(async () => {
@@ -286,17 +298,38 @@ export class CollectionService {
     }
     if (!dropTarget && (await this.#describe(to)) !== undefined) throw taken(to);
     await this.#rows.enable(COLLECTIONS);
-    const decide = ([source, target]: readonly Found[]): Outcome[] => {
+    const decide = async ([source, target]: readonly Found[]): Promise<Outcome[]> => {
       if (!source!.exists) throw this.#notFound(collection);
       if (source!.listed.isView === true) throw isView(collection);
       if (target!.exists && (!dropTarget || target!.listed.isView === true)) throw taken(to);
       const { space, collation, isSeries } = source!.listed;
+      const versions = await this.#versionsAbove(target!, source!.listed);
       return [
-        { listed: { movedAt: MOVED_NOW } },
-        { ...detached(target!), listed: { space, collation, isSeries, movedAt: MOVED_NOW } },
+        { listed: detached(source!).listed },
+        {
+          ...detached(target!),
+          listed: { space, collation, isSeries, movedAt: MOVED_NOW, ...versions },
+        },
       ];
     };
     return whileMoved(() => this.#rewrite([collection, to], decide, origin));
+  }
+
+  /**
+   * Lifts the versions of a space that takes over a name above all versions that the name has had, without rewriting its
+   * documents. A node of release 0.2.0 would ignore that, so in a cluster that has one, only later inserts start higher.
+   *
+   * @param incoming The entry that the space had under its previous name.
+   */
+  async #versionsAbove({ highestVersion }: Found, incoming: Listed): Promise<Listed> {
+    const { versionFloor, versionBase } = incoming;
+    const shift = highestVersion - (versionFloor ?? 0);
+    if (shift <= 0) return { versionFloor, versionBase };
+    const mayShift = await tryEnable(this.#rows, FORMAT_25);
+    return {
+      versionFloor: highestVersion,
+      versionBase: mayShift ? (versionBase ?? 0) + shift : versionBase,
+    };
   }
 
   /**
@@ -319,12 +352,13 @@ export class CollectionService {
     for (const index of livingIndexes(before))
       indexes.push({ ...index, space: await this.#spaces.takeNumber() });
     const space = await this.#spaces.takeNumber();
-    const decide = ([found]: readonly Found[]): Outcome[] => {
+    const decide = async ([found]: readonly Found[]): Promise<Outcome[]> => {
       const { listed, entry } = found!;
       if (listed.isView === true) throw isView(collection);
       if (compareValues(rulesOf(entry), rulesOf(before)) !== 0) return [];
       const { collation, isSeries } = listed;
-      const named = { space, collation, isSeries, movedAt: MOVED_NOW };
+      const versions = await this.#versionsAbove(found!, {});
+      const named = { space, collation, isSeries, movedAt: MOVED_NOW, ...versions };
       return [{ ...detached(found!), listed: named, incoming: { ...entry, indexes } }];
     };
     catalogs.hold(this.#database, space, { ...before, indexes });
@@ -459,7 +493,7 @@ export class CollectionService {
    */
   async #rewrite(
     names: readonly string[],
-    decide: (found: readonly Found[]) => readonly Outcome[],
+    decide: (found: readonly Found[]) => Soon<readonly Outcome[]>,
     { write, onCommit }: Origin,
     { marks = [], incoming }: MoreChanges = {},
   ): Promise<boolean> {
@@ -474,12 +508,14 @@ export class CollectionService {
         if (listed.space !== spaces[at]) throw collectionMoved(name);
         const { space } = listed;
         const entry = space === undefined ? { indexes: [] } : await list.catalogs.newest(space);
-        found.push({ listed, exists: await list.exists(listed), entry });
+        const exists = await list.exists(listed);
+        const highestVersion = await list.catalogs.versions.highestUnder(listed, exists);
+        found.push({ listed, exists, entry, highestVersion });
       }
       const entries = new Map<number, CatalogEntry>();
       const rows: Mutation[] = [];
       const renamed: string[] = [];
-      for (const [at, outcome] of decide(found).entries()) {
+      for (const [at, outcome] of (await decide(found)).entries()) {
         const { listed, entry } = outcome;
         if (outcome.incoming !== undefined) entries.set(incoming!, outcome.incoming);
         if (entry !== undefined) entries.set(spaces[at]!, entry);
@@ -494,7 +530,8 @@ export class CollectionService {
       };
       return { entries, rows, proposing };
     };
-    const locked = { spaces: [...spaces, incoming].filter((space) => space !== undefined), keys };
+    const changing = [...spaces, incoming].filter((space) => space !== undefined);
+    const locked = { spaces: changing, keys: [...keys, ...changing.map(ceilingKey)] };
     return list.catalogs.changeAll(locked, evaluate, write, onCommit);
   }
 
@@ -586,9 +623,9 @@ function undeclared([found]: readonly Found[]): Outcome[] {
   return declared === undefined ? [] : [{ entry }];
 }
 
-function detached({ listed, entry }: Found): Outcome {
+function detached({ listed, entry, highestVersion }: Found): Outcome {
   return {
-    listed: { movedAt: MOVED_NOW },
+    listed: { movedAt: MOVED_NOW, versionFloor: highestVersion },
     entry: listed.space === undefined ? undefined : droppedEntry(entry),
   };
 }

@@ -182,7 +182,14 @@ export class NewCollections implements NewCatalogs {
         const details = { transaction: transaction.id };
         throw new KvsError("TXN_CONFLICT", message, { outcome: "none", retryable: true, details });
       }
-      const shown = { space, movedAt: listed.movedAt, collation: entry.options?.collation };
+      const { movedAt, versionFloor, versionBase } = listed;
+      const shown = {
+        space,
+        movedAt,
+        collation: entry.options?.collation,
+        versionFloor,
+        versionBase,
+      };
       await transaction.put(nameKey, encodeDocument(shown as DocumentObject));
       if (entry.indexes.length > 0 || entry.options !== undefined)
         await transaction.put(key, encodeEntry(entry));

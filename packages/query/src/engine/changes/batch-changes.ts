@@ -324,7 +324,7 @@ function changeOf(
   if (value === undefined) return previous === undefined ? [] : [{ type: "delete", ...change }];
   if (collection === "") return [{ type: "put", ...change }];
   if (previous === undefined) return [{ type: "insert", ...change }];
-  // A transaction that deletes and inserts begins to count again.
+  // A delete and insert in a transaction has no mark if release 0.2.0 prepared it, but its version starts again.
   const isNew = decodeDocumentRow(value).version <= decodeDocumentRow(previous).version;
   return [{ type: isNew || isReplaced ? "replace" : "update", ...change }];
 }

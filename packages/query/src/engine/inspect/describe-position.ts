@@ -26,6 +26,7 @@ import {
   SPACE_EXPIRY,
   SPACE_LIST,
   SPACE_SESSIONS,
+  SPACE_VERSIONS,
   keyOfRow,
   rowKey,
   rowRange,
@@ -41,6 +42,7 @@ const INTERNAL_SPACES: ReadonlyMap<number, string> = new Map([
   [SPACE_CHANGES, "the change log"],
   [SPACE_ANSWER_OWNERS, "the owners of stored write results"],
   [SPACE_DECISIONS, "the commit decisions of transactions across stores"],
+  [SPACE_VERSIONS, "the bounds of document versions"],
 ]);
 
 /** A store as of one moment. */

@@ -7,6 +7,8 @@ import { type Doc, type Fields, bsonBytes, textOf } from "./values.ts";
 export interface State {
   /** By the text of `_id`, in the order of their insertion. */
   readonly rows: ReadonlyMap<string, Row>;
+  /** By the text of `_id`, the last document that was removed. */
+  readonly removed: ReadonlyMap<string, Row>;
   /** By the text of the key. */
   readonly keys: ReadonlyMap<string, KeyRow>;
   /** Inserts are numbered from 1: the number of the last, and of the last that a capped collection has evicted. */
@@ -18,9 +20,39 @@ export interface State {
 
 export interface Row {
   readonly document: Doc;
-  /** `NaN` if a write with an unknown outcome has left it open. */
+  /** Counts its writes from 1. `NaN` if a write with an unknown outcome has left that open. */
   readonly version: number;
+  /** Shared by all states of one document. */
+  readonly start: VersionStart;
   readonly number: number;
+}
+
+/** A new document starts at any `_version` above those of the earlier documents with its `_id`. */
+export interface VersionStart {
+  /** What `_version` exceeds the count of writes by. `NaN` until a read has shown it. */
+  offset: number;
+  readonly previous: Row | undefined;
+}
+
+/** The `_version` of a document, or `NaN` if it is not known. */
+export function versionOf({ version, start }: Row): number {
+  return version + start.offset;
+}
+
+/** The `_version` that a document has reached at least; 0 for no document. */
+export function leastVersionOf(row: Row | undefined): number {
+  if (row === undefined) return 0;
+  const { offset, previous } = row.start;
+  return (row.version || 1) + (Number.isNaN(offset) ? leastVersionOf(previous) : offset);
+}
+
+/** Checks a `_version` that was read, and learns the document's start from the first such read. */
+export function judgeVersion(found: number, row: Row): string | undefined {
+  const least = leastVersionOf(row);
+  if (found < least) return `_version is ${found}, but must be at least ${least}`;
+  if (Number.isNaN(row.version)) return undefined;
+  if (Number.isNaN(row.start.offset)) row.start.offset = found - row.version;
+  return found === versionOf(row) ? undefined : `_version is ${found}, not ${versionOf(row)}`;
 }
 
 export interface KeyRow {
@@ -35,7 +67,7 @@ export const VALID: Fields = { n: { $not: { $gt: 11 } } };
 
 export function emptyState({ kind: { options } }: Setup): State {
   const cap = { size: options.size ?? Infinity, max: options.max ?? Infinity };
-  return { rows: new Map(), keys: new Map(), inserted: 0, evicted: 0, cap };
+  return { rows: new Map(), removed: new Map(), keys: new Map(), inserted: 0, evicted: 0, cap };
 }
 
 export function documentsOf({ rows }: State): Doc[] {
@@ -66,12 +98,13 @@ export class Draft {
     for (const document of documents) {
       const id = textOf(document._id);
       if (rows.has(id)) this.refusals.add("DUPLICATE_ID");
-      rows.set(id, { document, version: 1, number: ++inserted });
+      const start = { offset: NaN, previous: this.state.removed.get(id) };
+      rows.set(id, { document, version: 1, start, number: ++inserted });
     }
     this.#noteCollisions(documents, rows, this.doubts);
     const evicted = this.#evict(rows);
     this.#check(documents, rows, bypassesValidation);
-    this.state = { ...this.state, rows, inserted, evicted };
+    this.state = { ...this.state, rows, removed: this.#removedBy(rows), inserted, evicted };
   }
 
   /** Each document takes the place of the one with its `_id`. */
@@ -92,7 +125,12 @@ export class Draft {
     if (documents.length === 0) return;
     const rows = new Map(this.state.rows);
     for (const { _id } of documents) rows.delete(textOf(_id));
-    this.state = { ...this.state, rows };
+    this.state = { ...this.state, rows, removed: this.#removedBy(rows) };
+  }
+
+  #removedBy(rows: State["rows"]): State["removed"] {
+    const gone = [...this.state.rows].filter(([id]) => !rows.has(id));
+    return gone.length === 0 ? this.state.removed : new Map([...this.state.removed, ...gone]);
   }
 
   /** @param row `undefined` deletes the key. */

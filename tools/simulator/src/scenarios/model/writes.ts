@@ -28,7 +28,7 @@ import {
 } from "./feature.ts";
 import { drawFilter, matches } from "./filters.ts";
 import { type Sort, orderOf } from "./judges.ts";
-import { Draft, documentsOf } from "./state.ts";
+import { Draft, documentsOf, leastVersionOf, versionOf } from "./state.ts";
 import { type Update, WRONG_TYPE, drawUpdate, isModified, updated } from "./updates.ts";
 import { type Doc, type Fields, present } from "./values.ts";
 
@@ -296,11 +296,11 @@ export function insertOf(documents: readonly Doc[]): Write {
 function byId(draw: Draw, action: Action, id: Doc["_id"] = drawKnownId(draw)): Write | undefined {
   const { random, setup } = draw;
   if (isSeries(setup.kind)) return undefined;
-  const version = new Draft(setup, draw.state).rowOf(id)?.version ?? 0;
-  const ifVersion =
-    Number.isNaN(version) || random.chance(0.6)
-      ? undefined
-      : pick(random, [0, version, version, version + 1]);
+  const row = new Draft(setup, draw.state).rowOf(id);
+  const version = row === undefined ? 0 : versionOf(row);
+  const stale = leastVersionOf(row?.start.previous);
+  const known = Number.isNaN(version) ? [] : [version, version, version + 1];
+  const ifVersion = random.chance(0.6) ? undefined : pick(random, [0, stale, ...known]);
   const mayUpsert = action === "replace" || (action === "update" && setup.kind.isCrowded !== true);
   const upsert = mayUpsert && random.chance(0.5) ? true : undefined;
   const change = {
@@ -313,8 +313,7 @@ function byId(draw: Draw, action: Action, id: Doc["_id"] = drawKnownId(draw)): W
     request: [id, change, options],
     apply(draft) {
       const before = draft.rowOf(id);
-      if ((ifVersion ?? version) !== version && !Number.isNaN(version))
-        draft.refusals.add("VERSION_MISMATCH");
+      if (ifVersion !== undefined && ifVersion !== version) draft.refusals.add("VERSION_MISMATCH");
       const changes =
         action === "update"
           ? { update: change! }

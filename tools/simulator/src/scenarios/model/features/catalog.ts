@@ -10,7 +10,8 @@ import { type Doc, exactTextOf, show } from "../values.ts";
 
 /** The state without its collection. The keys stay. */
 function dropped({ subject, setup }: Turn): State {
-  return { ...emptyState(setup), keys: subject.timeline.state.keys };
+  const { keys, rows, removed } = subject.timeline.state;
+  return { ...emptyState(setup), keys, removed: new Map([...removed, ...rows]) };
 }
 
 /** Drops the collection, and makes it again. A small one may be emptied in batches. */
@@ -45,8 +46,15 @@ async function renameTwice(turn: Turn): Promise<void> {
   subject.repair = async (next) => {
     if (subject.timeline.state.rows.size > 0) return;
     subject.moveCount++;
+    // The documents come back above the versions that the name has had.
+    const rows = new Map(
+      Array.from(state.rows, ([id, row]) => [
+        id,
+        { ...row, version: 1, start: { offset: NaN, previous: row } },
+      ]),
+    );
     await next.commit(
-      [state],
+      [{ ...state, rows }],
       async () => (
         await next.client.database.renameCollection(away, name, { dropTarget: true }),
         true
@@ -77,13 +85,12 @@ async function out(turn: Turn): Promise<void> {
   const draft = new Draft(setup, { ...dropped(turn), cap: draw.state.cap });
   draft.insert(kept);
   if (draft.refusals.size + draft.doubts.size > 0) return;
-  const rows = new Map(Array.from(draft.state.rows, ([id, row]) => [id, { ...row, version: NaN }]));
   const pipeline = [{ $match: filter }, { $out: setup.name }];
   subject.note(() => show(pipeline));
   subject.moveCount++;
   const hint = isOrdered(setup.kind) ? { hint: { $natural: 1 } as const } : {};
   await turn.commit(
-    [{ ...draft.state, rows }],
+    [draft.state],
     async () => (
       await turn.placeOf(turn.present).collection.aggregate(pipeline, hint).toArray(),
       true

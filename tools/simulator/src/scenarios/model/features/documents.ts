@@ -20,7 +20,7 @@ import {
 import { drawBound, drawFilter, drawPath, matches } from "../filters.ts";
 import { type Sort, judgePage, judgeTexts, judgeValue, orderOf, pageOf } from "../judges.ts";
 import { compareAll } from "../settle.ts";
-import { uniqueKeysOf } from "../state.ts";
+import { judgeVersion, uniqueKeysOf } from "../state.ts";
 import { type Turn, allSettled } from "../turn.ts";
 import {
   type Doc,
@@ -244,10 +244,9 @@ const get = readKind<
   },
   judge(found, { id }, { state }) {
     const row = state.rows.get(textOf(id));
-    const hasVersion = found?.version !== undefined && !Number.isNaN(row?.version);
     return (
       judgeValue(found?.document, row?.document) ??
-      (hasVersion ? judgeValue(found.version, row!.version) : undefined)
+      (found?.version === undefined ? undefined : judgeVersion(found.version, row!))
     );
   },
 });
