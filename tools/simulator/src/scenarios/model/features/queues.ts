@@ -1,5 +1,5 @@
 /** A job is added in a transaction with drawn writes, carries a document, and is finished with further drawn writes. */
-import { within } from "@kvs/env";
+import { isKvsError, within } from "@kvs/env";
 import { type Job } from "@kvs/protocol";
 import type { Feature } from "../feature.ts";
 import { judgeValue } from "../judges.ts";
@@ -34,7 +34,11 @@ async function addAndFinish(turn: Turn): Promise<void> {
   });
 
   const [started, ended] = [Promise.withResolvers<Job<unknown>>(), Promise.withResolvers<void>()];
-  const options = { ttlMs: TTL_MS, onError: (error: unknown) => client.notes.refused(error) };
+  const onError = (error: unknown): void => {
+    // The worker also reports the lost job that `ignoreLoss` accepts below.
+    if (!isKvsError(error, "LEASE_LOST")) client.notes.refused(error);
+  };
+  const options = { ttlMs: TTL_MS, onError };
   const queue = drawHandle(turn).queue<unknown>(name);
   const worker = queue.work(options, async (job) => {
     if (job.key === UNDONE) turn.broke("a job that was rolled back never runs", "one does");
