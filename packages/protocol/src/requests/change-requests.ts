@@ -19,7 +19,7 @@ import { SHOWS_DOCUMENTS } from "./targets.ts";
 /** The longest that a request waits for a commit. A server or a client that closes waits for its answer. */
 export const CHANGES_WAIT_MS = 1000;
 
-/** The settings of a store's change log. */
+/** The settings of a store's change log. The defaults apply until a setting is first given. */
 export interface ChangeRetention {
   /**
    * When the log is on. With `auto`, the first `watch` turns it on, and it turns off when it has no
@@ -144,9 +144,18 @@ const RETENTION: KnownOptions<ChangeRetention> = new KnownOptions("setChangeRete
   maxBytes: true,
 });
 
-/** With its defaults. @throws {KvsError} `BAD_OPTION`. */
-export function checkedRetention(given?: ChangeRetention): Required<ChangeRetention> {
-  const { mode = "auto", maxAgeMs = 86_400_000, maxBytes = 256 << 20 } = RETENTION.read(given);
+const DEFAULT_RETENTION = { mode: "auto", maxAgeMs: 86_400_000, maxBytes: 256 << 20 } as const;
+
+/** Fills in the omitted settings from `current`. @throws {KvsError} `BAD_OPTION`. */
+export function checkedRetention(
+  given?: ChangeRetention,
+  current: Required<ChangeRetention> = DEFAULT_RETENTION,
+): Required<ChangeRetention> {
+  const {
+    mode = current.mode,
+    maxAgeMs = current.maxAgeMs,
+    maxBytes = current.maxBytes,
+  } = RETENTION.read(given);
   if (!["auto", "on", "off"].includes(mode))
     throw protocolError("BAD_OPTION", '"mode" must be "auto", "on" or "off"');
   checkInteger("maxAgeMs", maxAgeMs, 1000);
@@ -216,10 +225,16 @@ function readWatch(reader: FrameReader): WatchFields {
   return { ...fields, selection: bytes && new Encoded(bytes) };
 }
 
-function writeRetention(frame: FrameWriter, retention: Required<ChangeRetention>): void {
-  frame.text(retention.mode);
-  frame.uint(retention.maxAgeMs);
-  frame.uint(retention.maxBytes);
+/** An omitted setting is sent as "" or 0, which a server of release 0.2.0 refuses with `BAD_OPTION`. */
+function writeRetention(frame: FrameWriter, retention: ChangeRetention): void {
+  frame.text(retention.mode ?? "");
+  frame.uint(retention.maxAgeMs ?? 0);
+  frame.uint(retention.maxBytes ?? 0);
+}
+
+function readGivenRetention(reader: FrameReader): ChangeRetention {
+  const members = Object.entries<unknown>(readRetention(reader));
+  return Object.fromEntries(members.filter(([, value]) => value !== "" && value !== 0));
 }
 
 /** Its executor checks the mode, as that of a program's own call. */
@@ -333,8 +348,8 @@ export const CHANGE_ROWS: RequestRows<{
     },
     onRepeat: REPEAT_AS_CHANGED,
     fields: 3,
-    write: (frame, { retention }) => writeRetention(frame, checkedRetention(retention)),
-    read: (reader) => ({ type: "setChangeRetention", retention: readRetention(reader) }),
+    write: (frame, { retention }) => writeRetention(frame, retention),
+    read: (reader) => ({ type: "setChangeRetention", retention: readGivenRetention(reader) }),
     answer: FLAG,
   },
 };

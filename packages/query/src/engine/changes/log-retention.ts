@@ -120,10 +120,12 @@ export class LogRetention {
   }
 
   async set(given: ChangeRetention, number: NumberedWrite | undefined): Promise<boolean> {
-    const retention = checkedRetention(given);
-    if (retention.mode === "on") await this.#rows.enable(CHANGES);
-    const put = { type: "put", key: RETENTION_KEY, value: encodeDocument(retention) } as const;
-    await this.#rows.write([RETENTION_KEY], () => [put], number);
+    if (checkedRetention(given).mode === "on") await this.#rows.enable(CHANGES);
+    const merge = async (): Promise<Mutation[]> => {
+      const retention = checkedRetention(given, await readRetention(this.#rows));
+      return [{ type: "put", key: RETENTION_KEY, value: encodeDocument(retention) }];
+    };
+    await this.#rows.write([RETENTION_KEY], merge, number);
     try {
       await this.#switch(false);
     } catch (cause) {

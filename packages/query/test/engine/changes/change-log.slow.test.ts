@@ -374,7 +374,7 @@ test("a token does not lead over a time in which the log was off", () =>
     await database.setChangeRetention({ mode: "off" });
     await expect(take(feed, 1)).rejects.toMatchObject({ code: "CHANGES_OFF" });
     await database.kv.put("a", 1);
-    await database.setChangeRetention({});
+    await database.setChangeRetention({ mode: "auto" });
 
     await expect(take(feed, 1)).rejects.toMatchObject({ code: "HISTORY_LOST" });
   }));
