@@ -7,9 +7,15 @@ import {
   storePaths,
 } from "@kvs/txn";
 import { refuseServerFolder } from "@kvs/txn/internal";
-import { type AbstractDatabaseOptions, AbstractLevel, AbstractSnapshot } from "abstract-level";
+import {
+  type AbstractClearOptions,
+  type AbstractDatabaseOptions,
+  AbstractLevel,
+  AbstractSnapshot,
+} from "abstract-level";
 import { type Environment, KvsError, assert } from "@kvs/env";
 import { type ByteBounds, toByteRange } from "./byte-range.ts";
+import { CheckedSublevel, checkClearBounds } from "./clear-bounds.ts";
 import { type ExpiringMutation, ExpiringWrites } from "./expiring-writes.ts";
 import { type IteratorOptions, StoreIterator } from "./store-iterator.ts";
 
@@ -85,6 +91,16 @@ export class StoreLevel<K = string, V = string> extends AbstractLevel<Uint8Array
    */
   stats(): StoreStats {
     return this.#opened.stats();
+  }
+
+  /** @throws {KvsError} `BAD_OPTION` if a bound is `undefined`. */
+  override async clear<Key = K>(options?: AbstractClearOptions<Key>): Promise<void> {
+    checkClearBounds(options);
+    return super.clear(options ?? {});
+  }
+
+  _sublevel(name: unknown, options: unknown): unknown {
+    return new CheckedSublevel(this, name, options);
   }
 
   async _open(options: Partial<StoreOptions> & StoreOpenOptions): Promise<void> {

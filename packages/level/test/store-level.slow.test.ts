@@ -188,3 +188,17 @@ test("a store whose last checkpoint fails is closed all the same, and opened aga
   expect(await database.get("a")).toBe("1");
   await database.close();
 });
+
+test.each(["gt", "gte", "lt", "lte"])(
+  "clear refuses `%s: undefined` in a database and its sublevels, and deletes nothing",
+  async (bound) => {
+    const database = inMemory();
+    const levels = [database, database.sublevel("a"), database.sublevel("b").sublevel("c")];
+    for (const level of levels) await Promise.all([level.put("a", "1"), level.put("z", "1")]);
+
+    for (const level of levels)
+      await expect(level.clear({ [bound]: undefined })).rejects.toThrow("must not be undefined");
+
+    expect(await database.keys().all()).toHaveLength(6);
+  },
+);

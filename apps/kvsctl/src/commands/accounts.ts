@@ -28,7 +28,7 @@ export const createUser: Action = changing("user", "created", async (users, chan
   }
   const password = change.certificateOnly === true ? undefined : await newPassword(change);
   const { name, role: roles, limit: limits, tenant } = change;
-  await users.create(name, { password, roles, limits, tenant });
+  await users.create(name, { password, roles, limits, ...(tenant !== undefined && { tenant }) });
 });
 
 export const grant: Action = changing("user", "changed", (users, { name, rest }) =>
@@ -95,7 +95,9 @@ export const createKey: Action = (
   withDatabase(invocation, async (database) => {
     const { output } = invocation;
     const expiry = expires === undefined ? {} : { expiresAtMs: Date.now() + expires };
-    const key = await database.users().createApiKey(name, { roles, limits, tenant, ...expiry });
+    const key = await database
+      .users()
+      .createApiKey(name, { roles, limits, ...(tenant !== undefined && { tenant }), ...expiry });
     await (output.isJson ? output.value({ name, key, ...expiry }) : output.line(key));
     if (output.isTerminal) process.stderr.write("save this key now: it cannot be shown again\n");
   });

@@ -128,7 +128,7 @@ function report(output: Output, verb: string, count: number): Promise<void> {
 
 /** Leaves out the other flags of the command. */
 function selectionOf<State>({ state, key }: JobSelection<State>): JobSelection<State> {
-  return { state, ...(key !== undefined && { key }) };
+  return { ...(state !== undefined && { state }), ...(key !== undefined && { key }) };
 }
 
 function noSuchJob(name: string, states: string, key: string): CommandFailure {

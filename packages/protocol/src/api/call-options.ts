@@ -9,7 +9,7 @@ import type {
 import type { KeyOperation, KeyRangeOptions, PutOptions, VersionCondition } from "./key-value.ts";
 import { protocolError } from "../base/protocol-error.ts";
 import type { ValidationOptions } from "../requests/schema-rules.ts";
-import { KnownOptions } from "../base/known-options.ts";
+import { KnownOptions, type OptionNames } from "../base/known-options.ts";
 import { READ_OPTION_NAMES } from "../data/read-options.ts";
 
 export const AGGREGATE_OPTIONS: KnownOptions<AggregateOptions> = new KnownOptions("aggregate", {
@@ -23,14 +23,21 @@ export const AGGREGATE_OPTIONS: KnownOptions<AggregateOptions> = new KnownOption
   ...READ_OPTION_NAMES,
 });
 
+export const IF_VERSION: OptionNames<VersionCondition> = {
+  ifVersion: {
+    ifUndefined:
+      "pass the version that you have read, or 0 if nothing may exist yet, or omit the option to write unconditionally",
+  },
+};
+
 export const PUT_OPTIONS: KnownOptions<PutOptions> = new KnownOptions("put", {
   ttlMs: true,
-  ifVersion: true,
+  ...IF_VERSION,
 });
 
 export const DELETE_OPTIONS: KnownOptions<VersionCondition & DocumentCondition> = new KnownOptions(
   "delete",
-  { ifVersion: true },
+  IF_VERSION,
 );
 
 export const SCAN_OPTIONS: KnownOptions<KeyRangeOptions> = new KnownOptions("scan", {
@@ -38,7 +45,7 @@ export const SCAN_OPTIONS: KnownOptions<KeyRangeOptions> = new KnownOptions("sca
   gte: true,
   lt: true,
   lte: true,
-  prefix: true,
+  prefix: { ifUndefined: "omit it to scan all keys" },
   reverse: true,
   limit: true,
   keysOnly: true,
@@ -47,7 +54,7 @@ export const SCAN_OPTIONS: KnownOptions<KeyRangeOptions> = new KnownOptions("sca
 
 export const UPDATE_OPTIONS: KnownOptions<UpdateOptions> = new KnownOptions("update", {
   upsert: true,
-  ifVersion: true,
+  ...IF_VERSION,
 });
 
 export const VALIDATION_OPTIONS: KnownOptions<ValidationOptions> = new KnownOptions("setSchema", {

@@ -2,8 +2,14 @@ import { closestName } from "@kvs/env";
 import { describeGiven } from "./arguments.ts";
 import { protocolError } from "./protocol-error.ts";
 
-/** Lists every option of a type, so that the compiler reports a missing one. */
-export type OptionNames<T extends object> = { readonly [Name in keyof T]-?: true };
+/**
+ * Lists every option of a type, so that the compiler reports a missing one. An option that
+ * restricts a call has `ifUndefined`: it refuses `undefined` with this advice, so that an unset
+ * variable cannot lift the restriction.
+ */
+export type OptionNames<T extends object> = {
+  readonly [Name in keyof T]-?: true | { readonly ifUndefined: string };
+};
 
 /**
  * Rejects unknown options. A misspelt option would otherwise be ignored: a find would return every document, a value
@@ -12,6 +18,9 @@ export type OptionNames<T extends object> = { readonly [Name in keyof T]-?: true
 export class KnownOptions<T extends object> {
   readonly #call: string;
   readonly #names: ReadonlySet<string>;
+  /** The options that may be `undefined`. */
+  readonly #plainNames = new Set<string>();
+  readonly #undefinedAdvice = new Map<string, string>();
   readonly #advice: (name: string) => string | undefined;
 
   /**
@@ -26,6 +35,10 @@ export class KnownOptions<T extends object> {
     this.#call = call;
     this.#names = new Set(Object.keys(names));
     this.#advice = advice;
+    for (const [name, entry] of Object.entries<true | { readonly ifUndefined: string }>(names)) {
+      if (entry === true) this.#plainNames.add(name);
+      else this.#undefinedAdvice.set(name, entry.ifUndefined);
+    }
   }
 
   has(name: string): boolean {
@@ -36,7 +49,7 @@ export class KnownOptions<T extends object> {
    * Returns the checked options, or an empty object for `undefined`.
    *
    * @throws {KvsError} `BAD_OPTION` for a value that is not an object, and for a member that is unknown, unless it is
-   *   `undefined`: that counts as not given.
+   *   `undefined`: that counts as not given, except for an option with `ifUndefined`.
    *
    * Cost: a look-up for each member; nothing is allocated.
    */
@@ -44,9 +57,17 @@ export class KnownOptions<T extends object> {
     if (options === undefined) return NONE as T;
     if (typeof options !== "object" || options === null) throw this.#noObject(options);
     for (const name in options) {
-      if (!this.#names.has(name)) this.#refuse(options, name);
+      if (!this.#plainNames.has(name)) this.#check(options, name);
     }
     return options;
+  }
+
+  #check(options: T, name: string): void {
+    const advice = this.#undefinedAdvice.get(name);
+    if (advice === undefined) return this.#refuse(options, name);
+    if (options[name as keyof T] !== undefined) return;
+    const message = `the option "${name}" of ${this.#call} must not be undefined; ${advice}`;
+    throw protocolError("BAD_OPTION", message, { details: { option: name } });
   }
 
   #refuse(options: T, name: string): void {

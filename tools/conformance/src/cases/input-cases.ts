@@ -185,7 +185,32 @@ export const INPUT_CASES: readonly ConformanceCase[] = [
       await inBoth(database, async (notes, kv) => {
         const none = { filter: undefined, sort: undefined, limit: undefined, other: undefined };
         assert.equal((await notes.find(none as unknown as FindQuery).toArray()).length, 2);
-        await kv.put("key", 1, { ttlMs: undefined, ifVersion: undefined } as object);
+        await kv.put("key", 1, { ttlMs: undefined } as object);
+      });
+    },
+  },
+  {
+    name: "a condition or a prefix that is undefined is refused, and nothing changes",
+    async run(database) {
+      await inBoth(database, async (notes, kv) => {
+        const condition = { ifVersion: undefined } as object;
+        const [id] = (await notes.find().toArray()).map(({ _id }) => _id);
+        await kv.put("key", 1);
+        const calls = [
+          () => kv.put("key", 2, condition),
+          () => kv.delete("key", condition),
+          () => kv.scan({ prefix: undefined } as object).toArray(),
+          () => notes.update(id!, { $set: { a: 1 } }, condition),
+          () => notes.delete(id!, condition),
+          () => notes.deleteOne({}, condition),
+          () => notes.findOneAndDelete({}, condition),
+          () => notes.bulkWrite([{ deleteOne: { filter: {}, ...condition } }]),
+        ];
+
+        for (const call of calls) await expectError("BAD_OPTION", call);
+
+        assert.equal(await kv.get("key"), 1);
+        assert.equal(await notes.count({ a: { $exists: false } }), 2);
       });
     },
   },

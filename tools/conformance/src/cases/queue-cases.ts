@@ -242,6 +242,7 @@ export const QUEUE_CASES: readonly ConformanceCase[] = [
       await expectError("BAD_OPTION", () => queue.add("x".repeat(1 << 20)));
       await expectError("BAD_OPTION", () => queue.work({ concurrency: 0 }, () => {}));
       await expectError("BAD_OPTION", () => queue.purge({ key: undefined as never }));
+      await expectError("BAD_OPTION", () => queue.purge({ state: undefined as never }));
       await expectError("BATCH_TOO_LARGE", () =>
         queue.addMany(Array.from({ length: 1001 }, () => ({ data: 1 }))),
       );

@@ -116,7 +116,7 @@ export interface NewUser {
    * Binds the account to a tenant permanently. Its roles then apply only in that tenant's database,
    * and it shares the tenant's quotas.
    */
-  readonly tenant?: string | undefined;
+  readonly tenant?: string;
 }
 
 export interface NewApiKey extends Omit<NewUser, "password"> {
@@ -140,17 +140,18 @@ export interface UserChange extends ApiKeyChange {
   readonly isDisabled?: boolean | undefined;
 }
 
+const TENANT = { ifUndefined: "omit it to create an account whose roles apply to all databases" };
 const NEW_USER: KnownOptions<NewUser> = new KnownOptions("create", {
   password: true,
   roles: true,
   limits: true,
-  tenant: true,
+  tenant: TENANT,
 });
 const NEW_KEY: KnownOptions<NewApiKey> = new KnownOptions("createApiKey", {
   roles: true,
   limits: true,
   expiresAtMs: true,
-  tenant: true,
+  tenant: TENANT,
 });
 const CHANGED = { grant: true, revoke: true, limits: true } as const;
 const KEY_CHANGE: KnownOptions<ApiKeyChange> = new KnownOptions("changeApiKey", CHANGED);

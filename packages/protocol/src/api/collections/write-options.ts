@@ -9,6 +9,7 @@ import {
 import { KvsError } from "@kvs/env";
 import { badArgument, checkInteger, describeGiven } from "../../base/arguments.ts";
 import type { FindQuery } from "../../data/query-spelling.ts";
+import { IF_VERSION } from "../call-options.ts";
 import { checkDocumentInput, checkReplacement } from "./document-input.ts";
 import { KnownOptions, type OptionNames } from "../../base/known-options.ts";
 import {
@@ -183,7 +184,7 @@ const MATCH: OptionNames<MatchOptions> = {
   maxTimeMS: true,
   let: true,
 };
-const DELETE_ONE = { ...MATCH, sort: true, ifVersion: true } as const;
+const DELETE_ONE = { ...MATCH, sort: true, ...IF_VERSION } as const;
 const REPLACE_ONE = { ...DELETE_ONE, upsert: true, bypassValidation: true } as const;
 const UPDATE_ONE = { ...REPLACE_ONE, arrayFilters: true } as const;
 const DELETE_MANY = { ...MATCH, atomic: true } as const;

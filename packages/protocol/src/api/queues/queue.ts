@@ -123,9 +123,9 @@ export interface JobListOptions {
 export interface JobSelection<State> {
   /**
    * Selects the jobs in this state. Default: `failed`. If `key` is given, the default is every
-   * state that the call accepts.
+   * state that the call accepts. An explicit `undefined` is refused.
    */
-  readonly state?: State | undefined;
+  readonly state?: State;
   /** Selects only the job with this key. An explicit `undefined` is refused. Default: all jobs. */
   readonly key?: string;
 }
@@ -153,7 +153,10 @@ export interface JobDescription<Data = DocumentValue> {
 const NAME_BYTES_MAX = 200;
 const ADD: KnownOptions<JobOptions> = new KnownOptions("add", { key: true, delayMs: true });
 const LIST: KnownOptions<JobListOptions> = new KnownOptions("jobs", { limit: true });
-const SELECTION = { state: true, key: true } as const;
+const SELECTION = {
+  state: { ifUndefined: "name a state, or omit the option" },
+  key: { ifUndefined: "omit it to select all jobs in a state" },
+};
 const ANY_DATE = { $type: "date" };
 /** Gives a document for each claim of each worker. */
 const CLAIMS = [{ $match: WORKERS.filter }, { $unwind: "$claims" }];
@@ -281,8 +284,6 @@ export class ExecutorQueue<Data> extends ExecutorQueueWriter<Data> implements Qu
   ): Promise<object> {
     const given = new KnownOptions<JobSelection<string>>(call, SELECTION).read(selection);
     const { key, state = key === undefined ? "failed" : undefined } = given;
-    if ("key" in given && key === undefined)
-      throw badArgument("key", `"key" must not be undefined; omit it to ${call} all jobs`);
     checkJobKey(key);
     if (state !== undefined) checkState(state, states);
     const chosen = states.filter((each) => each === (state ?? each));

@@ -59,7 +59,7 @@ export interface OpenOptions
 }
 
 const OPEN_OPTIONS: KnownOptions<OpenOptions> = new KnownOptions("open", {
-  database: true,
+  database: { ifUndefined: 'omit it to open the database "default"' },
   shared: true,
   readOnly: true,
   history: true,

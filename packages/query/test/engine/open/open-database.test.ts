@@ -93,6 +93,7 @@ test.each([
 test.each([
   [null, "the options of open must be an object, but got null"],
   [{ memoryBytes: "1gb" }, '"memoryBytes" must be an integer of at least 16384, but got "1gb"'],
+  [{ database: undefined }, 'the option "database" of open must not be undefined'],
   [{ segmentBytes: 1000 }, '"segmentBytes" must be a multiple of 512, but got 1000'],
   [
     { checkpointIntervalMs: "1h" },
@@ -133,7 +134,7 @@ test.each([
 
 test("an option that is undefined is not given", async () => {
   await inWorld(async (environment) => {
-    const options = { ...SMALL, checkpointLogBytes: undefined, database: undefined };
+    const options = { ...SMALL, checkpointLogBytes: undefined };
     const database = await openDatabase(environment, "data", options as unknown as OpenOptions);
     expect(database.name).toBe("default");
     await database.close();
