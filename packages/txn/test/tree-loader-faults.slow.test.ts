@@ -38,8 +38,8 @@ test("a tree that an undone batch left empty, with many pages, is loaded without
     storage,
     async (store) => {
       isWatched = true;
+      store.onPublished(() => (isWatched = false));
       await store.batch(wide(600));
-      isWatched = false;
     },
     { world: { disk: { onCall } } },
   );

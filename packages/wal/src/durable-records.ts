@@ -9,7 +9,8 @@
  * 4. `truncateAfter` overwrites bytes before it lowers `durableLsn`. A reader therefore waits while a
  *    cut is running, and discards whatever it read ahead of the cut, including errors.
  */
-import { type CancelSignal, isKvsError, throwIfCanceled } from "@kvs/env";
+import { type CancelSignal, eitherSignal, isKvsError, throwIfCanceled } from "@kvs/env";
+import { endable } from "@kvs/env/internal";
 
 import { type GroupCommit } from "./group-commit.ts";
 import { type LogContents, findStartBefore, requireBoundary } from "./record-boundary.ts";
@@ -68,7 +69,14 @@ export class DurableRecords {
   records({ from, follow = false, signal }: RecordsOptions): AsyncGenerator<DurableRecord, void> {
     const end = follow ? Infinity : this.#deps.commit.durableLsn;
     const state = { position: from, end, cut: this.#cut, reader: undefined, isChecked: false };
-    return this.#iterate(state, signal);
+    return this.#start(state, signal);
+  }
+
+  #start(
+    state: ReaderState,
+    signal: CancelSignal | undefined,
+  ): AsyncGenerator<DurableRecord, void> {
+    return endable((ended) => this.#iterate(state, signal, ended));
   }
 
   /** See `Wal.first`. */
@@ -100,7 +108,7 @@ export class DurableRecords {
     const position = durableStart < end ? durableStart : await findStartBefore(segments, end);
     if (position === undefined || position < segments.headBase) return undefined;
     const state = { position, end, cut, reader: undefined, isChecked: true };
-    return (await this.#iterate(state, undefined).next()).value ?? undefined;
+    return (await this.#start(state, undefined).next()).value ?? undefined;
   }
 
   /** Holds all readers until `cutting`, a `truncateAfter` at `position`, has ended. */
@@ -124,13 +132,13 @@ export class DurableRecords {
   async *#iterate(
     state: ReaderState,
     signal: CancelSignal | undefined,
+    ended: CancelSignal,
   ): AsyncGenerator<DurableRecord, void> {
     const isFollower = state.end === Infinity;
+    const stop = eitherSignal(ended, signal);
     const isInterrupted = (): boolean =>
-      signal?.aborted === true || this.#isClosed || state.cut.result !== undefined;
-    for (;;) {
-      throwIfCanceled(signal);
-      if (this.#isClosed) break;
+      stop.aborted || this.#isClosed || state.cut.result !== undefined;
+    while (!ended.aborted && this.#mayRead(isFollower, signal)) {
       if (state.cut.result !== undefined) {
         this.#applyCut(state, await state.cut.result);
         continue;
@@ -148,9 +156,15 @@ export class DurableRecords {
       if (batch !== undefined || isInterrupted()) continue;
       if (!isFollower) return;
       state.position ??= durableLsn;
-      await this.#waitBeyond(durableLsn, signal);
+      await this.#waitBeyond(durableLsn, stop);
     }
-    if (!isFollower) throw closed();
+  }
+
+  /** Returns false once a follower's log is closed. Throws if the reader was cancelled, or cannot finish. */
+  #mayRead(isFollower: boolean, signal: CancelSignal | undefined): boolean {
+    throwIfCanceled(signal);
+    if (this.#isClosed && !isFollower) throw closed();
+    return !this.#isClosed;
   }
 
   /** Returns the next records, which may be none for now, or undefined at the end. */

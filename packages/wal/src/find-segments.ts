@@ -25,6 +25,7 @@ import { type Environment, type File, isKvsError, readFullyAt } from "@kvs/env";
 import { compareBytes } from "@kvs/codec";
 import { FRAGMENT_HEADER_BYTES } from "./record-format.ts";
 import {
+  CONTINUED_MARK,
   FORMAT_VERSION,
   MARK_OFFSET,
   NEW_SEGMENT_NAME,
@@ -51,6 +52,8 @@ export interface FoundSegment {
   readonly file: File;
   /** `undefined`: it has not begun. */
   readonly header: SegmentHeader | undefined;
+  /** Whether the file was marked as continued when the log was opened. */
+  readonly wasContinued?: boolean;
 }
 
 export interface FoundSegments {
@@ -114,7 +117,14 @@ async function identify({ file, path, nameBase }: Opened): Promise<Candidate> {
     if (header !== undefined && header.version !== FORMAT_VERSION) {
       throw unsupported(path, header.version);
     }
-    return { path, file, bytes: await file.size(), ...classify(bytes, header, nameBase) };
+    const wasContinued = isMarked(bytes, MARK_OFFSET, CONTINUED_MARK);
+    return {
+      path,
+      file,
+      bytes: await file.size(),
+      wasContinued,
+      ...classify(bytes, header, nameBase),
+    };
   } catch (error) {
     await file.close();
     throw error;

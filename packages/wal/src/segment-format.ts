@@ -10,7 +10,8 @@
  *       32     8  previousLsn    end of the fragment before this segment
  *       40     4  epoch          of the process that began the segment
  *       44     8  reserved       zero
- *       52     8  mark           8 times 0xDD once the segment is dropped; else zero
+ *       52     8  mark           8 times 0xDD once the segment is dropped; before that, 8 times 0xCC
+ *                                once a later segment holds the end of a durable record; else zero
  *       60     4  checksum       CRC-32 of bytes [0, 52)
  *
  * 1. A header is written together with the first records of its segment, in one write: a segment
@@ -40,6 +41,9 @@ const CHECKSUM_OFFSET = 60;
 
 /** Says that a file means nothing any more. */
 export const MARK: Uint8Array = new Uint8Array(MARK_BYTES).fill(0xdd);
+
+/** Says that the log has durable records in the next file. Release 0.2.0 neither writes nor reads it. */
+export const CONTINUED_MARK: Uint8Array = new Uint8Array(MARK_BYTES).fill(0xcc);
 
 export interface SegmentHeader {
   readonly version: number;
@@ -111,8 +115,26 @@ export function decodeSegmentHeader(source: Uint8Array, offset = 0): SegmentHead
 }
 
 /** Whether there is a mark at `offset`. */
-export function isMarked(bytes: Uint8Array, offset: number): boolean {
-  return MARK.every((byte, at) => bytes[offset + at] === byte);
+export function isMarked(bytes: Uint8Array, offset: number, mark: Uint8Array = MARK): boolean {
+  return mark.every((byte, at) => bytes[offset + at] === byte);
+}
+
+/** Reads whether the segment at `base` is marked as continued. */
+export async function isContinued(
+  source: { read(base: number, target: Uint8Array, offset: number): Promise<number> },
+  base: number,
+): Promise<boolean> {
+  const mark = new Uint8Array(MARK_BYTES);
+  await source.read(base, mark, MARK_OFFSET);
+  return isMarked(mark, 0, CONTINUED_MARK);
+}
+
+/**
+ * Internal to KVS. Removes the mark from a copy of a segment's first bytes. A copy of a log must end
+ * with an unmarked segment, even if the original has continued since.
+ */
+export function clearSegmentMark(bytes: Uint8Array): void {
+  bytes.fill(0, MARK_OFFSET, MARK_OFFSET + MARK_BYTES);
 }
 
 /**

@@ -11,6 +11,7 @@
  * 3. A segment is prepared without a header: fresh ones are zeros, recycled ones keep their stale
  *    bytes, which no reader takes for records of their new place (see log-cursor.ts).
  * 4. One change of names at a time (`#changes`).
+ * 5. A segment is marked as continued only while a later segment holds the end of a durable record.
  */
 import {
   type Environment,
@@ -25,6 +26,7 @@ import {
 import { type FoundSegment, findSegments, repairNames } from "./find-segments.ts";
 import { Geometry } from "./geometry.ts";
 import {
+  CONTINUED_MARK,
   LOG_ID_BYTES,
   type LogIdentity,
   MARK,
@@ -34,6 +36,7 @@ import {
   decodeSegmentHeader,
   emptyDroppedHeader,
   encodeSegmentHeader,
+  isContinued,
   pathIn,
   segmentName,
   toIdentity,
@@ -56,6 +59,10 @@ export class SegmentSet {
   readonly #isReadOnly: boolean;
   /** How long a `segment.new` may be that a failed attempt has left. */
   #leftoverBytes = 0;
+  /** The segments before this position are marked as continued, or wait for their mark. */
+  #continuedTo: number;
+  /** The files of the segments before this position are never recycled. */
+  #retiredTo = 0;
   #isClosed = false;
 
   private constructor(
@@ -70,6 +77,7 @@ export class SegmentSet {
     this.directory = directory;
     this.#segments = [...found];
     this.#isReadOnly = isReadOnly;
+    this.#continuedTo = (found.find((each) => each.wasContinued !== true) ?? found.at(-1)!).base;
     this.identity = toIdentity(header.logId);
     this.geometry = new Geometry(header.base, header.segmentBytes);
     this.geometry.plan(found.map(({ base, bytes }) => ({ base, segmentBytes: bytes })));
@@ -243,8 +251,41 @@ export class SegmentSet {
   }
 
   /** Removes every segment behind `base`, the last one first. */
-  dropAfter(base: number): Promise<void> {
-    return this.dropBehind(() => base + 1);
+  async dropAfter(base: number): Promise<void> {
+    this.#continuedTo = Math.min(this.#continuedTo, base);
+    await this.#changes.run(async () => {
+      if (!(await isContinued(this, base))) return;
+      await this.fileOf(base).writeDurableAt(new Uint8Array(CONTINUED_MARK.length), MARK_OFFSET);
+    });
+    await this.dropBehind(() => base + 1);
+  }
+
+  /**
+   * Marks the segments before the one that holds `durableLsn` as continued, so that an open notices
+   * if the later files are missing. Nothing waits for a mark: a log without it is merely unchecked.
+   *
+   * @returns `undefined` if there is nothing to mark, which is usual.
+   * @throws {KvsError} `DISK_FULL`: some segments stay unmarked. Others are final.
+   */
+  markContinued(durableLsn: number): Promise<void> | undefined {
+    const from = Math.max(this.#continuedTo, this.headBase);
+    const to = this.geometry.baseBefore(durableLsn);
+    if (to <= from || this.#isClosed) return undefined;
+    this.#continuedTo = to;
+    return this.#changes.run(async () => {
+      for (let base = Math.max(from, this.headBase); base < to; base = this.geometry.endOf(base)) {
+        await this.fileOf(base).writeDurableAt(CONTINUED_MARK, MARK_OFFSET);
+      }
+    });
+  }
+
+  /**
+   * As `dropBehind`, and keeps the remaining files from being recycled when they are dropped.
+   *
+   * @returns The position from which all files will be new.
+   */
+  retireFiles(end: () => number): Promise<number> {
+    return this.changeAfter(end, () => (this.#retiredTo = this.preparedEnd));
   }
 
   /**
@@ -316,7 +357,8 @@ export class SegmentSet {
     const dropped = this.#segments.shift()!;
     const { path, bytes } = dropped;
     const base = this.preparedEnd;
-    const isReused = spares < sparesMax && bytes === this.geometry.bytesAt(base);
+    const fits = bytes === this.geometry.bytesAt(base);
+    const isReused = spares < sparesMax && fits && dropped.base >= this.#retiredTo;
     try {
       await this.#mark(dropped);
       if (isReused) await disk.rename(path, this.pathOf(base));

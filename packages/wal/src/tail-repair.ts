@@ -15,6 +15,9 @@
  * prove the last group itself: damage there looks like a torn write, unless the caller knows better
  * (`readFrom`).
  *
+ * A log is also damaged if B is the end of its last file, and that file is marked as continued: the
+ * later files are missing.
+ *
  * Fragments behind B are found byte by byte, for nothing tells where they begin.
  *
  * Source: Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018), §3,
@@ -41,7 +44,12 @@ import {
   readFragmentHeader,
   storedChecksum,
 } from "./record-format.ts";
-import { SEGMENT_HEADER_BYTES, decodeSegmentHeader, isSameLog } from "./segment-format.ts";
+import {
+  SEGMENT_HEADER_BYTES,
+  decodeSegmentHeader,
+  isContinued,
+  isSameLog,
+} from "./segment-format.ts";
 import { damaged } from "./wal-error.ts";
 
 /** The end of a log. */
@@ -80,6 +88,7 @@ export async function findTail(
   knownRecord?: number,
 ): Promise<Tail> {
   const { cursor, rejection, provenLsn, lastStart } = await walkTail(source, knownRecord);
+  await requireLastFile(source, cursor.position);
   const search = new Lookahead(source, cursor.position, cursor.epoch);
   const proof = await search.run();
   if (proof !== undefined) {
@@ -97,6 +106,19 @@ export async function findTail(
     isTorn,
     rejection,
   };
+}
+
+/**
+ * Refuses a log whose last files are missing. A continued segment is always full. One that is marked
+ * but has room was cut by release 0.2.0, which leaves the mark.
+ */
+async function requireLastFile(source: TailSource, end: number): Promise<void> {
+  const { geometry, lastBase } = source;
+  const nextBase = geometry.endOf(lastBase);
+  if (geometry.startAfter(end) < nextBase || !(await isContinued(source, lastBase))) return;
+  const path = source.pathOf(nextBase);
+  const what = `${path} is missing, but ${source.pathOf(lastBase)} shows that the log continued there`;
+  throw damaged(what, { path, offset: 0, expected: nextBase, found: end });
 }
 
 /** Damage at the place that `rejection` tells. */

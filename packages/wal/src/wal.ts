@@ -41,6 +41,7 @@ import {
   resolveWalOptions,
 } from "./wal-options.ts";
 import { WalReader, type WalRecord } from "./wal-reader.ts";
+import { type WalStats, collectWalStats } from "./wal-stats.ts";
 
 /**
  * An append-only log of records, which become durable in order.
@@ -134,7 +135,7 @@ export class Wal implements AsyncDisposable {
    * ended at this call. With `follow`, it waits for new records, and ends when the log is closed.
    *
    * The iterator reads from the disk as you advance it, so a slow reader uses no extra memory and
-   * does not delay writers. It never skips a record.
+   * does not delay writers. It never skips a record. Its `return()` also ends a waiting `next()`.
    *
    * @throws {KvsError} While iterating: `BAD_ARGUMENT` if no record begins or ends at `from`;
    *   `WAL_TRUNCATED` if `truncateBefore` has removed the next record; `WAL_DISCARDED` if
@@ -465,13 +466,17 @@ export class Wal implements AsyncDisposable {
    * not yet archived. The removal is durable when the call resolves.
    *
    * @param position Usually the `next` of the last record that you no longer need. At most
-   *   `durableLsn`, which is the default.
+   *   `durableLsn`. A call without arguments uses `durableLsn`, but an explicit `undefined` is
+   *   refused, because it usually stands for a position that was never saved.
    * @param spareSegments How many removed segments to keep for reuse. Default: as in `WalOptions`.
    * @throws {KvsError} `WAL_DISK_FULL` (retryable) if some segments could not be removed yet;
    *   `WAL_SYNC_FAILED`, after which the log is unusable.
    */
-  async truncateBefore(position: number = this.durableLsn, spareSegments?: number): Promise<void> {
+  async truncateBefore(
+    ...args: [] | [position: number, spareSegments?: number | undefined]
+  ): Promise<void> {
     this.#assertOpen();
+    const [position, spareSegments] = args.length === 0 ? [this.durableLsn] : args;
     requireAtMost("position", position, this.durableLsn);
     if (spareSegments !== undefined) requireInteger("spareSegments", spareSegments, 0);
     void this.#deps.archiver?.start(); // what it takes later is dropped then
@@ -523,12 +528,37 @@ export class Wal implements AsyncDisposable {
   async shortenSegments(pad: (bytes: number) => boolean): Promise<void> {
     this.#assertOpen();
     requireFunction("pad", pad);
-    const { growth, space } = this.#deps;
+    const { growth } = this.#deps;
     if (!growth.canShorten) return;
     const end = await growth.planShorter().catch(this.#rethrow);
+    await this.#padBeyond(end, pad, () => growth.canShorten);
+  }
+
+  /**
+   * Internal. Continues the log in a newly created file, so that `truncateBefore` can get rid of
+   * every byte that the present files hold. It removes the spare segments, whose unused parts hold
+   * old records, and pads the current segment. None of the present files is recycled afterwards.
+   *
+   * @param pad As for `shortenSegments`.
+   * @returns The position where the first new file begins.
+   * @throws {KvsError} The errors of `sync` and `truncateBefore`.
+   */
+  async startFreshSegment(pad: (bytes: number) => boolean): Promise<number> {
+    this.#assertOpen();
+    requireFunction("pad", pad);
+    const end = await this.#segments.retireFiles(() => this.endLsn).catch(this.#rethrow);
+    await this.#padBeyond(end, pad, () => true);
+    return end;
+  }
+
+  async #padBeyond(
+    end: number,
+    pad: (bytes: number) => boolean,
+    isWanted: () => boolean,
+  ): Promise<void> {
     // On a full disk the padding would otherwise use up the last room, without which no log can be dropped.
-    await space.ensureTo(end + PADDING_BYTES_MIN);
-    while (this.endLsn <= end && growth.canShorten) {
+    await this.#deps.space.ensureTo(end + PADDING_BYTES_MIN);
+    while (this.endLsn <= end && isWanted()) {
       const bytes = Math.min(PADDING_BYTES_MAX, Math.max(PADDING_BYTES_MIN, end - this.endLsn));
       const { endLsn } = this;
       const hasPadded = pad(bytes);
@@ -762,6 +792,9 @@ async function openParts(
       endLsn,
     });
     await space.refill();
+    commit.onDurable((lsn) => {
+      segments.markContinued(lsn)?.catch((error: unknown) => failureOf(commit, error));
+    });
     const opener = newOpener(base);
     const lookup = new RecordLookup({ ...base, opener });
     return { ...base, opener, lookup, space, growth, ...newTruncation(base) };
@@ -829,60 +862,4 @@ function newBuffer(
       new RecordCompressor(environment.compressors, compression.compressor, compression.fromBytes),
     onKeyUsed: (base, keyId) => keyUsage.note(base, keyId),
   });
-}
-
-/** A log's sizes, positions and counters. The counters start at 0 when the log is opened. */
-export interface WalStats {
-  /** The length of the segment that is being written. */
-  readonly segmentBytes: number;
-  /** The length of all segment files together. */
-  readonly fileBytes: number;
-  /** The number of segment files, including spare ones. */
-  readonly segmentCount: number;
-  /** The position of the oldest segment's first byte. */
-  readonly headPosition: number;
-  readonly endLsn: Lsn;
-  readonly durableLsn: Lsn;
-  readonly epoch: number;
-  readonly bufferedBytes: number;
-  /**
-   * The number of bytes that can be appended before another segment is needed, including the
-   * reserve.
-   */
-  readonly preparedBytes: number;
-  readonly recordCount: number;
-  /** The number of group commits. Each is one durable write, unless it spans segments. */
-  readonly groupCount: number;
-  /** The total time that the disk took for the group commits, in milliseconds. */
-  readonly writingMs: number;
-  readonly writtenBytes: number;
-  /**
-   * The position before which all segments have been archived, or `headPosition` if the log has no
-   * archive.
-   */
-  readonly archivedTo: number;
-  /** The error from the last attempt to archive a segment, or `undefined` if it succeeded. */
-  readonly archiveError: unknown;
-}
-
-/** The figures of an open log. */
-function collectWalStats(deps: WalDependencies): WalStats {
-  const { segments, buffer, commit, space, archiver } = deps;
-  return {
-    segmentBytes: deps.growth.currentBytes,
-    fileBytes: segments.preparedEnd - segments.headBase,
-    segmentCount: segments.count,
-    headPosition: segments.headBase,
-    endLsn: buffer.lsn,
-    durableLsn: commit.durableLsn,
-    epoch: buffer.epoch,
-    bufferedBytes: buffer.bufferedBytes,
-    preparedBytes: space.preparedBytes,
-    recordCount: buffer.recordCount,
-    groupCount: commit.groupCount,
-    writingMs: commit.writingMs,
-    writtenBytes: commit.writtenBytes,
-    archivedTo: archiver?.archivedTo ?? segments.headBase,
-    archiveError: archiver?.error,
-  };
 }

@@ -190,6 +190,30 @@ test("after truncateAfter, a reader beyond the cut fails with WAL_DISCARDED", as
   await expect(idle.next()).rejects.toEqual(walError("WAL_DISCARDED"));
 });
 
+test("return() ends a follower whose next() is waiting, and removes its abort listener", async () => {
+  const wal = await openWal(newStorage());
+  const { signal } = new AbortController();
+  const follower = wal.records({ follow: true, signal });
+  const waiting = follower.next();
+  expect(await stateOf(waiting)).toBe("pending");
+
+  const returning = follower.return();
+
+  expect(await stateOf(returning)).toBe("settled");
+  expect(await waiting).toEqual({ done: true, value: undefined });
+  expect(getEventListeners(signal, "abort")).toEqual([]);
+});
+
+test("truncateBefore(undefined) is refused, and removes nothing", async () => {
+  const wal = await openWal(newStorage(), { segmentBytes: 1024 });
+  const records = await writeAll(wal, LENGTHS);
+
+  const truncating = wal.truncateBefore(undefined as never);
+
+  await expect(truncating).rejects.toMatchObject({ code: "BAD_ARGUMENT" });
+  expect(await collect(wal.records())).toEqual(records);
+});
+
 test("close ends a follower normally, and fails an unfinished plain reader with WAL_CLOSED", async () => {
   const wal = await openWal(newStorage());
   await writeAll(wal, [10, 10]);

@@ -12,6 +12,7 @@ import {
 } from "@kvs/env";
 import { PAGE_BYTES, type PageId, type Pager, findPageFault } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
+import { clearSegmentMark } from "@kvs/wal/internal";
 import { type Checkpointer } from "../recovery/checkpoint.ts";
 import { type LogHolds } from "../recovery/log-holds.ts";
 import {
@@ -345,6 +346,8 @@ export class HotCopy implements AsyncIterable<Uint8Array> {
         for (let at = 0; at < bytes; at += READ_BYTES) {
           const frame = buffer.subarray(0, FRAME_HEADER_BYTES + Math.min(READ_BYTES, bytes - at));
           await readFullyAt(file, frame.subarray(FRAME_HEADER_BYTES), at);
+          const isLastHeader = at === 0 && base + segmentBytes >= end;
+          if (isLastHeader) clearSegmentMark(frame.subarray(FRAME_HEADER_BYTES));
           this.#sealer.seal(frame, FRAME_LOG, base + at);
           yield frame;
           await yieldTurn(environment.clock);

@@ -1,0 +1,1 @@
+export { clearSegmentMark } from "./segment-format.ts";
