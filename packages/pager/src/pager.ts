@@ -1,5 +1,6 @@
 import { type Environment, KvsError, assert } from "@kvs/env";
 import { AttemptRunner } from "./attempt-runner.ts";
+import { eraseFreePages } from "./erase-free-pages.ts";
 import { FileExtension } from "./file-extension.ts";
 import { type PageFileHeader, HEADER_COPIES } from "./file-header.ts";
 import { type FrameCache } from "./frame-cache.ts";
@@ -454,6 +455,20 @@ export class Pager {
   pagesUnderOldKeys(from: PageId, countMax: number): Promise<OldKeyPages> {
     const deps = { ...this.#deps, space: this.space };
     return findOldKeyPages(deps, from, countMax);
+  }
+
+  /**
+   * Internal to KVS. Durably overwrites all free pages with zeros, which removes their old contents
+   * from the file. Recovery may need a page that was freed after the latest checkpoint, so call it
+   * right after a checkpoint, and neither allocate nor free a page until it resolves.
+   *
+   * @throws {KvsError} `PAGER_WRITE_FAILED`; disk errors.
+   */
+  async eraseFreePages(): Promise<void> {
+    assert(!this.#isReadOnly, "a pager that only reads erases no page");
+    if (this.error !== undefined) throw this.error;
+    await eraseFreePages(this.#file, this.space);
+    await this.datasync();
   }
 
   /**

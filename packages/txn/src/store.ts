@@ -22,6 +22,7 @@ import { CATALOG_TREE } from "./forest.ts";
 import { type KeptHistory } from "./history.ts";
 import { type HistorySize } from "./maintenance/history-limit.ts";
 import { HotCopy, type HotCopyOptions, writeCopy } from "./copies/hot-copy.ts";
+import { encryptExisting } from "./keys/encrypt-existing.ts";
 import { type RotatedKeys } from "./keys/key-ring-rotation.ts";
 import { type KeyInfo } from "./keys/key-ring.ts";
 import { openEngine, requireStore } from "./open-store.ts";
@@ -90,7 +91,8 @@ export class Store implements CommitPipe, AsyncDisposable {
 
   /**
    * Opens a store in the given environment, or creates an empty one. If the store was not closed
-   * cleanly, it is recovered. The call reads the log since the latest checkpoint.
+   * cleanly, it is recovered. The call reads the log since the latest checkpoint. With
+   * `encryption`, it also encrypts any existing data that is not encrypted yet.
    *
    * @throws {KvsError} `DISK_LOCKED` if another process has the store open; `PAGER_UNKNOWN_VERSION`
    *   or `WAL_UNSUPPORTED` if a newer version wrote it; `PAGER_NO_HEADER`, `PAGER_CORRUPT_PAGE`,
@@ -111,6 +113,12 @@ export class Store implements CommitPipe, AsyncDisposable {
     const store = new Store(given, options.temporaryPath, (requireOpen) =>
       assembleStore({ environment, engine, options: resolved, requireOpen }),
     );
+    try {
+      await encryptExisting(store.#deps);
+    } catch (error) {
+      await store.close().catch(() => undefined); // the first error is the one to report
+      throw error;
+    }
     await beginStore(store.#deps);
     return store;
   }

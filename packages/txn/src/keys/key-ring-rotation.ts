@@ -5,7 +5,8 @@ import { type BatchQueue } from "../commit/batch-queue.ts";
 import { type Checkpointer } from "../recovery/checkpoint.ts";
 import { type LogHolds } from "../recovery/log-holds.ts";
 import { RECORD_PADDING } from "../recovery/engine-record.ts";
-import { type KeyRing } from "./key-ring.ts";
+import { noteFullyEncrypted } from "./encrypt-existing.ts";
+import { FIRST_KEY_ID, type KeyRing } from "./key-ring.ts";
 import { type MiniTransaction, attemptMini } from "../commit/mini-transaction.ts";
 import { type MutationGuard } from "../commit/mutation-guard.ts";
 
@@ -67,7 +68,7 @@ export interface RotatedKeys {
  *    batches: a page that a crash tears while it is written anew is made whole by the log.
  * 3. Checkpoints bring them to their places. A pass that finds none, and a checkpoint behind it: no
  *    page on the disk is under an old key, nor is one of the header's copies.
- * 4. The log goes on in a fresh segment, and is cut before it.
+ * 4. The log goes on in a newly created file, and is cut before it.
  * 5. What neither page nor log needs is destroyed. A crash before leaves all keys in the ring; the
  *    next open goes on with step 2.
  */
@@ -83,7 +84,9 @@ export class KeyRotation {
   rotate(): Promise<RotatedKeys> {
     return this.#mutex.run(async () => {
       this.#deps.requireOpen();
-      const keyId = await this.#deps.ring.addKey();
+      const { environment, ring } = this.#deps;
+      if (ring.currentId === FIRST_KEY_ID) await noteFullyEncrypted(environment, ring.directory);
+      const keyId = await ring.addKey();
       const rewrittenPages = await this.#replaceOld();
       return this.#finish(keyId, rewrittenPages);
     });
@@ -117,27 +120,37 @@ export class KeyRotation {
     await this.#mutex.run(() => undefined);
   }
 
-  /** Steps 2 and 3. Returns how many pages were rewritten. */
+  /** Steps 2 and 3, and the note in the ring. Returns how many pages were rewritten. */
   async #replaceOld(): Promise<number> {
-    const { ring, queue, checkpointer } = this.#deps;
-    await queue.drain(); // a load under way may have sealed pages behind the file's end, where no pass looks
+    const { ring } = this.#deps;
     const retired = ring.idsIn("retired");
-    let rewritten = 0;
+    const { count, isComplete } = await this.rewritePages();
+    if (isComplete) await ring.markRewritten(retired);
+    return count;
+  }
+
+  /**
+   * Steps 2 and 3.
+   *
+   * @returns How many pages were rewritten, and whether the current key now encrypts every page in use.
+   */
+  async rewritePages(): Promise<{ readonly count: number; readonly isComplete: boolean }> {
+    const { queue, checkpointer } = this.#deps;
+    await queue.drain(); // a load under way may have sealed pages behind the file's end, where no pass looks
+    let count = 0;
     for (let pass = 1; pass <= PASSES_MAX; pass++) {
       const found = await this.#pass();
-      rewritten += found.count;
+      count += found.count;
       await checkpointer.run();
       // Writes that were under way when the key changed ended with the first checkpoint.
-      if (pass === 1 || found.count > 0) continue;
-      if (!found.isDamaged) await ring.markRewritten(retired);
-      break;
+      if (pass > 1 && found.count === 0) return { count, isComplete: !found.isDamaged };
     }
-    return rewritten;
+    return { count, isComplete: false };
   }
 
   /** Looks at the whole file once, and logs images of what is under an old key. */
   async #pass(): Promise<Rewritten> {
-    const { pager, environment, requireOpen } = this.#deps;
+    const { pager, environment, checkpointer, requireOpen } = this.#deps;
     let count = 0;
     let isDamaged = false;
     for (let from: PageId | undefined = toPageId(0); from !== undefined;) {
@@ -151,6 +164,8 @@ export class KeyRotation {
       }
       isDamaged ||= look.damagedCount > 0;
       from = look.next;
+      // Only batches start checkpoints by size, so the log could grow as large as the page file.
+      if (checkpointer.isLogLong) await checkpointer.run();
     }
     return { count, isDamaged };
   }
@@ -174,7 +189,7 @@ export class KeyRotation {
     const done = ring.idsIn("rewritten");
     let used = await wal.keysInUse();
     if (done.some((id) => used.has(id)) && !holds.isHeld) {
-      await this.#beginSegment();
+      await this.startFreshSegment();
       await checkpointer.run();
       used = await wal.keysInUse();
     }
@@ -185,19 +200,16 @@ export class KeyRotation {
     return { keyId, rewrittenPages, destroyed, kept };
   }
 
-  /** Fills the rest of the segment, with bytes that do not compress. */
-  async #beginSegment(): Promise<void> {
+  /** Continues the log in a newly created file, and returns the position where that file begins. */
+  startFreshSegment(): Promise<number> {
     const { wal, environment, requireOpen } = this.#deps;
-    const next = wal.segmentEndOf(wal.endLsn);
+    // Zeros would not fill a log that is compressed.
     const padding = environment.random.fill(new Uint8Array(PADDING_BYTES));
-    while (wal.endLsn <= next) {
+    return wal.startFreshSegment((bytes) => {
       requireOpen();
-      const length = Math.min(PADDING_BYTES, next - wal.endLsn);
-      await wal.ensureSpace(length);
-      wal.append(RECORD_PADDING, padding, length);
-      await wal.room();
-    }
-    await wal.sync();
+      wal.append(RECORD_PADDING, padding, Math.min(bytes, PADDING_BYTES));
+      return true;
+    });
   }
 }
 

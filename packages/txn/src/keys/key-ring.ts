@@ -38,6 +38,8 @@ import { txnError } from "../txn-error.ts";
 
 /** Keys that are not destroyed; more would mean that rotations never come to their end. */
 const LIVE_KEYS_MAX = 64;
+/** The id of the key that a ring is created with. */
+export const FIRST_KEY_ID = 1;
 const NOTHING = new Uint8Array(0);
 
 /** Metadata about a data key. It contains no key material. */
@@ -89,7 +91,7 @@ export class KeyRing implements DataKeys {
     this.#options = options;
     this.#nonces = new NonceSequence(environment.random);
     const { storeId } = options;
-    this.#content = { storeId, nextId: 1, isAllSealed: false, entries: [] };
+    this.#content = { storeId, nextId: FIRST_KEY_ID, isAllSealed: false, entries: [] };
   }
 
   /**
@@ -124,6 +126,11 @@ export class KeyRing implements DataKeys {
     const ring = new KeyRing(environment, options);
     await ring.#take(content, seal);
     return ring;
+  }
+
+  /** The directory that holds the key ring file. */
+  get directory(): string {
+    return this.#options.directory;
   }
 
   get currentId(): number {
@@ -310,9 +317,17 @@ export async function listKeys(
   environment: Environment,
   directory: string,
 ): Promise<readonly KeyInfo[] | undefined> {
+  return (await readRing(environment, directory))?.entries.map(toInfo);
+}
+
+/** Reads a key ring without its master key, and so without authenticating it. @throws As `listKeys`. */
+export async function readRing(
+  environment: Environment,
+  directory: string,
+): Promise<RingContent | undefined> {
   const path = keyRingPath(directory);
   const bytes = await readRingFile(environment, path);
-  return bytes === undefined ? undefined : decodeRing(bytes, path).content.entries.map(toInfo);
+  return bytes === undefined ? undefined : decodeRing(bytes, path).content;
 }
 
 /**

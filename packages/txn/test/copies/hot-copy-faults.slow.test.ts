@@ -178,7 +178,7 @@ test("a page whose write the disk lost is not copied as it was before", async ()
   expect(copies).toBeGreaterThan(2);
 });
 
-test("a copy of plain pages, finished when all are sealed, restores: the log has the sealed ones", async () => {
+test("a copy of pages under an old key restores if it ends after a rotation", async () => {
   const storage = await filledStorage(200);
   let content: Record<string, string> = {};
   const copy = await withStore(

@@ -92,7 +92,7 @@ test("without the key, or with a wrong one, a store is refused before anything i
   await withStore(crashed, expectSound, { store: SEALED });
 });
 
-test("a plain store is sealed from the moment it has keys, and all of it by a rotation", async () => {
+test("the keys of a store that began unencrypted can be rotated", async () => {
   const storage = newStorage();
   const content = await withStore(storage, async (store) => {
     await sing(store);
@@ -166,7 +166,7 @@ test("once all is sealed, a record that somebody without the key puts into the l
   );
 });
 
-test("a copy during which a plain store was sealed restores with what is plain in it", async () => {
+test("a copy restores if the keys were rotated between its pages and its log", async () => {
   const storage = newStorage();
   const content = await withStore(storage, async (store) => {
     await sing(store);
