@@ -81,6 +81,7 @@ export { KeyValueView, enginePartsOf } from "./engine/deprecated.ts";
 export { type EngineParts, type EnginePipe } from "./engine/engine-pipe.ts";
 export { type RowSource } from "./rows/row-store.ts";
 export {
+  isStandalone,
   noteStandalone,
   removeStandaloneNote,
   takeProgramFork,

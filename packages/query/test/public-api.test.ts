@@ -58,6 +58,7 @@ test("its engine exports these names", () => {
       "engineDependenciesOf",
       "enginePartsOf",
       "indexAdvice",
+      "isStandalone",
       "noteStandalone",
       "openDatabase",
       "openEngine",

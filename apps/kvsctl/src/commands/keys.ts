@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
-import type { Environment } from "@kvs/env";
+import type { Environment, KeyProvider } from "@kvs/env";
 import { createNodeEnvironment, newMasterKeyLine } from "@kvs/node";
 import { findStoppedNode } from "@kvs/server";
-import { type KeyRing, Store, listKeys } from "@kvs/txn";
-import { checkWal } from "@kvs/wal";
+import { rotateLogKeys } from "@kvs/server/internal";
+import { Store, listKeys } from "@kvs/txn";
 import { CommandFailure, type Invocation, callersPath } from "../invocation.ts";
-import { KEY_FLAGS, type OfflineFlags, encryptionOf, logKeysOf, providerOf } from "./encryption.ts";
-import { requireData, stoppedData } from "./stopped-data.ts";
+import { KEY_FLAGS, type OfflineFlags, logKeysOf, providerOf } from "./encryption.ts";
+import { type StoppedData, requireData, stoppedData } from "./stopped-data.ts";
 
 const MEMORY_BYTES: number = 64 << 20;
 
@@ -38,10 +38,13 @@ export async function listDataKeys(invocation: Invocation, flags: OfflineFlags):
   await output.table(["key", "state", "created", "master key"], rows);
 }
 
-/** Seals a stopped server's data with a fresh key, and what will come into the cluster's log. */
+/** Encrypts a stopped server's store and its replication log with new keys. */
 export function rotateKeys(invocation: Invocation, flags: OfflineFlags): Promise<void> {
-  return withKeys(flags, async (store, log) => {
-    await log?.rotate();
+  return withKeys(flags, async (store, { environment, provider }) => {
+    await rotateLogKeys(environment, {
+      path: callersPath(flags.dataDir),
+      encryption: { provider },
+    });
     const rotated = await store.rotateKeys();
     if (invocation.output.isJson) return invocation.output.value(rotated);
     const { keyId, rewrittenPages, destroyed, kept } = rotated;
@@ -54,55 +57,35 @@ export function rotateKeys(invocation: Invocation, flags: OfflineFlags): Promise
 
 /** Wraps the keys of a stopped server's data with the newest master key. */
 export function rewrapKeys(invocation: Invocation, flags: OfflineFlags): Promise<void> {
-  return withKeys(flags, async (store, log) => {
-    const count = (await store.rewrapKeys()) + ((await log?.ring.rewrap()) ?? 0);
+  return withKeys(flags, async (store, { environment, log }) => {
+    const ring = await logKeysOf(environment, log, flags);
+    const count = (await store.rewrapKeys()) + ((await ring?.rewrap()) ?? 0);
     const name = store.keys().at(-1)?.masterKeyName;
     if (invocation.output.isJson) await invocation.output.value({ count, masterKeyName: name });
     else await invocation.output.say(`wrapped ${count} keys with the master key ${name}`);
   });
 }
 
+interface KeySetting extends Pick<StoppedData, "log"> {
+  readonly environment: Environment;
+  readonly provider: KeyProvider;
+}
+
 async function withKeys(
   flags: OfflineFlags,
-  body: (store: Store, log: LogKeys | undefined) => Promise<void>,
+  body: (store: Store, setting: KeySetting) => Promise<void>,
 ): Promise<void> {
-  if (providerOf(flags) === undefined) {
+  const provider = providerOf(flags);
+  if (provider === undefined) {
     throw new CommandFailure(`specify the master keys with ${KEY_FLAGS}`);
   }
   const environment = createNodeEnvironment();
   const data = await stoppedData(environment, flags);
-  const options = { ...data.store, memoryBytes: MEMORY_BYTES, ...encryptionOf(flags) };
+  const options = { ...data.store, memoryBytes: MEMORY_BYTES, encryption: { provider } };
   const store = await Store.open(environment, options);
   try {
-    const ring = await logKeysOf(environment, data.log, flags);
-    await body(store, ring && new LogKeys(environment, data.log!.path, ring));
+    await body(store, { environment, provider, log: data.log });
   } finally {
     await store.close();
-  }
-}
-
-/** The keys of a stopped node's part of the cluster's log. */
-class LogKeys {
-  readonly ring: KeyRing;
-  readonly #environment: Environment;
-  readonly #path: string;
-
-  constructor(environment: Environment, path: string, ring: KeyRing) {
-    this.#environment = environment;
-    this.#path = path;
-    this.ring = ring;
-  }
-
-  /**
-   * Makes a fresh key for entries to come. Old entries keep theirs until the cluster has cut them; keys that
-   * none needs any more are destroyed here.
-   */
-  async rotate(): Promise<void> {
-    const { ring } = this;
-    const { segments, damage } = await checkWal(this.#environment, this.#path);
-    const used = new Set(segments.flatMap(({ keyIds }) => keyIds));
-    await ring.addKey();
-    if (damage !== undefined) return; // nobody knows what its keys may be needed for
-    await ring.destroy(ring.idsIn("retired").filter((id) => !used.has(id)));
   }
 }

@@ -252,15 +252,18 @@ export class Snapshots {
   }
 
   async #install(point: LogPoint, draft: SnapshotDraft): Promise<void> {
-    const { machine, applier } = this.#deps;
+    const { machine, applier, store } = this.#deps;
     const snapshot = await this.#untilRoom(() => draft.save(point));
     await this.#untilRoom(async () => {
       await machine.restore(chunksOf(snapshot), point);
     });
-    this.#snapshot = snapshot;
+    const isStateDurable = machine.durablePoint !== undefined;
+    this.#snapshot = isStateDurable ? undefined : snapshot;
     this.#savedIndex = point.index;
     this.savedBytes = snapshot.sizeBytes;
     applier.replaced(point);
+    // The file holds the data as the sender stores it, which may be without this node's encryption.
+    if (isStateDurable) await this.#files.run(() => store.clear());
   }
 
   /** A full disk is waited for, as everywhere. */

@@ -227,13 +227,28 @@ export class WalLogStore implements AsyncDisposable {
       wal.preferSegments(preferredBytes);
       // Many entries would only make the segments grow again.
       if (wal.canShortenSegments && LIVE_FACTOR * this.#liveBytes < wal.stats().segmentBytes) {
-        await wal.shortenSegments((bytes) => {
-          if (!this.#isClosed) this.#writer.padding(bytes);
-          return !this.#isClosed;
-        });
+        await wal.shortenSegments((bytes) => this.#pad(bytes));
         await this.#dropOtherLengths();
       }
       await wal.dropSpares();
+    });
+  }
+
+  /**
+   * Copies all entries and votes into newly created files, and removes the present ones. Afterwards
+   * the current key encrypts every record, and no file holds the remains of an older record.
+   *
+   * @returns False if old files had to stay, because they hold damaged entries that wait for a repair.
+   * @throws {KvsError} The errors of `prune`.
+   */
+  async rewrite(): Promise<boolean> {
+    if (this.#isClosed) throw logClosed();
+    return await this.#pruning.run(async () => {
+      const wal = this.#wal;
+      if (wal.headPosition === 0 && (await wal.last()) === undefined) return true;
+      const freshFrom = await wal.startFreshSegment((bytes) => this.#pad(bytes));
+      await this.#dropBefore(freshFrom);
+      return wal.headPosition >= freshFrom;
     });
   }
 
@@ -283,8 +298,12 @@ export class WalLogStore implements AsyncDisposable {
   }
 
   /** Moves what is alive out of the segments that have another length than the newest, and drops them. */
-  async #dropOtherLengths(): Promise<void> {
-    const from = this.#wal.sameLengthFrom;
+  #dropOtherLengths(): Promise<void> {
+    return this.#dropBefore(this.#wal.sameLengthFrom);
+  }
+
+  /** Moves the live records out of the segments before `from`, and drops those segments. */
+  async #dropBefore(from: number): Promise<void> {
     if (from === this.#wal.headPosition) return;
     for (const [group, { index }] of this.#groups) {
       const placements = index.before(from);
@@ -295,6 +314,11 @@ export class WalLogStore implements AsyncDisposable {
       await this.#move(group, index, placements);
     }
     await this.#release(this.#entriesFrom);
+  }
+
+  #pad(bytes: number): boolean {
+    if (!this.#isClosed) this.#writer.padding(bytes);
+    return !this.#isClosed;
   }
 
   #logOf(group: GroupId, index: GroupIndex): WalGroupLog {

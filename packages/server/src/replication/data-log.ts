@@ -1,9 +1,16 @@
-import { type DataKeys, type Environment, isKvsError } from "@kvs/env";
+import { CopyOnWriteDisk, type Environment, isKvsError } from "@kvs/env";
 import { type NodeRecord } from "@kvs/protocol";
+import { isStandalone, noteStandalone } from "@kvs/query/engine";
 import { type LogIndex } from "@kvs/raft";
-import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
-import { KeyRing, type Store, type StoreOptions } from "@kvs/txn";
-import { type NodeFile } from "./membership/node-file.ts";
+import { type WalGroupLog, WalLogStore } from "@kvs/raft/wal";
+import {
+  KeyRing,
+  SEGMENT_BYTES_DEFAULT,
+  type Store,
+  type StoreOptions,
+  smallestSegmentBytes,
+} from "@kvs/txn";
+import { NodeFile } from "./membership/node-file.ts";
 import { type StoreMachine } from "./store-machine.ts";
 
 /** The id of the Raft group that replicates the data. There is no other group. */
@@ -51,12 +58,82 @@ export async function openLog(
   return groupLog;
 }
 
+/** The options of the store that also apply to the cluster's log. */
+type LogOptions = Pick<StoreOptions, "encryption" | "segmentBytes">;
+
+/**
+ * Opens the cluster's log for a node that holds its store's lock. With encryption, it first rewrites a log that may
+ * hold records without a key, or with a retired one. After a crash, the next call repeats that.
+ *
+ * @throws {KvsError} as `WalLogStore.open`, `WalLogStore.rewrite` and `KeyRing.open`.
+ */
+export async function openLogStore(
+  environment: Environment,
+  file: NodeFile,
+  options: LogOptions,
+): Promise<WalLogStore> {
+  const keys = await logKeys(environment, file, options);
+  const { segmentBytes = SEGMENT_BYTES_DEFAULT } = options;
+  const log = await WalLogStore.open(environment, {
+    path: file.logPath,
+    segmentBytes,
+    smallestSegmentBytes: smallestSegmentBytes(segmentBytes),
+    ...keys,
+  });
+  try {
+    if (keys.keys !== undefined) await encryptLog(environment, log, keys.keys);
+  } catch (error) {
+    await log.close().catch(() => undefined); // the first error is the one to report
+    throw error;
+  }
+  return log;
+}
+
+async function encryptLog(
+  environment: Environment,
+  log: WalLogStore,
+  ring: KeyRing,
+): Promise<void> {
+  const oldKeys = (): number[] => [...ring.idsIn("retired"), ...ring.idsIn("rewritten")];
+  if (ring.isAllSealed && oldKeys().length === 0) return;
+  if (environment.disk instanceof CopyOnWriteDisk) return; // a reader's changes stay in memory
+  if (!(await log.rewrite())) {
+    // Only the leader can repair the entries, so the node has to start.
+    const message =
+      "the replication log has damaged entries, so its old files could not be encrypted; " +
+      "restart this node after the leader has repaired them";
+    return environment.trace.event("error", "server.cluster", message);
+  }
+  await ring.markRewritten([]);
+  await ring.destroy(oldKeys());
+}
+
+/**
+ * Encrypts the log of a stopped node with a new key, and destroys the old keys. Call it with the node's store open. It
+ * does nothing in a directory without such a log.
+ *
+ * @throws {KvsError} as `openLogStore` and `KeyRing.addKey`.
+ */
+export async function rotateLogKeys(
+  environment: Environment,
+  { path, encryption }: Required<Pick<StoreOptions, "path" | "encryption">>,
+): Promise<void> {
+  const file = await NodeFile.find(environment, path);
+  if (file === undefined || (await environment.disk.stat(file.logPath)) === undefined) return;
+  const wasStandalone = await isStandalone(environment, path);
+  await (await logKeys(environment, file, { encryption })).keys!.addKey();
+  const log = await openLogStore(environment, file, { encryption });
+  await log.close();
+  // The note names the end of the log, which has moved.
+  if (wasStandalone) await noteStandalone(environment, path, log.extent.end);
+}
+
 /** The keys that seal the cluster's log if the store is encrypted. The log keeps its own keys in its own directory. */
 export async function logKeys(
   environment: Environment,
   file: NodeFile,
   { encryption }: Pick<StoreOptions, "encryption">,
-): Promise<{ readonly keys?: DataKeys }> {
+): Promise<{ readonly keys?: KeyRing }> {
   if (encryption === undefined) return {};
   const { logPath, logId } = file;
   await environment.disk.makeDirectory(logPath);

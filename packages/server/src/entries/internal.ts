@@ -1,0 +1,2 @@
+/** For the other packages of KVS. These names may change in any release. */
+export { rotateLogKeys } from "../replication/data-log.ts";
