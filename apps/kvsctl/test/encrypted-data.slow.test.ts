@@ -1,4 +1,12 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Ending, ServerProcess } from "@kvs/server-app/testing";
@@ -112,6 +120,35 @@ test("keys are listed, wrapped anew, and rotated", async () => {
   const flags = ["--encryption-key-file", keys];
   server = await ServerProcess.start({ dataDir: join(folder, "kvs-data"), flags });
   expect((await run("get", "canary")).stdout).toBe("yellow-bird\n");
+});
+
+/** The files of the data directory that hold the value which `makeData` has stored. */
+function filesWithPlainText(): string[] {
+  return readdirSync(join(folder, "kvs-data"), { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => join(parentPath, name))
+    .filter((path) => readFileSync(path).includes("yellow-bird"));
+}
+
+test("a server that starts with a key on existing data leaves no plain text in any file", async () => {
+  await makeData();
+  expect(filesWithPlainText().join()).toMatch(/pages\.kvs.*raft|raft.*pages\.kvs/);
+
+  const flags = ["--encryption-key-file", await keyFile("one")];
+  server = await ServerProcess.start({ dataDir: join(folder, "kvs-data"), flags });
+
+  expect((await run("get", "canary")).stdout).toBe("yellow-bird\n");
+  await server.stop("SIGKILL");
+  server = undefined;
+  expect(filesWithPlainText()).toEqual([]);
+});
+
+test("encryption-key rotate on unencrypted data leaves no plain text in any file", async () => {
+  await makeData();
+
+  const rotated = await run("keys", "rotate", "--key-file", await keyFile("one"));
+
+  expect([rotated.exitCode, filesWithPlainText()]).toEqual([0, []]);
 });
 
 test("data move from a key file to a command", async () => {

@@ -22,21 +22,15 @@ import {
   type RaftNode,
   type RaftSettings,
 } from "@kvs/raft";
-import { type WalGroupLog, WalLogStore } from "@kvs/raft/wal";
-import {
-  BATCH_BYTES_MAX,
-  SEGMENT_BYTES_DEFAULT,
-  type StoreOptions,
-  smallestSegmentBytes,
-  storePaths,
-} from "@kvs/txn";
+import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
+import { BATCH_BYTES_MAX, type StoreOptions, storePaths } from "@kvs/txn";
 import type { NodeBackup, StartBackup } from "../backup/node-backup.ts";
 import { type StreamHold } from "../follow/stream-hold.ts";
 import { openHold } from "../follow/member-origin.ts";
 import { type ClusterOptions } from "../replication/cluster-options.ts";
 import { COMMAND_HEAD_BYTES_MAX } from "../replication/command.ts";
 import { isCompressibleCommand } from "../replication/compressible-command.ts";
-import { DATA_GROUP, hasOwnData, logKeys, openLog } from "../replication/data-log.ts";
+import { DATA_GROUP, hasOwnData, openLog, openLogStore } from "../replication/data-log.ts";
 import { DiskSpace } from "../replication/disk-space.ts";
 import { Fence } from "../replication/fence.ts";
 import { Founding, PeerGate, originOf } from "../replication/membership/founding.ts";
@@ -333,21 +327,6 @@ function compressionOf(
   const mayCompress = (command: Uint8Array): boolean =>
     isCompressibleCommand(command, replica()?.leadership.engine);
   return method && { method, mayCompress };
-}
-
-async function openLogStore(
-  environment: Environment,
-  file: NodeFile,
-  store: ReplicatedNodeOptions["store"],
-): Promise<WalLogStore> {
-  const keys = await logKeys(environment, file, store);
-  const { segmentBytes = SEGMENT_BYTES_DEFAULT } = store;
-  return WalLogStore.open(environment, {
-    path: file.logPath,
-    segmentBytes,
-    smallestSegmentBytes: smallestSegmentBytes(segmentBytes),
-    ...keys,
-  });
 }
 
 /**

@@ -1,5 +1,6 @@
-import { type Environment } from "@kvs/env";
-import { makeDirectory, removeTree, storePaths } from "@kvs/txn";
+import { CopyOnWriteDisk, type Environment, isKvsError } from "@kvs/env";
+import { Store, type StoreOptions, makeDirectory, removeTree, storePaths } from "@kvs/txn";
+import { isFullyEncrypted } from "@kvs/txn/internal";
 import { TIMELINES_FILE } from "../timelines/timelines-file.ts";
 import { type NodeFile } from "./membership/node-file.ts";
 
@@ -41,4 +42,45 @@ export async function keepEvidence(
   await disk.rename(from.pages, to.pages);
   for (const each of [path, old.path]) await disk.syncDirectory(each);
   return path;
+}
+
+/**
+ * Encrypts the evidence of a repair from before the node had a key. Evidence that is too damaged to
+ * be encrypted, or that a crash has left incomplete, is removed. Call it with the node's store open.
+ *
+ * @throws {KvsError} errors of the disk and of the key provider.
+ */
+export async function encryptEvidence(
+  environment: Environment,
+  file: NodeFile,
+  { encryption, memoryBytes }: Pick<StoreOptions, "encryption" | "memoryBytes">,
+): Promise<void> {
+  const { disk, trace } = environment;
+  if (encryption === undefined) return;
+  if (disk instanceof CopyOnWriteDisk) return; // a reader's changes stay in memory
+  const directory = file.pathOf("");
+  for (const name of await disk.list(directory)) {
+    if (!FOLDER_NAME.test(name)) continue;
+    const path = file.pathOf(name);
+    const options = { path, encryption, ...(memoryBytes !== undefined && { memoryBytes }) };
+    if (await tryToEncrypt(environment, options)) continue;
+    const message = "removing the evidence of an earlier repair, because it cannot be encrypted";
+    trace.event("warn", "server.cluster", message, { path });
+    await removeTree(disk, path);
+    await disk.syncDirectory(directory);
+  }
+}
+
+/** Returns false if the store is incomplete or damaged. */
+async function tryToEncrypt(environment: Environment, options: StoreOptions): Promise<boolean> {
+  const { path } = options;
+  if ((await environment.disk.stat(storePaths(path).pages)) === undefined) return false;
+  try {
+    if (await isFullyEncrypted(environment, path)) return true;
+    await (await Store.open(environment, { ...options, isReplicated: true })).close();
+    return true;
+  } catch (error) {
+    if (!isKvsError(error) || error.retryable || /^(?:DISK|KEY)_/.test(error.code)) throw error;
+    return false;
+  }
 }

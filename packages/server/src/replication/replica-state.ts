@@ -7,7 +7,7 @@ import {
   readTimelinesFile,
   writeTimelinesFile,
 } from "../timelines/timelines-file.ts";
-import { keepEvidence } from "./evidence.ts";
+import { encryptEvidence, keepEvidence } from "./evidence.ts";
 import { type NodeFile } from "./membership/node-file.ts";
 import { SessionFile } from "./sessions/session-table.ts";
 import { StoreCondition } from "./store-condition.ts";
@@ -23,6 +23,8 @@ const KEYS_RETRY_MS = 2000;
 const DAMAGE_RETRY_MS = 2000;
 /** The most attempts between two calls of `onDamagedSnapshot`, so that a successor that comes late waits about a minute. */
 const DAMAGE_ATTEMPTS_MAX = 32;
+/** Where `verifyBackup` restores a backup. A crash leaves the folder behind, perhaps with unencrypted data. */
+const BACKUP_CHECK_FOLDER = "verify.partial";
 
 export interface ReplicaStateDependencies {
   readonly environment: Environment;
@@ -105,6 +107,10 @@ export class ReplicaState {
     try {
       for (const name of await file.otherStates())
         await removeStore(environment, file.pathOf(name));
+      if (deps.options.encryption !== undefined) {
+        await encryptEvidence(environment, file, deps.options);
+        await removeTree(environment.disk, file.pathOf(BACKUP_CHECK_FOLDER));
+      }
     } catch (error) {
       await store.close().catch(() => undefined);
       throw error;
