@@ -58,6 +58,11 @@ export function drawCase(seed: number, number: number, callCount: number): Ruled
     ),
   ];
   const form = formOf(number, kind);
+  const teams: DocumentValue[] = [
+    "red",
+    "green",
+    ...(random.chance(0.3) ? [["red", "green"]] : []),
+  ];
   const asked = calls.filter(
     (call) =>
       call.method !== "createIndex" && (call.method !== "aggregate" || isRead(call as Call)),
@@ -69,7 +74,7 @@ export function drawCase(seed: number, number: number, callCount: number): Ruled
       .filter(({ method }) => method === "createIndex")
       .map((call) => (kind === "searches" ? call : withTeam(random, call))),
     shown: documents.map((document) =>
-      documentOf([...entriesIn(document), ["team", pick(random, ["red", "green"])]]),
+      documentOf([...entriesIn(document), ["team", pick(random, teams)]]),
     ),
     hidden: [1 + random.below(8), 20 + random.below(80)].map((length) =>
       Array.from({ length }, (_, at) => drawHidden(random, models, at)),
@@ -108,8 +113,11 @@ function drawHidden(random: Random, models: readonly DocumentValue[], at: number
   return documentOf([
     ...members,
     ["_id", `${HIDDEN}${at}`],
-    ["team", pick(random, ["blue", "black"])],
+    ["team", pick<DocumentValue>(random, ["blue", "black", ["blue", "black"]])],
     ["secret", HIDDEN],
+    // A sort by both of these fails, because they are parallel arrays.
+    ["left", [1, 2]],
+    ["right", [3, 4]],
     ...entriesIn(HIDDEN_FIELDS),
   ]);
 }
@@ -162,6 +170,7 @@ function drawProbe(random: Random): RuledCall {
       filter,
       operand: { $set: { team: "red" } },
     },
+    { method: "find", filter: {}, options: { sort: { left: 1, right: 1, _id: 1 }, limit: 3 } },
     { method: "distinct", operand: pick(random, ["team", "_id", "secret"]) },
     {
       method: "aggregate",

@@ -1,16 +1,23 @@
-/** Queries that an index of words, places or vectors answers. Their answers hold no score of words, which is a documented leak. */
+/** Queries that an index of words, places or vectors answers. Their answers include scores, highlights and errors. */
 import type { DocumentValue } from "@kvs/codec";
 import { type Random, pick } from "@kvs/env";
 import type { RuledCall } from "./draw-case.ts";
 
 const WORDS = "apple apricot apply berry cherry hide hidden plum".split(" ");
 const BY_ID = { _id: 1 };
+const WITH_TEXT_SCORE = { score: { $meta: "textScore" } };
+const WITH_SCORE = {
+  $set: { score: { $meta: "searchScore" }, marks: { $meta: "searchHighlights" } },
+};
+/** Fails on the documents whose `n` is 0. */
+const MAY_FAIL = { $expr: { $gt: [{ $divide: [1, "$n"] }, 0] } };
 const INDEXES: readonly RuledCall[] = [
   {
     method: "createIndex",
     operand: { text: "search", secret: "search" },
     options: { name: "default" },
   },
+  { method: "createIndex", operand: { "$**": "search" }, options: { name: "dynamic" } },
   { method: "createIndex", operand: { text: "text" } },
   { method: "createIndex", operand: { place: "2dsphere" } },
   {
@@ -26,7 +33,9 @@ export function drawSearches(
 ): { readonly documents: readonly DocumentValue[]; readonly calls: readonly RuledCall[] } {
   const words = (): string =>
     Array.from({ length: 1 + random.below(3) }, () => pick(random, WORDS)).join(" ");
-  const pair = (): number[] => [random.nextFloat(), random.nextFloat()];
+  // Some places and vectors are equal, so that the order of ties shows.
+  const pair = (): number[] =>
+    random.chance(0.2) ? [0.5, 0.5] : [random.nextFloat(), random.nextFloat()];
   const point = (): DocumentValue => ({ type: "Point", coordinates: pair() });
   const drawCall = (): RuledCall => {
     const [filter, limit] = [
@@ -38,11 +47,13 @@ export function drawSearches(
       index: "vectors",
       path: "vector",
       queryVector: pair(),
-      exact: true,
+      exact: random.chance(0.5),
       limit,
       filter,
     };
+    const scored = drawScored(random, words(), { filter, limit, vector: pair() });
     return pick<RuledCall>(random, [
+      ...scored,
       {
         method: "find",
         filter: { ...filter, $text: { $search: words() } },
@@ -65,7 +76,10 @@ export function drawSearches(
       { method: "aggregate", operand: [{ $search: { text } }, { $sort: BY_ID }] },
       { method: "aggregate", operand: [{ $search: { text } }, { $limit: limit }, { $count: "n" }] },
       { method: "aggregate", operand: [{ $searchMeta: { text, count: { type: "total" } } }] },
-      { method: "aggregate", operand: [{ $vectorSearch: byVector }] },
+      {
+        method: "aggregate",
+        operand: [{ $vectorSearch: byVector }, { $set: { score: { $meta: "vectorSearchScore" } } }],
+      },
       {
         method: "search",
         operand: {
@@ -99,10 +113,46 @@ export function drawSearches(
     documents: Array.from({ length: 15 }, (_, _id) => ({
       _id,
       n: random.below(4),
-      text: words(),
-      place: point(),
+      text: random.chance(0.3) ? [words(), words()] : words(),
+      place: random.chance(0.2) ? [point(), point()] : point(),
       vector: pair(),
     })),
     calls: [...INDEXES, ...byTeam, ...Array.from({ length: callCount }, drawCall)],
   };
+}
+
+/** Searches whose results have scores and are in their order, or which may fail. */
+function drawScored(
+  random: Random,
+  text: string,
+  { filter, limit, vector }: { filter: DocumentValue; limit: number; vector: number[] },
+): RuledCall[] {
+  const flags = { fuzzy: random.chance(0.5), prefix: random.chance(0.5) };
+  const index = pick(random, ["default", "dynamic"]);
+  // Only hidden documents have a path that begins with "se".
+  const path = pick<DocumentValue>(random, ["text", { wildcard: "*" }, { wildcard: "se*" }]);
+  const operator = pick<object>(random, [
+    { text: { query: text, path } },
+    { text: { query: text, path, fuzzy: { maxExpansions: 1 + random.below(2) } } },
+    { phrase: { query: text, path, slop: random.below(3) } },
+    { wildcard: { query: `${text[0]!}*`, path, allowAnalyzedField: random.chance(0.5) } },
+    { queryString: { query: `${text}~1`, defaultPath: path } },
+    { moreLikeThis: { like: { text } } },
+  ]);
+  const stage = { ...operator, index, highlight: {} } as DocumentValue;
+  const byWords = { $text: { $search: text } };
+  return [
+    { method: "aggregate", operand: [{ $search: stage }, { $limit: limit }, WITH_SCORE] },
+    { method: "aggregate", operand: [{ $search: stage }, WITH_SCORE] },
+    { method: "search", operand: { text, index, filter, limit, highlight: true, ...flags } },
+    { method: "search", operand: { text, vector, filter, limit, total: true } },
+    { method: "search", operand: { vector, filter, limit, facets: ["n"] } },
+    { method: "find", filter: byWords, options: { projection: WITH_TEXT_SCORE, limit } },
+    {
+      method: "find",
+      filter: byWords,
+      options: { projection: WITH_TEXT_SCORE, sort: WITH_TEXT_SCORE, limit },
+    },
+    { method: "search", operand: { text, limit, filter: MAY_FAIL } },
+  ];
 }

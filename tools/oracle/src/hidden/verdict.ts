@@ -35,9 +35,9 @@ export function verdictOn(
   return isByPlan ? "byPlan" : "different";
 }
 
-/** It lacks the scores of a search, which are a leak too. @param sorted Whether fields come in the order of their names. */
+/** @param sorted Whether fields come in the order of their names. */
 export function textOf({ value }: Outcome, sorted = false): string {
-  return inspect(value, { ...WHOLE, sorted }).replaceAll(/\bscore: [\d.e-]+/gu, "score");
+  return inspect(value, { ...WHOLE, sorted });
 }
 
 /** Only an administrator is told which document has a unique key. */
