@@ -12,6 +12,7 @@
  *    limit ends it.
  * 2. A filter never costs results. Hits, counts and facets are those of the documents that the filter keeps.
  * 3. It can go on past `wanted`, because a later `$match` may drop documents.
+ * 4. Under a rule, its hits, scores and errors depend only on the documents that the rule shows.
  */
 import type { Collation } from "../language/collation/collation.ts";
 import type { AnyDocument, DocumentValue, Turns } from "@kvs/codec";
@@ -94,8 +95,8 @@ export interface RankedFilter {
   readonly collation: Collation | undefined;
   /** For the predicate that a serializable search notes. It is `undefined` if every document counts as matching. */
   readonly rowFilter: RowFilter | undefined;
-  /** Whether the caller's rule hides a document, which then never matches. Absent without a rule. */
-  readonly isHidden?: ((document: StoredDocument) => Promise<boolean>) | undefined;
+  /** The caller's rule, which is a part of the filter. Absent if no document can be hidden from the caller. */
+  readonly rule: RankedRule | undefined;
 
   /** Those of the documents that match, in their order. They are the same objects. */
   matching(documents: readonly StoredDocument[]): Promise<StoredDocument[]>;
@@ -109,6 +110,17 @@ export interface RankedFilter {
    * @param need With `"ids"`, a document may have no member but its `_id`, which spares reading it.
    */
   documents(need: "whole" | "ids"): AsyncIterable<readonly StoredDocument[]>;
+}
+
+/** What a ruled caller may read. */
+export interface RankedRule {
+  /** Whether the stage has no `filter` of its own. */
+  readonly isWholeFilter: boolean;
+  readonly isHidden: (document: StoredDocument) => Promise<boolean>;
+  /** The keys of the ids of all documents that the rule shows. */
+  visibleIds(): AsyncIterable<readonly Uint8Array[]>;
+  /** A string that is equal only for the same rule at the same snapshot. `undefined` in a transaction. */
+  cacheKey(): string | undefined;
 }
 
 /** The results of one run. The pipeline calls one method at a time, and `close` in any case. */

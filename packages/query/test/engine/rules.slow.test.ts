@@ -454,20 +454,6 @@ check(
 );
 
 check(
-  "a search gives no token or details, which hold words of hidden documents",
-  async ({ all, tasks }) => {
-    await all.createIndex({ text: "search" });
-    const $search = { text: { query: "apple", path: "text" } };
-
-    for (const pipeline of [
-      [{ $search }, { $set: { next: { $meta: "searchSequenceToken" } } }],
-      [{ $search: { ...$search, scoreDetails: true } }],
-    ])
-      await expect(tasks.aggregate(pipeline).toArray()).rejects.toThrow("FORBIDDEN");
-  },
-);
-
-check(
   "a text index that begins with the rule's field serves a user without a team too",
   async ({ db, all, tasks }) => {
     await all.createIndex({ team: 1, text: "text" });

@@ -28,3 +28,10 @@ export function damagedIndex(problem: string): KvsError<InvertedIndexErrorCode> 
   const message = `the search index is corrupt: it ${problem}; drop the index and create it again`;
   return indexError("SEARCH_DAMAGED_INDEX", message, { problem });
 }
+
+export function tooManyClauses(limit: number): Error {
+  const message =
+    `the search has more than ${limit} clauses, where each word counts once for each field, ` +
+    "and several times with typos or as a prefix; search for fewer words, or in fewer fields";
+  return indexError("SEARCH_TOO_MANY_CLAUSES", message, { limit });
+}

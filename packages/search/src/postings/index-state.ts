@@ -29,12 +29,24 @@ export interface SegmentView {
   readonly segment: Segment;
   /** `undefined` if there are none. The set never changes. */
   readonly deleted: OrdinalSet | undefined;
+  /** Present in a `Subset`: the documents that are not deleted. */
+  readonly kept?: OrdinalSet;
+}
+
+/** An index as it would be if it had only some of its documents. */
+export interface Subset {
+  /** The segments that have a document of the subset. All other documents count as deleted. */
+  readonly views: readonly Required<SegmentView>[];
+  /** What the documents of the subset add to an empty index. */
+  readonly statistics: StatisticsChange;
 }
 
 /** What one manifest says. It never changes, so all readers of moments with that manifest share it. */
 export class IndexState {
   readonly views: readonly SegmentView[];
   readonly nextNumber: number;
+  /** A cache for `Searcher.subset`. */
+  lastSubset: { readonly key: string; readonly subset: Subset } | undefined;
   readonly #bytes: Uint8Array | undefined;
   readonly #statistics = new Map<string, FieldStatistics>();
 

@@ -9,7 +9,7 @@ import { FuzzyWord } from "./fuzzy.ts";
 import type { FuzzyQuery, TermSetQuery } from "./query.ts";
 import type { Matcher } from "./scorers.ts";
 import type { TermCount } from "./searcher.ts";
-import { termSetOf } from "./term-sets.ts";
+import { type TermSet, termSetOf } from "./term-sets.ts";
 
 /** The most terms that one clause may stand for. So many take some tens of milliseconds. */
 const EXPANDED_TERMS_MAX = 65_536;
@@ -30,7 +30,9 @@ export interface SimilarTerm {
   readonly count: number;
 }
 
-/** The terms of all segments of one moment. */
+type Candidate = Omit<SimilarTerm, "count" | "isScored">;
+
+/** The terms of all segments of one moment. A term that only deleted documents have counts toward no limit. */
 export class Dictionary {
   readonly #loader: Loader;
   readonly #views: readonly SegmentView[];
@@ -59,98 +61,120 @@ export class Dictionary {
       const entry = entries[at];
       const view = this.#views[at]!;
       if (entry === undefined) continue;
-      count += postingCount(entry, 0);
-      if (view.deleted !== undefined) count -= await this.#countDeleted(view, view.deleted, entry);
+      count += await this.#countIn(view, entry);
     }
     return count;
   }
 
-  async #countDeleted(
-    { segment, info }: SegmentView,
-    deleted: OrdinalSet,
+  async #countIn(
+    { segment, info, deleted, kept }: SegmentView,
     entry: Uint8Array,
   ): Promise<number> {
+    const all = postingCount(entry, 0);
+    if (deleted === undefined) return all;
     const postings = new PostingsCursor(this.#loader, segment).open(entry);
-    if (Math.min(postings.cost / BLOCK_POSTINGS, info.deletedCount) > EXACT_BLOCKS_MAX) {
-      return Math.floor((postings.cost * info.deletedCount) / info.size);
-    }
+    // An estimate would depend on the documents outside a subset.
+    if (kept !== undefined) return this.#countAmong(postings, kept);
+    if (Math.min(all / BLOCK_POSTINGS, info.deletedCount) > EXACT_BLOCKS_MAX)
+      return all - Math.floor((all * info.deletedCount) / info.size);
+    return all - (await this.#countAmong(postings, deleted));
+  }
+
+  #countAmong(postings: PostingsCursor, set: OrdinalSet): Promise<number> {
     let count = 0;
-    let target = deleted.seek(0);
+    let target = set.seek(0);
     return this.#loader.run(() => {
       while (target !== END) {
         const ordinal = postings.seek(target);
         if (ordinal === target) count++;
-        target = deleted.seek(Math.max(ordinal, target + 1));
+        target = set.seek(Math.max(ordinal, target + 1));
       }
       return count;
     });
   }
 
+  /** Whether a document that is not deleted has a term. */
+  async #isLive(entries: TermEntries): Promise<boolean> {
+    for (const [at, entry] of entries.entries()) {
+      if (entry === undefined) continue;
+      const { segment, info, deleted } = this.#views[at]!;
+      if (postingCount(entry, 0) > info.deletedCount) return true;
+      const postings = new PostingsCursor(this.#loader, segment).open(entry);
+      const findLive = (): boolean => {
+        while (postings.next() !== END) if (!deleted!.has(postings.ordinal)) return true;
+        return false;
+      };
+      if (await this.#loader.run(findLive)) return true;
+    }
+    return false;
+  }
+
   /** For each segment, the documents that have any term of a set. */
   async expand(query: TermSetQuery): Promise<Ordinals[]> {
-    const { ranges, test, next, isUnlimited = false } = termSetOf(query);
-    const prefix = termKeys(query.field);
-    const takesAll = isUnlimited && test === undefined;
+    const set = termSetOf(query);
     const taken = new Set<string>();
-    const takes = ({ key }: TermCursor): boolean => {
-      const term = key.slice(prefix.length);
-      this.#loader.spend(16);
-      if (test?.(decodeText(term)) === false) return false;
-      if (!isUnlimited && taken.add(term).size > EXPANDED_TERMS_MAX) throw tooManyTerms(query);
-      return true;
+    const onTerm = ({ key }: TermCursor): void => {
+      if (set.isUnlimited !== true && taken.add(key.slice(0)).size > EXPANDED_TERMS_MAX)
+        throw tooManyTerms(query);
     };
     const found: Ordinals[] = [];
-    for (const { segment } of this.#views) {
-      const ordinals = new Ordinals(segment.size);
-      const terms = new TermCursor(this.#loader, segment);
-      const postings = new PostingsCursor(this.#loader, segment);
-      let range = 0;
-      let isOpen = false;
-      let skippedTo: string | undefined;
-      await this.#loader.run(() => {
-        for (; range < ranges.length; range++, skippedTo = undefined) {
-          const to = prefix + ranges[range]![1];
-          this.#loader.spend(8);
-          terms.seek(prefix + (skippedTo ?? ranges[range]![0]));
-          while (terms.isBefore(to)) {
-            if (isOpen || takesAll || takes(terms)) {
-              if (!isOpen) postings.open(terms.page, terms.from, terms.to);
-              isOpen = true;
-              while (postings.next() !== END) ordinals.add(postings.ordinal);
-            } else if (next !== undefined) {
-              skippedTo = next();
-              terms.seek(prefix + skippedTo);
-              continue;
-            }
-            terms.next();
-            isOpen = false;
-          }
-        }
-      });
-      found.push(ordinals);
-    }
+    for (const view of this.#views)
+      found.push(await this.#expandIn(view, termKeys(query.field), set, onTerm));
     return found;
+  }
+
+  /** @param onTerm Is called, perhaps repeatedly, for each term of the set that has a document which is not deleted. */
+  async #expandIn(
+    { segment, deleted }: SegmentView,
+    prefix: string,
+    { ranges, test, next, isUnlimited = false }: TermSet,
+    onTerm: (terms: TermCursor) => void,
+  ): Promise<Ordinals> {
+    const ordinals = new Ordinals(segment.size);
+    const terms = new TermCursor(this.#loader, segment);
+    const postings = new PostingsCursor(this.#loader, segment);
+    const takesAll = isUnlimited && test === undefined;
+    const takes = (): boolean => {
+      this.#loader.spend(16);
+      return test?.(decodeText(terms.key.slice(prefix.length))) !== false;
+    };
+    let range = 0;
+    let isOpen = false;
+    let isLive = false;
+    let skippedTo: string | undefined;
+    const addPostings = (): void => {
+      if (!isOpen) postings.open(terms.page, terms.from, terms.to);
+      isOpen = true;
+      while (postings.next() !== END) {
+        if (deleted?.has(postings.ordinal) === true) continue;
+        ordinals.add(postings.ordinal);
+        isLive = true;
+      }
+      if (isLive) onTerm(terms);
+    };
+    await this.#loader.run(() => {
+      for (; range < ranges.length; range++, skippedTo = undefined) {
+        const to = prefix + ranges[range]![1];
+        this.#loader.spend(8);
+        terms.seek(prefix + (skippedTo ?? ranges[range]![0]));
+        while (terms.isBefore(to)) {
+          if (isOpen || takesAll || takes()) addPostings();
+          else if (next !== undefined) {
+            skippedTo = next();
+            terms.seek(prefix + skippedTo);
+            continue;
+          }
+          terms.next();
+          isOpen = isLive = false;
+        }
+      }
+    });
+    return ordinals;
   }
 
   /** The terms that a fuzzy query stands for: the most similar ones, and among those the first in order; with `matchesAll`, then the rest. */
   async similar(query: FuzzyQuery): Promise<SimilarTerm[]> {
-    const word = new FuzzyWord(query);
-    const prefix = termKeys(query.field) + encodeText(word.prefix);
-    const end = prefix + AFTER_TEXT;
-    const terms = this.#union();
-    const candidates: Omit<SimilarTerm, "count" | "isScored">[] = [];
-    let target = prefix;
-    await this.#loader.run(() => {
-      for (terms.seek(target); terms.isBefore(end); terms.seek(target)) {
-        this.#loader.spend(64);
-        const rest = decodeText(terms.key.slice(prefix.length));
-        const similarity = word.similarity(rest);
-        if (similarity !== undefined)
-          candidates.push({ term: word.prefix + rest, similarity, entries: entriesOf(terms) });
-        if (candidates.length > EXPANDED_TERMS_MAX) throw tooManyTerms(query);
-        target = prefix + word.next();
-      }
-    });
+    const candidates = await this.#candidatesOf(query);
     const chosen: SimilarTerm[] = [];
     for (const candidate of candidates.toSorted(
       (left, right) => right.similarity - left.similarity,
@@ -161,6 +185,34 @@ export class Dictionary {
       if (count > 0 || !isScored) chosen.push({ ...candidate, isScored, count });
     }
     return chosen;
+  }
+
+  /** All terms that are near enough, in their order. Some of them may be only in deleted documents. */
+  async #candidatesOf(query: FuzzyQuery): Promise<Candidate[]> {
+    const word = new FuzzyWord(query);
+    const prefix = termKeys(query.field) + encodeText(word.prefix);
+    const end = prefix + AFTER_TEXT;
+    const terms = this.#union();
+    const candidates: Candidate[] = [];
+    let target = prefix;
+    const findRest = (): boolean => {
+      for (terms.seek(target); terms.isBefore(end); terms.seek(target)) {
+        this.#loader.spend(64);
+        const rest = decodeText(terms.key.slice(prefix.length));
+        const similarity = word.similarity(rest);
+        if (similarity !== undefined)
+          candidates.push({ term: word.prefix + rest, similarity, entries: entriesOf(terms) });
+        target = prefix + word.next();
+        if (candidates.length > EXPANDED_TERMS_MAX) return false;
+      }
+      return true;
+    };
+    for (let liveCount = 0; !(await this.#loader.run(findRest)); liveCount = candidates.length) {
+      for (const candidate of candidates.splice(liveCount))
+        if (await this.#isLive(candidate.entries)) candidates.push(candidate);
+      if (candidates.length > EXPANDED_TERMS_MAX) throw tooManyTerms(query);
+    }
+    return candidates;
   }
 
   /** As `Searcher.complete`. */
@@ -186,8 +238,10 @@ export class Dictionary {
   /** As `Searcher.fields`. */
   async fields(prefix: string, limit: number): Promise<string[]> {
     const names: string[] = [];
-    for await (const terms of this.#walk(fieldKey(prefix), () => 0))
+    for await (const terms of this.#walk(fieldKey(prefix), () => 0)) {
+      if (!(await this.#isLive(entriesOf(terms)))) continue;
       if (names.push(decodeText(terms.key.slice(1))) >= limit) break;
+    }
     return names;
   }
 

@@ -3,7 +3,9 @@ import { DocumentRecord } from "../postings/document-record.ts";
 import { type IndexState, type SegmentView, findIds } from "../postings/index-state.ts";
 import type { Loader } from "../postings/loader.ts";
 import { PENDING_SEGMENT } from "../postings/manifest.ts";
+import { END, type OrdinalSet } from "../postings/ordinal-set.ts";
 import type { StatisticsChange } from "../postings/statistics.ts";
+import { subsetOf } from "../postings/subset.ts";
 import { encodeText, idKey } from "../postings/term-key.ts";
 import { FieldScores } from "./bm25.ts";
 import { Dictionary } from "./dictionary.ts";
@@ -30,11 +32,15 @@ import { termTestOf } from "./term-sets.ts";
 const BATCH_MATCHES = 512;
 /** `topById` looks for so many matches beyond its limit. As a rule it then has all that tie with the last, and needs no further pass. */
 const SPARE_MATCHES = 8;
+/** In a subset of at most so many documents, a search tries each of them, instead of skipping the matches outside it. */
+const LISTED_DOCUMENTS_MAX = 8192;
 
 /** What the searcher takes in place of the stored statistics. */
 interface OtherStatistics {
   readonly pending: StatisticsChange | undefined;
   readonly fixed: FixedStatistics | undefined;
+  /** True for a subset, whose `pending` counts all its documents. */
+  readonly ignoresStored?: boolean;
 }
 
 /** Searches the segments one after the other, in the order of their documents. So a later match loses every tie. */
@@ -80,8 +86,10 @@ export class IndexSearcher implements Searcher {
     let scores = this.#scores.get(field);
     if (scores === undefined) {
       const name = encodeText(field);
-      const stored = await this.#state.statistics(this.#loader, name);
-      const { pending, fixed } = this.#statistics;
+      const { pending, fixed, ignoresStored = false } = this.#statistics;
+      const stored = ignoresStored
+        ? { documentCount: 0, termCount: 0 }
+        : await this.#state.statistics(this.#loader, name);
       scores = new FieldScores(
         pending?.applied(name, stored) ?? stored,
         this.documentCount,
@@ -101,6 +109,22 @@ export class IndexSearcher implements Searcher {
       allowed.push(ordinals);
     }
     this.#allowed = allowed;
+  }
+
+  async subset(ids: AsyncIterable<readonly Uint8Array[]>, key?: string): Promise<Searcher> {
+    const last = this.#state.lastSubset;
+    const isCached = last !== undefined && last.key === key;
+    const subset = isCached ? last.subset : await subsetOf(this.#loader, this.#views, ids);
+    if (key !== undefined) this.#state.lastSubset = { key, subset };
+    const { views, statistics } = subset;
+    const searcher = new IndexSearcher(this.#loader, this.#state, views, {
+      pending: statistics,
+      fixed: this.#statistics.fixed,
+      ignoresStored: true,
+    });
+    if (searcher.documentCount <= LISTED_DOCUMENTS_MAX)
+      searcher.#allowed = views.map(({ kept }) => membersOf(kept));
+    return searcher;
   }
 
   async #plan(query: Query, isScored: boolean): Promise<Plan> {
@@ -334,6 +358,13 @@ export class IndexSearcher implements Searcher {
     }
     return (field, term) => tests.get(field)?.some((test) => test(term)) ?? false;
   }
+}
+
+function membersOf(set: OrdinalSet): number[] {
+  const ordinals: number[] = [];
+  for (let ordinal = set.seek(0); ordinal !== END; ordinal = set.seek(ordinal + 1))
+    ordinals.push(ordinal);
+  return ordinals;
 }
 
 interface Candidate {

@@ -1,5 +1,5 @@
 import { indexError } from "../postings/index-error.ts";
-import { END } from "../postings/ordinal-set.ts";
+import { END, type OrdinalSet } from "../postings/ordinal-set.ts";
 import type { PostingsCursor } from "../postings/postings-cursor.ts";
 import type { Bm25 } from "./bm25.ts";
 import type { PhraseQuery } from "./query.ts";
@@ -17,13 +17,21 @@ export class PhraseScorer implements Scorer {
   readonly #cheapest: readonly PostingsCursor[];
   readonly #counter: PhraseCounter;
   readonly #bm25: Bm25;
+  readonly #deleted: OrdinalSet | undefined;
   #floor = NO_FLOOR;
   /** As in `AnyScorer`. */
   #from = 0;
   #match = -1;
   #score = 0;
 
-  constructor(terms: readonly PostingsCursor[], counter: PhraseCounter, bm25: Bm25) {
+  /** @param deleted These documents are skipped, so that none of them exceeds the limit of positions. */
+  constructor(
+    terms: readonly PostingsCursor[],
+    counter: PhraseCounter,
+    bm25: Bm25,
+    deleted: OrdinalSet | undefined,
+  ) {
+    this.#deleted = deleted;
     this.#terms = terms;
     this.#cheapest = terms.toSorted((left, right) => left.cost - right.cost);
     this.cost = this.#cheapest[0]!.cost;
@@ -40,7 +48,7 @@ export class PhraseScorer implements Scorer {
         const ordinal = terms[agreed]!.seek(this.#from);
         agreed = ordinal === this.#from || agreed === 0 ? agreed + 1 : 0;
         this.#from = ordinal;
-      } else if (this.#evaluate()) {
+      } else if (this.#deleted?.has(this.#from) !== true && this.#evaluate()) {
         return (this.#match = this.#from);
       } else {
         agreed = 0;

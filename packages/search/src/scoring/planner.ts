@@ -1,5 +1,5 @@
 import { assert, unreachable } from "@kvs/env";
-import { indexError } from "../postings/index-error.ts";
+import { indexError, tooManyClauses } from "../postings/index-error.ts";
 import type { SegmentView } from "../postings/index-state.ts";
 import type { Loader } from "../postings/loader.ts";
 import { PostingsCursor } from "../postings/postings-cursor.ts";
@@ -172,6 +172,7 @@ export class Planner {
         found.map((entries) => this.#postings(entries, at)!),
         counter,
         bm25,
+        this.#sources.views[at]!.deleted,
       );
     };
   }
@@ -277,12 +278,7 @@ function checkSize(root: Query): void {
   const visit = (query: Query, depth: number): void => {
     const clauses = clausesOf(query);
     if (clauses.length === 0) leaves += query.type === "phrase" ? query.terms.length : 1;
-    if (leaves > CLAUSES_MAX) {
-      const message =
-        `the search has more than ${CLAUSES_MAX} clauses, where each word counts once for each field; ` +
-        "search for fewer words, or in fewer fields";
-      throw indexError("SEARCH_TOO_MANY_CLAUSES", message, { limit: CLAUSES_MAX });
-    }
+    if (leaves > CLAUSES_MAX) throw tooManyClauses(CLAUSES_MAX);
     if (depth > DEPTH_MAX) {
       const message = `the clauses of the search are nested more than ${DEPTH_MAX} levels deep; reduce the nesting`;
       throw indexError("SEARCH_TOO_MANY_CLAUSES", message, { limit: DEPTH_MAX });

@@ -19,6 +19,15 @@ export interface Searcher {
   /** From now on only the documents with these ids match, with the scores that they had. The work of a search then follows their number. */
   restrictTo(ids: readonly Uint8Array[]): Promise<void>;
 
+  /**
+   * A searcher whose results, scores and errors are those of an index that has only the documents with these ids. It takes
+   * time for each id.
+   *
+   * @param key Names these ids together with the pending documents. If the last subset of the index had this key, it is used
+   *   again, and `ids` is not read.
+   */
+  subset(ids: AsyncIterable<readonly Uint8Array[]>, key?: string): Promise<Searcher>;
+
   /** The number of matches, or `limit` if there are more. */
   count(query: Query, limit?: number): Promise<number>;
 
@@ -28,7 +37,7 @@ export interface Searcher {
   /** The terms of a field that begin with a prefix, the most frequent first. */
   complete(field: string, prefix: string, limit: number): Promise<TermCount[]>;
 
-  /** The names of the fields that begin with a prefix, in order, up to `limit`. A field may stay listed for a while after its last document. */
+  /** The names of the fields that begin with a prefix, in order, up to `limit`. */
   fields(prefix?: string, limit?: number): Promise<string[]>;
 
   /** For highlights: tells whether a term of a field is one that the query looks for outside `mustNot`. */

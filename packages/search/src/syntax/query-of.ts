@@ -1,6 +1,7 @@
 /** Analyzes a parsed query for the fields that it searches. */
 import { unreachable } from "@kvs/env";
 import { type Token, lastWordOf } from "../analysis/analyzer.ts";
+import { tooManyClauses } from "../postings/index-error.ts";
 import type { Query } from "../scoring/query.ts";
 import type { Clause, GroupClause, LeafClause, RangeClause, WordClause } from "./clause.ts";
 import {
@@ -31,7 +32,7 @@ export interface QueryOptions {
   readonly typos?: boolean | undefined;
   /** The `matchesAll` of the fuzzy terms of Lucene's syntax. Default: false, as in Lucene. */
   readonly fuzzyMatchesAll?: boolean | undefined;
-  /** Words are left out once the query has about so many terms. Default: no limit. */
+  /** The query is refused as soon as its words, counted once for each field, exceed this number. Default: no limit. */
   readonly termsMax?: number | undefined;
 }
 
@@ -45,6 +46,8 @@ const STOP_WORD_WEIGHT = 0.1;
 /**
  * The query of a clause. A word must be in one of its fields, so different words may be in different fields.
  * Stop words are sought only if it has no other words, and only in fields that store them.
+ *
+ * @throws {KvsError} `SEARCH_TOO_MANY_CLAUSES` beyond `termsMax`.
  */
 export function queryOf(clause: Clause, scope: QueryScope, options: QueryOptions): Query {
   const build = (sought: Sought): Query | undefined =>
@@ -58,8 +61,7 @@ class Builder {
   readonly #scope: QueryScope;
   readonly #options: QueryOptions;
   readonly #sought: Sought;
-  #termsLeft: number;
-  #hasLeaf = false;
+  #termCount = 0;
   /** An excluded word is taken as it was typed. */
   #exclusions = 0;
 
@@ -67,31 +69,29 @@ class Builder {
     this.#scope = scope;
     this.#sought = sought;
     this.#options = options;
-    this.#termsLeft = options.termsMax ?? Infinity;
   }
 
   build(clause: Clause): Query | undefined {
     if (clause.type === "all") return clause;
     if (clause.type === "boost") return weighted(this.build(clause.clause), clause.boost);
     if (clause.type === "group") return this.#group(clause);
-    if (this.#termsLeft <= 0) return undefined;
     const seeksStopWords = this.#sought === "stopWords" && this.#exclusions === 0;
     const queries = this.#scope
       .fieldsOf(clause.field)
       .map((field) =>
         seeksStopWords ? this.#stopWords(clause, field) : this.#leaf(clause, field),
       );
-    // A word that is required, but sought in only some of its fields, would rule out documents that have it.
-    if (this.#termsLeft < 0 && this.#hasLeaf) return undefined;
-    this.#hasLeaf = true;
+    const { termsMax = Infinity } = this.#options;
+    this.#termCount += queries.filter((query) => query !== undefined).length;
+    if (this.#termCount > termsMax) throw tooManyClauses(termsMax);
     return anyOf([...queries, this.#scope.otherQuery?.(clause)]);
   }
 
   #group(group: GroupClause): Query | undefined {
     const built = (clauses: readonly Clause[]): Query[] =>
       clauses.flatMap((clause) => this.build(clause) ?? []);
-    const optional = group.must.filter((clause) => this.#isOptional(clause));
-    const must = built(group.must.filter((clause) => !optional.includes(clause)));
+    const optional = new Set(group.must.filter((clause) => this.#isOptional(clause)));
+    const must = built(group.must.filter((clause) => !optional.has(clause)));
     const should = built([...group.should, ...optional]);
     this.#exclusions++;
     const mustNot = built(group.mustNot);
@@ -123,7 +123,7 @@ class Builder {
       case "word":
         return weighted(this.#word(clause, field), weight);
       case "phrase":
-        return this.#phrase(field, clause.text, clause.slop);
+        return phraseQuery(field, clause.text.toWellFormed(), clause.slop);
       case "fuzzy": {
         const { maxEdits } = clause;
         const term = analyzer.normalize(clause.text);
@@ -155,24 +155,13 @@ class Builder {
       clause.text,
       () => undefined,
       (term) => {
-        if (this.#spend(1)) queries.push({ type: "term", field, term });
+        queries.push({ type: "term", field, term });
       },
     );
     return weighted(allOf(queries), weight);
   }
 
-  #phrase(field: TextField, text: string, slop: number): Query | undefined {
-    if (this.#termsLeft === 0) this.#spend(1);
-    if (this.#termsLeft < 0) return undefined;
-    const words = wordsOf(field.analyzer, text);
-    const kept = words.slice(0, this.#termsLeft);
-    this.#termsLeft -= kept.length;
-    const end = kept.length === words.length ? text.length : (kept.at(-1)?.[0]!.end ?? 0);
-    return phraseQuery(field, text.slice(0, end).toWellFormed(), slop);
-  }
-
   #word(clause: WordClause, field: TextField): Query | undefined {
-    if (this.#termsLeft < 0) return undefined;
     const { finished, last } = partsOf(clause, field);
     const terms = (tokens: readonly Token[]): Query | undefined =>
       alternativesOf(
@@ -198,22 +187,20 @@ class Builder {
   }
 
   /** Pairs of characters make a word only if they follow each other. */
-  #run({ name }: TextField, pairs: readonly (readonly Token[])[]): Query | undefined {
-    const terms = pairs.slice(0, Math.max(0, this.#termsLeft)).map(([pair]) => pair!.term);
-    this.#spend(pairs.length);
-    return terms.length === 0 ? undefined : { type: "phrase", field: name, terms };
+  #run({ name }: TextField, pairs: readonly (readonly Token[])[]): Query {
+    return { type: "phrase", field: name, terms: pairs.map(([pair]) => pair!.term) };
   }
 
-  #exact({ term }: Token, field: TextField): Query | undefined {
-    return this.#spend(1) ? { type: "term", field: field.name, term } : undefined;
+  #exact({ term }: Token, field: TextField): Query {
+    return { type: "term", field: field.name, term };
   }
 
   #term(token: Token, text: string, field: TextField): Query | undefined {
     const exact = this.#exact(token, field);
-    if (exact === undefined || this.#options.typos !== true || this.#exclusions > 0) return exact;
+    if (this.#options.typos !== true || this.#exclusions > 0) return exact;
     const word = field.analyzer.normalize(text.slice(token.start, token.end).toWellFormed());
     const maxEdits = typosOf(word);
-    if (maxEdits === 0 || !this.#spend(2)) return exact;
+    if (maxEdits === 0) return exact;
     const typos = inBothFields({ ...field, weight: TYPO_WEIGHT }, (each) => ({
       type: "fuzzy",
       field: each,
@@ -227,17 +214,17 @@ class Builder {
 
   /** It is a range, because a range may cover any number of terms, and one letter begins many. */
   #prefix(field: TextField, gte: string, { isUnfinished }: WordClause): Query | undefined {
-    if (!/[\p{L}\p{N}]/u.test(gte) || !this.#spend(2)) return undefined;
+    if (!/[\p{L}\p{N}]/u.test(gte)) return undefined;
     const lt = `${gte}\u{10FFFF}`;
     const inField = (name: string): Query => ({ type: "range", field: name, gte, lt });
     const words = inBothFields({ ...field, weight: 1 }, inField);
     if (isUnfinished !== true) return words;
     const queries = [words];
-    if (field.stopWords !== undefined && this.#spend(1))
+    if (field.stopWords !== undefined)
       queries.push(weighted(inField(field.stopWords), STOP_WORD_WEIGHT));
     // The first character must be right, and does not count: far more words begin nearly alike than are nearly alike.
     const maxEdits = this.#options.typos === true ? typosOf(gte, 1) : 0;
-    if (maxEdits > 0 && this.#spend(2)) {
+    if (maxEdits > 0) {
       const near = (name: string): Query => ({
         type: "prefix",
         field: name,
@@ -247,11 +234,6 @@ class Builder {
       queries.push(inBothFields({ ...field, weight: TYPO_WEIGHT }, near));
     }
     return queries.length === 1 ? words : { type: "disMax", queries };
-  }
-
-  #spend(terms: number): boolean {
-    this.#termsLeft -= terms;
-    return this.#termsLeft >= 0;
   }
 }
 

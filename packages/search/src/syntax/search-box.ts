@@ -16,10 +16,6 @@ export interface SearchBoxOptions {
   readonly prefix?: boolean | undefined;
 }
 
-/** What lies beyond these limits is left out: somebody has pasted a page. */
-const CHARACTERS_MAX = 2048;
-const WORDS_MAX = 64;
-
 const QUOTES = '"“”„‟«»＂「」『』';
 /** A minus counts only at the start of a word, so "e-mail" excludes nothing. */
 const PART = new RegExp(
@@ -29,10 +25,10 @@ const PART = new RegExp(
 
 /** Parses any text, and never throws. */
 export function parseSearchBox(typed: string, options: SearchBoxOptions = {}): GroupClause {
-  const text = typed.slice(0, CHARACTERS_MAX).toWellFormed();
+  const text = typed.toWellFormed();
   const choices: Clause[][] = [];
   const mustNot: Clause[] = [];
-  const parts = Array.from(text.matchAll(PART)).slice(0, WORDS_MAX);
+  const parts = Array.from(text.matchAll(PART));
   let isJoined = false;
   for (const [at, part] of parts.entries()) {
     const isBetween = choices.length > 0 && at < parts.length - 1;

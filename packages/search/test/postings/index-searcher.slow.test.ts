@@ -22,16 +22,18 @@ async function scoresOf(all: readonly string[], query: Query): Promise<Map<strin
   return new Map(hits.map(({ id, score }) => [all[numberOf(id)]!, score]));
 }
 
+function textAt(at: number): string {
+  return `all ${at % 2 === 0 ? "even" : "odd"} ${at % 1000 === 0 ? "rare" : "plain"} w${at} x${at} y${at} z${at}`;
+}
+
 describe("a search in 20,000 texts", () => {
   const COUNT = 20_000;
   /** Of the term that every text has. */
   const BLOCKS = Math.ceil(COUNT / 128);
   const stored = new MapIndex();
   beforeAll(async () => {
-    const words = (at: number): string =>
-      `all ${at % 2 === 0 ? "even" : "odd"} ${at % 1000 === 0 ? "rare" : "plain"} w${at} x${at} y${at} z${at}`;
     await stored.replace(
-      texts(Array.from({ length: COUNT }, (_, at) => words(at)).with(15_000, "all all")),
+      texts(Array.from({ length: COUNT }, (_, at) => textAt(at)).with(15_000, "all all")),
     );
   });
 
@@ -166,6 +168,52 @@ describe("a search in 20,000 texts", () => {
     expect(await searcher.complete("body", "al", 1)).toEqual([{ term: "all", count: 18_000 }]);
     expect(searcher.work.blocksDecoded).toBe(0);
   });
+
+  test.each([100, 9000])("a subset of %i texts scores as an index of only those", async (count) => {
+    const alone = new MapIndex();
+    await alone.replace(texts(Array.from({ length: count }, (_, at) => textAt(at))));
+    const subset = await (await stored.open()).subset(firstIds(count));
+
+    for (const query of [
+      term("all"),
+      phrase("even rare"),
+      { type: "fuzzy", field: "body", term: "w9999", maxEdits: 2, maxExpansions: 3 },
+      { type: "wildcard", field: "body", pattern: "?*" },
+    ] satisfies Query[]) {
+      const expected = await (await alone.open()).topById(query, { limit: 20 });
+      expect(expected).not.toEqual([]);
+      expect(await subset.topById(query, { limit: 20 })).toEqual(expected);
+    }
+  });
+});
+
+async function* firstIds(count: number): AsyncIterable<Uint8Array[]> {
+  yield Array.from({ length: count }, (_, at) => idOf(at)).toReversed();
+}
+
+test("terms outside a subset do not count toward the limit of a fuzzy term", async () => {
+  const similar = Array.from({ length: 66_000 }, (_, at) =>
+    String.fromCharCode(0x61, 0x4e00 + (at >> 8), 0x4e00 + (at & 0xff)),
+  );
+  const stored = new MapIndex();
+  await stored.replace(texts(["abd", similar.join(" ")]));
+  const whole = await stored.open();
+  const query: Query = { type: "fuzzy", field: "body", term: "abc", maxEdits: 2 };
+
+  await expect(whole.count(query)).rejects.toThrow("SEARCH_TOO_MANY_TERMS");
+  expect(await (await whole.subset(firstIds(1))).count(query)).toBe(1);
+});
+
+test("a deleted document does not make a phrase fail", async () => {
+  const stored = new MapIndex();
+  await stored.replace(texts(["b", "a ".repeat(5000)]));
+  const whole = await stored.open();
+  const query = phrase("a ".repeat(100).trim(), 1);
+  const inBoolean: Query = { type: "boolean", should: [term("b"), query] };
+
+  await expect(whole.count(inBoolean)).rejects.toThrow("SEARCH_TOO_MANY_TERMS");
+  await stored.replace([{ id: idOf(1), document: undefined }]);
+  expect(await (await stored.open()).count(inBoolean)).toBe(1);
 });
 
 test("equal scores that were written in no order give their least ids after a small share of them", async () => {

@@ -44,7 +44,6 @@ test.each<[string, SearchBoxOptions & Partial<QueryOptions>, string]>([
   ["red -wi", { prefix: true }, "(+red -wi)"],
   ["red wnie 2024 -sweet", { typos: true }, "(+red +(wnie wnie~1^0.4) +2024 -sweet)"],
   ["burgundy", { typos: true }, "(burgundy burgundy~2^0.4)"],
-  ['a "b c d" e', { termsMax: 3 }, '(+a +"b c"~0)'],
 ])("%s with %j means %s", (text, options, query) => {
   expect(shown(parsed(text, options))).toBe(query);
 });
@@ -61,13 +60,13 @@ test("each word may be in any field, and a word that one field drops is optional
   );
 
   expect(shown(parsed("the wine", {}, scope))).toBe("(+(title:wine^3 body:wine) title:the^3)");
-  expect(shown(parsed("red wine", { termsMax: 3 }, scope))).toBe("(title:red^3 body:red)");
+  expect(() => parsed("red wine", { termsMax: 3 }, scope)).toThrow("SEARCH_TOO_MANY_CLAUSES");
   expect(shown(parsed("the*", {}, scope))).toBe(
     "(title:the^3 title:the…^3 (body:the… | words:the…))",
   );
 });
 
-test("any text gives a query within the limit of terms", () => {
+test("any text gives a query that has a word after it", () => {
   const piece = fc.oneof(
     fc.constantFrom(...'wine w * " “ - OR | ( \\ \ud83d 東京 \0'.split(" "), " ", " "),
     fc.integer({ min: 0, max: 0xffff }).map((code) => String.fromCharCode(code)),
@@ -80,8 +79,7 @@ test("any text gives a query within the limit of terms", () => {
 
   fc.assert(
     fc.property(fc.string({ unit: piece, size: "medium" }), options, (text, each) => {
-      const query = JSON.stringify(parsed(text, { ...each, termsMax: 8 }));
-      expect(query.split('"field":').length - 1).toBeLessThanOrEqual(8);
+      expect(JSON.stringify(parsed(`${text} last `, each))).toContain('"last"');
     }),
     { numRuns: repeats(200) },
   );

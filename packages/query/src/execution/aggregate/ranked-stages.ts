@@ -3,6 +3,8 @@ import {
   type AnyDocument,
   type DocumentValue,
   documentOf,
+  encodeBase64,
+  encodeDocument,
   entriesOf,
   isDocument,
 } from "@kvs/codec";
@@ -10,7 +12,7 @@ import {
   type Explanation,
   type ObservedQuery,
   type PlanDescription,
-  notUnderRules,
+  QUERY_LIMITS,
 } from "@kvs/protocol";
 import { takeGeoRule } from "../../indexes/geo/pairs-first.ts";
 import type { Index } from "../../indexes/index-kind.ts";
@@ -20,6 +22,7 @@ import {
   type RankedCursor,
   type RankedFilter,
   type RankedKind,
+  type RankedRule,
   type RankedSearch,
   chooseIndex,
   isRankedKind,
@@ -27,6 +30,8 @@ import {
 import { SEARCH_META } from "../../language/document-meta.ts";
 import { isNullish } from "../../language/expression/evaluation.ts";
 import { describe } from "../../language/expression/operator.ts";
+import type { FilterNode } from "../../language/filter/filter-node.ts";
+import { EVERYTHING } from "../../language/rules/rule-filter.ts";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import type { CollectionView, DocumentSource } from "../../plans/collection-view.ts";
 import { NO_COLLECTION } from "../../plans/describe-plan.ts";
@@ -38,6 +43,7 @@ import { type QueryPlan, underRule } from "../../plans/query-plan.ts";
 import { shapeOf } from "../../plans/query-shape.ts";
 import { textOfStage } from "../../plans/query-text.ts";
 import { rowFilterOf } from "../../plans/row-filter.ts";
+import { idKeyOf, idOf } from "../../rows/document-id.ts";
 import { QueryExecution } from "../query-execution.ts";
 import type { PipelineRun } from "./pipeline-run.ts";
 import type { Stage, StageCall, Stages, Stream } from "./stage.ts";
@@ -79,18 +85,6 @@ function readsSearchMeta(part: DocumentValue): boolean {
   return isDocument(part) && entriesOf(part).some(([, member]) => readsSearchMeta(member));
 }
 
-/** Tokens and the details of scores hold words and paths of the whole index, and so of hidden documents. */
-function refuseIndexTerms(
-  { within }: StageCall,
-  members: ReadonlyMap<string, DocumentValue>,
-): void {
-  const option = ["scoreDetails", "searchAfter", "searchBefore"].find(
-    (name) => (members.get(name) ?? false) !== false,
-  );
-  if (option !== undefined) throw notUnderRules(option);
-  if (within.metaNames().has("searchSequenceToken")) throw notUnderRules("searchSequenceToken");
-}
-
 /** A checked stage, which can run many times. */
 export class RankedStage {
   readonly call: StageCall;
@@ -101,6 +95,7 @@ export class RankedStage {
   readonly #kind: RankedKind;
   readonly #search: RankedSearch;
   readonly #indexName: string | undefined;
+  readonly #hasConditions: boolean;
 
   /** @throws {KvsError} `QUERY_…`. */
   constructor(call: StageCall) {
@@ -117,8 +112,8 @@ export class RankedStage {
     this.call = call;
     this.source = run.source(within.source!.collection);
     const { rule } = this.source;
-    if (rule !== undefined) refuseIndexTerms(call, members);
-    const isFiltered = rule !== undefined || entriesOf(conditions).length > 0;
+    this.#hasConditions = entriesOf(conditions).length > 0;
+    const isFiltered = rule !== undefined || this.#hasConditions;
     this.filter = isFiltered ? underRule(planWithoutIndex(call, conditions), rule) : undefined;
     this.names = [...members.keys()];
     this.#kind = KIND_OF_STAGE.get(name)!;
@@ -150,7 +145,9 @@ export class RankedStage {
       metaNames: within.metaNames(),
       needsMeta,
       hasNativeScores: within.hasNativeScores === true,
-      filter: filter && new StageFilter(filter, { run, source, view: view!, examined }),
+      filter:
+        filter &&
+        new StageFilter(filter, { run, source, view: view!, examined }, this.#hasConditions),
     });
     return started;
   }
@@ -277,12 +274,17 @@ class StageFilter implements RankedFilter {
   readonly node: RankedFilter["node"];
   readonly collation: RankedFilter["collation"];
   readonly rowFilter: RankedFilter["rowFilter"];
-  readonly isHidden: RankedFilter["isHidden"];
+  readonly rule: RankedRule | undefined;
   readonly #plan: QueryPlan;
   readonly #deps: FilterDependencies;
   readonly #tests: QueryExecution;
+  /**
+   * Set if a ruled caller's filter has an expression. It is then tested on every visible document. A plan would depend on
+   * hidden documents, and would decide whether the expression meets a document on which it fails.
+   */
+  readonly #testsAllVisible: boolean;
 
-  constructor(plan: QueryPlan, deps: FilterDependencies) {
+  constructor(plan: QueryPlan, deps: FilterDependencies, hasConditions: boolean) {
     const { view, run } = deps;
     this.node = plan.filter;
     this.collation = plan.collation;
@@ -292,10 +294,15 @@ class StageFilter implements RankedFilter {
     this.#tests = new QueryExecution(plan, run.noSource);
     const { rule } = deps.source;
     let ruleTests: QueryExecution | undefined;
-    this.isHidden =
-      rule &&
-      (async (document) =>
-        !(await (ruleTests ??= new QueryExecution(rule, run.noSource)).matches(document)));
+    if (rule !== undefined && rule.filter !== EVERYTHING)
+      this.rule = {
+        isWholeFilter: !hasConditions,
+        isHidden: async (document) =>
+          !(await (ruleTests ??= new QueryExecution(rule, run.noSource)).matches(document)),
+        visibleIds: () => this.#idsOf(rule),
+        cacheKey: () => cacheKeyOf(rule.filter, view),
+      };
+    this.#testsAllVisible = this.rule !== undefined && hasExpression(plan.filter);
   }
 
   matching(documents: readonly StoredDocument[]): Promise<StoredDocument[]> {
@@ -304,7 +311,7 @@ class StageFilter implements RankedFilter {
 
   async estimateRows(): Promise<number> {
     const { view, run } = this.#deps;
-    if (this.#plan.id !== undefined) return 1;
+    if (this.#plan.id !== undefined || this.#testsAllVisible) return 1;
     for (const list of this.#plan.lists) await list.indexInTurns(run);
     const planner = new Planner(view, plannedQuery(this.#plan, ONLY_IDS), run);
     const { plans } = await planner.choose(undefined);
@@ -312,10 +319,22 @@ class StageFilter implements RankedFilter {
   }
 
   async *documents(need: "whole" | "ids"): AsyncIterable<readonly StoredDocument[]> {
+    if (!this.#testsAllVisible) yield* this.#found(this.#plan, need);
+    else
+      for await (const visible of this.#found(this.#deps.source.rule!, "whole"))
+        yield await this.matching(visible);
+  }
+
+  async *#idsOf(plan: QueryPlan): AsyncIterable<readonly Uint8Array[]> {
+    for await (const documents of this.#found(plan, "ids"))
+      yield documents.map((document) => idKeyOf(idOf(document))!);
+  }
+
+  async *#found(plan: QueryPlan, need: "whole" | "ids"): AsyncIterable<readonly StoredDocument[]> {
     const { source, examined } = this.#deps;
     // This query is part of the search, so it gets no entry of its own in the slow log or the list of operations.
     const unobserved = { ...source, observer: undefined, slowQueries: undefined };
-    const execution = new QueryExecution(this.#plan, unobserved);
+    const execution = new QueryExecution(plan, unobserved);
     try {
       yield* execution.found(need === "ids" ? ONLY_IDS : "whole");
     } finally {
@@ -323,4 +342,14 @@ class StageFilter implements RankedFilter {
       examined.documentsExamined += execution.meter.documentsExamined;
     }
   }
+}
+
+function cacheKeyOf(rule: FilterNode, { rows }: CollectionView): string | undefined {
+  if (rows.timestamp === undefined) return undefined;
+  return `${rows.timestamp} ${encodeBase64(encodeDocument(rule as DocumentValue, QUERY_LIMITS))}`;
+}
+
+function hasExpression(node: FilterNode): boolean {
+  if ("filters" in node) return node.filters.some(hasExpression);
+  return node.type === "not" ? hasExpression(node.filter) : node.type === "expr";
 }

@@ -31,7 +31,7 @@ export interface PackedQuery {
   readonly turns: Turns;
   /** The tenant or account whose share of memory it uses for the writes of its transaction. */
   readonly shareOwner?: string | undefined;
-  /** As `RankedFilter.isHidden`. With it, hidden pending documents may count as deleted. */
+  /** As `RankedRule.isHidden`. With it, hidden pending documents may count as deleted. */
   readonly isHidden?: ((document: StoredDocument) => Promise<boolean>) | undefined;
   /** As `RankedContext.onEnd`. With it, the pending documents count as memory for as long as the query keeps them. */
   readonly onEnd?: (release: () => void) => void;

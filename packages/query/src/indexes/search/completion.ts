@@ -19,9 +19,10 @@ export interface Completion {
   readonly isWhole: boolean;
 }
 
-/** It looks at so many documents, and at so many characters of each text: a user waits for it after each key. */
+/** It looks at so many documents: a user waits for it after each key. */
 export const COMPLETION_DOCUMENTS_MAX = 200;
-const TEXT_CHARACTERS_MAX = 16_384;
+/** It reads more of a text only if the first so many characters of the document's texts have no completion. */
+const TEXT_START_CHARACTERS = 16_384;
 /** No list of suggestions can show a longer text. */
 const SHOWN_CHARACTERS_MAX = 512;
 
@@ -30,7 +31,7 @@ export function parseCompletion(stage: Options): Completion | undefined {
   if (options === undefined) return undefined;
   stage.only(["complete"]);
   const typed = options.text("query") ?? options.missing("query");
-  const words = typed.slice(0, SHOWN_CHARACTERS_MAX).toWellFormed().trimEnd();
+  const words = typed.toWellFormed().trimEnd();
   const path = options.value("path");
   const isWhole = options.flag("whole") ?? false;
   // The best matches would all have the typed word itself, and crowd out the longer words.
@@ -93,14 +94,19 @@ export class Completions {
 
   constructor(completion: Completion, fields: readonly PathField[]) {
     this.#completion = completion;
-    this.#fields = fields.map((field) => soughtIn(field, completion));
+    // A longer text has no completion that could be shown.
+    const isShown = completion.typed.length <= SHOWN_CHARACTERS_MAX;
+    this.#fields = isShown ? fields.map((field) => soughtIn(field, completion)) : [];
   }
 
   async add(document: DocumentValues, turns: Turns): Promise<void> {
     const found = new Set<string>();
-    for (const field of this.#fields)
-      for (const text of document.paths.get(field.path)?.texts ?? [])
-        await inTurns(this.#addText(found, field, text.slice(0, TEXT_CHARACTERS_MAX)), turns);
+    for (const end of [TEXT_START_CHARACTERS, Infinity]) {
+      for (const field of this.#fields)
+        for (const text of document.paths.get(field.path)?.texts ?? [])
+          await inTurns(this.#addText(found, field, text.slice(0, end)), turns);
+      if (found.size > 0 || document.characters <= TEXT_START_CHARACTERS) break;
+    }
     for (const text of found) this.#counts.set(text, (this.#counts.get(text) ?? 0) + 1);
   }
 

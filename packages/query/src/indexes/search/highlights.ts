@@ -12,7 +12,7 @@ export interface Highlighting {
   readonly at: string;
   /** `undefined` stands for all that are searched. */
   readonly paths: readonly PathPattern[] | undefined;
-  readonly maxCharsToExamine: number | undefined;
+  readonly maxCharsToExamine: number;
   readonly maxNumPassages: number | undefined;
 }
 
@@ -22,7 +22,7 @@ export function parseHighlighting(stage: Options): Highlighting | undefined {
     options && {
       at: `${options.at}.path`,
       paths: pathPatterns(options, "path"),
-      maxCharsToExamine: options.integer("maxCharsToExamine", 1),
+      maxCharsToExamine: options.integer("maxCharsToExamine", 1) ?? Number.MAX_SAFE_INTEGER,
       maxNumPassages: options.integer("maxNumPassages", 1),
     }
   );

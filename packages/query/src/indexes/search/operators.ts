@@ -2,7 +2,6 @@
 import { type DocumentValue, isDate, isDocument } from "@kvs/codec";
 import { isKvsError, withoutCode } from "@kvs/env";
 import {
-  type Clause,
   type Fuzziness,
   type Query,
   type QueryScope,
@@ -89,13 +88,13 @@ const LEFT_OUT: Query = { type: "all" };
 /** Scores are 32-bit floats, which end at about 1e38. */
 const FACTOR_MAX = 1e9;
 const WEIGHT_MAX = 1e30;
-/** The inverted index takes 1,024 clauses. */
-const TERMS_MAX = 1000;
+/** The inverted index takes so many clauses. A search box stops early, instead of building a far larger query in one turn. */
+const TERMS_MAX = 1024;
 /** What a text counts as beside its characters. */
 const TEXT_WORK = 32;
-/** A search box looks into so many fields, so that three words fit into `TERMS_MAX`. */
-const BOX_FIELDS_MAX = 300;
-/** `moreLikeThis` searches for so many terms, the most frequent of its documents. */
+/** A search box is parsed in one turn. */
+const BOX_CHARACTERS_MAX = 16_384;
+/** `moreLikeThis` scores so many terms, the most frequent of its documents. The others only match. */
 const LIKE_TERMS_MAX = 100;
 /** Each may take milliseconds to compile. */
 const REGEXPS_MAX = 32;
@@ -289,9 +288,8 @@ function fuzzinessOf(options: Options): Fuzziness | undefined {
   const maxEdits = fuzzy.integer("maxEdits", 1, 2) ?? 2;
   const prefixLength = fuzzy.integer("prefixLength", 0);
   const maxExpansions = fuzzy.integer("maxExpansions", 1, 1000);
-  // As in Atlas, a word stands for its nearest terms in the whole index. A filter might leave out all documents that have those.
-  const matchesAll = maxExpansions === undefined && options.isBesideFilter;
-  return { maxEdits, prefixLength, maxExpansions, matchesAll };
+  // Atlas stops at the 50 nearest terms by default, and so misses documents.
+  return { maxEdits, prefixLength, maxExpansions, matchesAll: maxExpansions === undefined };
 }
 
 function phrase(options: Options, translation: Translation): Query | undefined {
@@ -412,7 +410,7 @@ function queryString(options: Options, translation: Translation): Query {
   translation.use(defaults, typed.length);
   try {
     const clause = parseLuceneSyntax(typed, { match });
-    return queryOf(clause, scope, { match, fuzzyMatchesAll: options.isBesideFilter });
+    return queryOf(clause, scope, { match, fuzzyMatchesAll: true });
   } catch (error) {
     if (!isKvsError(error) || error.code !== "SEARCH_BAD_SYNTAX") throw error;
     const message = `at ${options.at}.query, ${withoutCode(error)}`;
@@ -420,33 +418,23 @@ function queryString(options: Options, translation: Translation): Query {
   }
 }
 
-/** No text makes it fail. */
+/** No text is a syntax error. */
 function searchBox(options: Options, translation: Translation): Query {
   const typed = options.text("query") ?? options.missing("query");
   const match = options.choice("matchCriteria", ["all", "any"]) ?? "all";
-  const all = translation.paths.stringFields(options, "path");
-  // Of many fields, those with a weight come first, in case the words are cut.
-  const fields = all
-    .toSorted((left, right) => (right.weight ?? 1) - (left.weight ?? 1))
-    .slice(0, BOX_FIELDS_MAX);
-  translation.use(fields, 0);
+  if (typed.length > BOX_CHARACTERS_MAX) {
+    const message = `the text of a search must have at most ${BOX_CHARACTERS_MAX} characters, but has ${typed.length}`;
+    throw queryError("QUERY_TOO_LARGE", message, { mongoCode: 8 });
+  }
+  const fields = translation.use(translation.paths.stringFields(options, "path"), typed.length);
   const clause = parseSearchBox(typed, { match, prefix: options.flag("prefix") });
-  // Typos are given up before a word is.
-  const typos =
-    options.flag("fuzzy") === true && termsWithTypos(clause) * fields.length <= TERMS_MAX;
-  const limits = { match, typos, termsMax: TERMS_MAX };
-  return queryOf(clause, { fieldsOf: () => fields }, limits);
-}
-
-/** In each field, a word takes three terms, and one that is a prefix up to five more. */
-function termsWithTypos(clause: Clause): number {
-  if (clause.type !== "group") return clause.type === "word" && clause.isPrefix ? 8 : 3;
-  return [...clause.must, ...clause.should].reduce((sum, each) => sum + termsWithTypos(each), 0);
+  const typos = options.flag("fuzzy");
+  return queryOf(clause, { fieldsOf: () => fields }, { match, typos, termsMax: TERMS_MAX });
 }
 
 function moreLikeThis(options: Options, translation: Translation): Query | undefined {
   const { paths, index } = translation;
-  const counts = new Map<string, { readonly query: Query; count: number }>();
+  const counts = new Map<string, { field: PathField; term: string; count: number }>();
   for (const like of options.list("like") ?? options.missing("like")) {
     if (!isDocument(like)) throw options.wrong("like", "a document or a list of documents");
     const found = new DocumentValues(index.mappings.root, like).paths.values();
@@ -454,19 +442,22 @@ function moreLikeThis(options: Options, translation: Translation): Query | undef
       const string = mapping.texts.find(isString);
       if (string === undefined || path === "_id") continue;
       const words = texts.join("\n");
-      const { name, analyzer, weight } = translation.use(
-        [paths.field(path, string)],
-        words.length,
-      )[0]!;
-      for (const { term } of tokensOf(analyzer, words)) {
-        const key = `${name}\0${term}`;
-        const query = weighted({ type: "term", field: name, term }, weight);
-        counts.set(key, { query, count: (counts.get(key)?.count ?? 0) + 1 });
+      const field = translation.use([paths.field(path, string)], words.length)[0]!;
+      for (const { term } of tokensOf(field.analyzer, words)) {
+        const key = `${field.name}\0${term}`;
+        counts.set(key, { field, term, count: (counts.get(key)?.count ?? 0) + 1 });
       }
     }
   }
   const frequent = [...counts.values()].toSorted((left, right) => right.count - left.count);
-  return anyOf(frequent.slice(0, LIKE_TERMS_MAX).map(({ query }) => query));
+  const scored = frequent
+    .slice(0, LIKE_TERMS_MAX)
+    .map(({ field, term }) => weighted({ type: "term", field: field.name, term }, field.weight));
+  const others = Map.groupBy(frequent.slice(LIKE_TERMS_MAX), ({ field }) => field.name);
+  const unscored = Array.from(others, ([field, group]) =>
+    weighted({ type: "terms", field, terms: group.map(({ term }) => term) }, 0),
+  );
+  return anyOf([...scored, ...unscored]);
 }
 
 function equals(options: Options, translation: Translation): Query | undefined {

@@ -1,5 +1,5 @@
 /** Reads the objects of Atlas Search's JSON, in definitions and in stages. Each error names its place. */
-import { type DocumentValue, documentOf, entriesOf, isDocument } from "@kvs/codec";
+import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
 import { closestName } from "@kvs/env";
 import { isNumber, toDouble } from "../../language/expression/arithmetic.ts";
 import { showValue } from "../../language/show-value.ts";
@@ -19,7 +19,6 @@ export class Options {
   readonly #members: Map<string, DocumentValue>;
   readonly #refusal: Refusal;
   readonly #nulls: Nulls;
-  #isBesideFilter = false;
 
   constructor(value: DocumentValue, at: string, refusal: Refusal, nulls: Nulls = "wrong") {
     if (!isDocument(value))
@@ -32,18 +31,6 @@ export class Options {
 
   get names(): string[] {
     return [...this.#members.keys()];
-  }
-
-  /** Whether they belong to a stage that has KVS's own `filter`, which never costs results. */
-  get isBesideFilter(): boolean {
-    return this.#isBesideFilter;
-  }
-
-  /** A copy for which `isBesideFilter` holds, as it does for all options within it. */
-  besideFilter(): Options {
-    const copy = new Options(documentOf([...this.#members]), this.at, this.#refusal, this.#nulls);
-    copy.#isBesideFilter = true;
-    return copy;
   }
 
   /** Refuses every option but the `known` ones. Those that are `unsupported` exist in Atlas Search. */
@@ -132,9 +119,7 @@ export class Options {
   }
 
   within(value: DocumentValue, name: string): Options {
-    const inner = new Options(value, this.#place(name), this.#refusal, this.#nulls);
-    inner.#isBesideFilter = this.#isBesideFilter;
-    return inner;
+    return new Options(value, this.#place(name), this.#refusal, this.#nulls);
   }
 
   wrong(name: string, expected: string): Error {

@@ -1,7 +1,8 @@
 /**
  * One run of `$search` or `$searchMeta`.
  *
- * 1. The operator is translated into a query of terms, and the index is opened with its pending documents.
+ * 1. The operator is translated into a query of terms, and the index is opened with its pending documents. For a
+ *    ruled caller, the index is narrowed to the documents that the rule shows, with their own statistics and paths.
  * 2. `Ranking` gives the ids of the matches in order. Counts, facets and sorts need no documents either.
  * 3. Only the documents that are returned are read, and those that a `filter` must test.
  */
@@ -31,7 +32,7 @@ import { Translation } from "./operators.ts";
 import { type Place, statisticsFor, tokenMaker } from "./order.ts";
 import { Ranking } from "./ranking.ts";
 import { DocumentValues, VALUE, analyze } from "./search-document.ts";
-import { type SearchIndex, foundPathsOf, openSearcher } from "./search-index.ts";
+import { type SearchIndex, foundPathsOf, openSearcher, sharedPathsOf } from "./search-index.ts";
 import type { SearchStage } from "./search-stage.ts";
 
 const BATCH_DOCUMENTS_MAX = 128;
@@ -48,37 +49,62 @@ export async function openSearch(
   context: RankedContext,
 ): Promise<RankedCursor> {
   const { view, turns, filter } = context;
+  const rule = filter?.rule;
   let translation = new Translation(stage.holder, index, []);
   checkPaths(stage, translation);
   const packed = await openPacked(view, index, {
     turns,
     shareOwner: context.sortSpace.quota?.shareOwner,
-    isHidden: filter?.isHidden,
+    isHidden: rule?.isHidden,
     onEnd: context.onEnd,
     matches: (members) => wouldMatch(stage, translation, members),
     filter: filter?.rowFilter,
     sizeBytes: PREDICATE_BYTES,
   });
   const statistics = statisticsFor(stage.order, context.metaNames.has("searchSequenceToken"));
-  const searcher = await openSearcher(index, packed, turns, statistics);
-  const { dependsOnDocuments } = translation.paths;
-  const foundPaths = dependsOnDocuments ? await foundPathsOf(packed, searcher) : [];
-  if (dependsOnDocuments) translation = new Translation(stage.holder, index, foundPaths);
-  const { highlighting } = stage;
-  const highlighter =
-    highlighting !== undefined && context.metaNames.has("searchHighlights")
-      ? new Highlighter(highlighting, translation, await searcher.termsOf(translation.query))
-      : undefined;
-  const clauses = filter === undefined ? [] : clausesOf(filter, index.mappings);
-  const narrowed = ({ query }: Translation): Query =>
-    clauses.length === 0 ? query : { type: "boolean", must: [query], filter: clauses };
+  const whole = await openSearcher(index, packed, turns, statistics);
+  const searcher =
+    rule === undefined ? whole : await whole.subset(rule.visibleIds(), rule.cacheKey());
+  let foundPaths: readonly string[] = [];
+  if (translation.paths.dependsOnDocuments) {
+    foundPaths = await (rule === undefined ? sharedPathsOf(packed, whole) : foundPathsOf(searcher));
+    translation = new Translation(stage.holder, index, foundPaths);
+  }
+  const highlighter = await highlighterOf(stage, translation, searcher, context);
+  const { narrowed, query, isFiltered } = await applyFilter(context, searcher, translation);
   const queryOfFacet = (name: string): Query =>
     narrowed(new Translation(stage.holder, index, foundPaths, name));
-  const query = narrowed(translation);
-  const ids = await narrowIdsOf(context, searcher, query, clauses);
-  if (ids !== undefined) await searcher.restrictTo(ids);
   const search = { stage, translation, query, queryOfFacet, packed, searcher, highlighter };
-  return new SearchCursor({ ...search, statistics, isFiltered: ids !== undefined }, context);
+  return new SearchCursor({ ...search, statistics, isFiltered }, context);
+}
+
+async function highlighterOf(
+  { highlighting }: SearchStage,
+  translation: Translation,
+  searcher: Searcher,
+  { metaNames }: RankedContext,
+): Promise<Highlighter | undefined> {
+  if (highlighting === undefined || !metaNames.has("searchHighlights")) return undefined;
+  return new Highlighter(highlighting, translation, await searcher.termsOf(translation.query));
+}
+
+/** Lets the index test as much of the filter as it can. `narrowed` adds the filter's clauses to a query. */
+async function applyFilter(
+  context: RankedContext,
+  searcher: Searcher,
+  translation: Translation,
+): Promise<
+  Pick<OpenedSearch, "query" | "isFiltered"> & { narrowed: (each: Translation) => Query }
+> {
+  const { filter } = context;
+  const isDone = filter?.rule?.isWholeFilter === true;
+  const clauses = filter && !isDone ? clausesOf(filter, translation.index.mappings) : [];
+  const narrowed = ({ query }: Translation): Query =>
+    clauses.length === 0 ? query : { type: "boolean", must: [query], filter: clauses };
+  const query = narrowed(translation);
+  const ids = isDone ? undefined : await narrowIdsOf(context, searcher, query, clauses);
+  if (ids !== undefined) await searcher.restrictTo(ids);
+  return { narrowed, query, isFiltered: isDone || ids !== undefined };
 }
 
 /** The facets that `doesNotAffect` names. They also count documents that the search does not find. */

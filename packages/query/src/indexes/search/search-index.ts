@@ -161,15 +161,18 @@ async function invertPending(
   return (memo.pending = view.asStep(() => PendingDocuments.of(changes, turns)));
 }
 
-/** All paths that documents have. @throws {KvsError} `QUERY_TOO_LARGE`. */
-export async function foundPathsOf(
+/** As `foundPathsOf`, for a searcher of all documents of a view. The queries of that view share the result. */
+export async function sharedPathsOf(
   view: PackedView<AnalyzedDocument>,
   searcher: Searcher,
 ): Promise<readonly string[]> {
-  const memo = memoOf(view);
-  if (memo.paths !== undefined) return memo.paths;
+  return (memoOf(view).paths ??= await foundPathsOf(searcher));
+}
+
+/** All paths that the documents of a searcher have. @throws {KvsError} `QUERY_TOO_LARGE`. */
+export async function foundPathsOf(searcher: Searcher): Promise<readonly string[]> {
   const names = await searcher.fields("", FOUND_FIELDS_MAX + 1);
-  if (names.length <= FOUND_FIELDS_MAX) return (memo.paths = pathsOf(names));
+  if (names.length <= FOUND_FIELDS_MAX) return pathsOf(names);
   const message =
     `the dynamic mapping has indexed more than ${FOUND_FIELDS_MAX} fields, which is too many for a wildcard ` +
     "path; list the paths to search";

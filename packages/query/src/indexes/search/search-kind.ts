@@ -31,12 +31,7 @@ export const SEARCH_KIND: RankedKind = {
   example: '{title: "search"}',
   parseStage(name, operand, at) {
     const stage = parseSearchStage(name, operand, at);
-    return {
-      open(index, context) {
-        const holder = context.filter === undefined ? stage.holder : stage.holder?.besideFilter();
-        return openSearch({ ...stage, holder }, index as SearchIndex, context);
-      },
-    };
+    return { open: (index, context) => openSearch(stage, index as SearchIndex, context) };
   },
   holdsValues: (index, path) =>
     holdsAllValues(mappingAt((index as SearchIndex).mappings.root, path)),

@@ -76,7 +76,8 @@ export class VectorSearch implements RankedSearch {
       vector,
       limit: this.#limit,
       candidateCount: this.#candidateCount,
-      isExact: this.#isExact,
+      // Hidden vectors shape the lists, and would decide which neighbours an approximate search misses.
+      isExact: this.#isExact || context.filter?.rule !== undefined,
     };
     const source = { index, field, packed, context };
     const layout = await field.lists.layoutAt(packed.rows);

@@ -116,7 +116,7 @@ test("a filter costs no result of a word with a typo, however many similar words
     expect([all.total, all.hits[0]!.document["title"]]).toEqual([documents.length, "bale"]);
     expect(await titlesFor(things, "bale~1", { syntax: "lucene", filter })).toHaveLength(1);
     expect(await ids(things, { compound: { must: { text } }, filter })).toEqual([0]);
-    expect(await ids(things, { text })).not.toContain(0); // as in Atlas
+    expect(await ids(things, { text })).toContain(0);
   });
 });
 
@@ -138,17 +138,19 @@ test("a word with a typo is found while it is typed, behind the words that begin
   });
 });
 
-test("in an index of many fields, typos are given up before a word is, and no sooner", () => {
+test("in an index of many fields, a search with typos is refused instead of being run without them", () => {
   const fields = Object.fromEntries(Array.from({ length: 120 }, (_, at) => [`f${at}`, "x"]));
 
   return inEveryState(
     analyzedBy("kvs.english"),
     [{ _id: 0, title: "big dashboard", ...fields }],
     async (things) => {
-      for (const typed of ["wine OR dashbo", "big dahsboard "])
-        expect(await titlesFor(things, typed, { prefix: true, fuzzy: true }), typed).toHaveLength(
-          1,
-        );
+      const options = { prefix: true, fuzzy: true };
+
+      expect(await titlesFor(things, "big dahsboard ", options)).toHaveLength(1);
+      await expect(titlesFor(things, "wine OR dashbo", options)).rejects.toThrow(
+        "TOO_MANY_CLAUSES",
+      );
     },
   );
 });
