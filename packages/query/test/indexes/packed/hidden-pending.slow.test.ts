@@ -1,9 +1,9 @@
+import { PendingDocuments } from "@kvs/search";
 import { InstantWorld } from "@kvs/sim";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { openEngine } from "../../../src/engine/open/open-database.ts";
 import { newStorage } from "../../fixture.ts";
 
-// A document that a search has analyzed shows in the scores of the others.
 test.for([
   [250_000, true],
   [270_000, false],
@@ -23,9 +23,13 @@ test.for([
 
       await notes.insert({ _id: "his", owner: "bob", text: "whale ".repeat(bytes / 6) });
 
+      const inverted = vi.spyOn(PendingDocuments, "of");
+      onTestFinished(() => inverted.mockRestore());
+
       const hers = await hitsOf("ada");
-      expect(hers).toMatchObject([{ document: { _id: "hers" } }]);
-      expect(hers[0]!.score !== alone!.score).toBe(isAnalyzed);
+      const changes = [...inverted.mock.lastCall![0]];
+      expect(hers).toEqual([alone]);
+      expect(changes.every((change) => change?.document !== undefined)).toBe(isAnalyzed);
       expect(await hitsOf("bob")).toMatchObject([{ document: { _id: "his" } }]);
       expect((await notes.search("whale")).hits).toHaveLength(2);
     }),
