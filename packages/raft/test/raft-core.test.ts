@@ -426,3 +426,20 @@ test("a quiet follower wakes when somebody campaigns: its leader may be gone", (
   stage.do("run count=60");
   expect([stage.core(2).role, stage.core(3).role]).toContain("leader");
 });
+
+test("the stored commit index does not cover entries that the same write replaces", () => {
+  const store = new MemoryLogStore({ incoming: [1, 2, 3] });
+  const entryOf = (term: number) =>
+    ({ kind: "command", term, firstIndex: 1, ...packPayloads([Uint8Array.of(term)]) }) as const;
+  const hardState = { term: 1, votedFor: 0, commitIndex: 0 };
+  store.write({ hardState, newBase: undefined, cutFrom: 0, entries: [entryOf(1)] });
+  const parts = { reader: store, random: createRandom(1), checksum: simpleChecksum };
+  const core = new RaftCore({ ...parts, self: 1, group: 1, image: store.image() });
+  const envelope = { type: "append-request", group: 1, from: 2, to: 1, term: 2 } as const;
+  const positions = { prevIndex: 0, prevTerm: 0, commitIndex: 1, stableIndex: 0 };
+
+  core.step({ ...envelope, ...positions, entries: [entryOf(2)] });
+
+  expect(core.commitIndex).toBe(1);
+  expect(core.ready()).toMatchObject({ cutFrom: 1, hardState: { term: 2, commitIndex: 0 } });
+});

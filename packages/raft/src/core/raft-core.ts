@@ -314,6 +314,11 @@ export class RaftCore {
     return this.#state.commitIndex;
   }
 
+  /** Makes the next `Ready` carry the hard state, with the current commit index. */
+  saveCommitIndex(): void {
+    this.#state.isHardStateDirty = true;
+  }
+
   /** The index of the newest entry that the state machine has applied. */
   get appliedIndex(): LogIndex {
     return this.#state.appliedIndex;
@@ -532,8 +537,10 @@ function takeApply(state: RaftState): readonly EntryBatch[] {
 function takeHardState(state: RaftState): HardState | undefined {
   if (!state.isHardStateDirty) return undefined;
   state.isHardStateDirty = false;
-  const { term, votedFor, commitIndex } = state;
-  return { term, votedFor, commitIndex };
+  const { term, votedFor, log } = state;
+  // A crash may keep the hard state and lose the rest of its write, such as a cut. A higher commit
+  // index would then cover entries that were to be replaced.
+  return { term, votedFor, commitIndex: Math.min(state.commitIndex, log.persistedIndex) };
 }
 
 /** The slowest disk that is not hung: 26 MB/s with ticks of 10 ms. Else a long entry would depose each leader in turn. */

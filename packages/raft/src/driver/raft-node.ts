@@ -391,6 +391,13 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     return this.close();
   }
 
+  /** @internal Adds the commit index to the next write, so that a restart applies the log without a leader. */
+  saveCommitIndex(): void {
+    if (this.isStopped) return;
+    this.core.saveCommitIndex();
+    this.wake();
+  }
+
   /** @internal For the host: a message for this group arrived. */
   received(message: Message): void {
     if (this.isStopped) return;
