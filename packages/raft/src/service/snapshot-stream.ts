@@ -2,18 +2,20 @@
  * The snapshot of a service as a stream of bytes.
  *
  *   snapshot = frame(version) frame(table) frame(form) content
- *   frame    = length:u32 value
+ *   frame    = length:u32 value notes
  *   content  = part                                  if the form is "value"
  *            | part*                                 if the form is "items"
  *   part     = frame([value]) | frame([kind, count]) part*
  *
- * A large container is written as a part for each of its children, so that encoding and decoding it can pause.
+ * A large container is written as a part for each of its children, so that encoding and decoding it can pause. The notes
+ * of shapes.ts number the objects of a whole value or item, across its frames.
  */
 import { ByteReader, ByteWriter, concatBytes } from "@kvs/codec";
 import { type TurnBudget } from "@kvs/env";
 
 import { logDamaged } from "../wal/log-error.ts";
 import { type TableContent } from "./member-table.ts";
+import { ShapeReader, ShapeWriter } from "./shapes.ts";
 import {
   childCountOf,
   type ContainerKind,
@@ -21,7 +23,11 @@ import {
   containerOf,
   contentOf,
   decodeValue,
+  readValue,
+  unwrap,
+  type ValueTarget,
   writeValue,
+  writeWrapped,
 } from "./values.ts";
 
 const VERSION = 1;
@@ -48,10 +54,12 @@ export async function* encodeSnapshot(
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const writer = new ByteWriter();
   const isItems = isStream(state);
-  for (const field of [VERSION, table, isItems ? "items" : "value"]) writeFrame(writer, field);
+  for (const field of [VERSION, table, isItems ? "items" : "value"])
+    writeFrame(writer, () => writeValue(writer, NAME, field));
   for await (const item of isItems ? state : [state]) {
-    for (const frame of framesOf(item, isItems ? SPLIT_DEPTH : 0)) {
-      writeFrame(writer, frame);
+    const target = { writer, name: NAME, shapes: new ShapeWriter(isItems ? "item" : "state") };
+    for (const write of framesOf(target, item, isItems ? SPLIT_DEPTH : 0)) {
+      writeFrame(writer, write);
       if (writer.position < CHUNK_BYTES) continue;
       yield writer.view();
       writer.reset();
@@ -66,21 +74,36 @@ export function isStream(state: unknown): state is Iterable<unknown> | AsyncIter
   return Symbol.asyncIterator in state || (Symbol.iterator in state && "next" in state);
 }
 
-function* framesOf(value: unknown, depth: number): Generator<unknown[], void, undefined> {
+/** Yields a function that writes each frame of a part. */
+function* framesOf(
+  target: ValueTarget,
+  value: unknown,
+  depth: number,
+): Generator<() => void, void, undefined> {
   const kind = depth < SPLIT_DEPTH_MAX ? containerKindOf(value) : undefined;
-  const content = kind === undefined ? undefined : contentOf(kind, value);
-  if (content === undefined || (content.count <= SPLIT_COUNT && depth >= SPLIT_DEPTH)) {
-    yield [value];
+  if (kind === undefined || (depth >= SPLIT_DEPTH && sizeOf(kind, value) <= SPLIT_COUNT)) {
+    yield () => writeWrapped(target, value);
     return;
   }
-  yield [kind, content.count];
-  const childDepth = content.count > SPLIT_COUNT ? Math.max(depth + 1, SPLIT_DEPTH) : depth + 1;
-  for (const child of content.children) yield* framesOf(child, childDepth);
+  const { writer, shapes } = target;
+  const { count, children } = contentOf(kind, value, NAME);
+  yield () => {
+    writeValue(writer, NAME, [kind, count]);
+    shapes.begin(value as object);
+    shapes.flush(writer);
+  };
+  const childDepth = count > SPLIT_COUNT ? Math.max(depth + 1, SPLIT_DEPTH) : depth + 1;
+  for (const child of children) yield* framesOf(target, child, childDepth);
 }
 
-function writeFrame(writer: ByteWriter, value: unknown): void {
+function sizeOf(kind: ContainerKind, value: unknown): number {
+  if (kind === "array") return (value as unknown[]).length;
+  return kind === "object" ? Object.keys(value as object).length : (value as Set<unknown>).size;
+}
+
+function writeFrame(writer: ByteWriter, write: () => void): void {
   const at = writer.claim(LENGTH_BYTES);
-  writeValue(writer, NAME, value);
+  write();
   writer.patchU32(at, writer.position - at - LENGTH_BYTES);
 }
 
@@ -97,10 +120,10 @@ export class SnapshotReader {
 
   /** @returns The table, and the argument for `ServiceMachine.restore`. */
   async open(): Promise<{ readonly table: TableContent; readonly state: unknown }> {
-    if ((await this.#frame()) !== VERSION)
+    if (decodeValue(await this.#frame()) !== VERSION)
       throw logDamaged("the snapshot was written by a newer version");
-    const table = decodeValue((await this.#frame()) as Uint8Array) as TableContent;
-    const isItems = (await this.#frame()) === "items";
+    const table = decodeValue(decodeValue(await this.#frame()) as Uint8Array) as TableContent;
+    const isItems = decodeValue(await this.#frame()) === "items";
     return { table, state: isItems ? this.#items() : await this.#part() };
   }
 
@@ -113,20 +136,25 @@ export class SnapshotReader {
     while (await this.#fill(1)) yield await this.#part();
   }
 
-  async #part(): Promise<unknown> {
-    const frame = (await this.#frame()) as [unknown] | [ContainerKind, number];
-    if (frame.length === 1) return frame[0];
+  async #part(shapes = new ShapeReader()): Promise<unknown> {
+    const frame = await this.#frame();
+    const whole = unwrap(frame);
+    if (whole !== undefined) return decodeValue(whole, shapes);
+    const reader = new ByteReader(frame);
+    const [kind, count] = readValue(reader) as [ContainerKind, number];
+    shapes.load(reader);
+    const index = shapes.begin();
     const children: unknown[] = [];
-    while (children.length < childCountOf(...frame)) children.push(await this.#part());
-    return containerOf(frame[0], children);
+    while (children.length < childCountOf(kind, count)) children.push(await this.#part(shapes));
+    return shapes.end(index, containerOf(kind, children));
   }
 
-  async #frame(): Promise<unknown> {
+  async #frame(): Promise<Uint8Array> {
     if (this.#reader.remaining < LENGTH_BYTES) await this.#fill(LENGTH_BYTES);
     const length = this.#reader.u32();
     if (this.#reader.remaining < length) await this.#fill(length);
     await this.#budget.wait();
-    return decodeValue(this.#reader.bytes(length));
+    return this.#reader.bytes(length);
   }
 
   /** Reads chunks until `count` bytes are ready. Returns whether the snapshot has as many. */

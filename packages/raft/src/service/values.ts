@@ -1,16 +1,26 @@
 /**
  * The encoding of commands, results and snapshots: a value comes back as it was, or is refused.
  *
- *   value = tag:u8 content          `Tag` describes the content of each
+ *   encoding = value notes             shapes.ts describes the notes
+ *   value    = tag:u8 content          `Tag` describes the content of each
  *
  * The document codec does not fit, because it returns a Map as an object and a small bigint as a number. A state machine
  * would then behave differently after a restore. `v8.serialize` writes bytes that older versions of Node.js may not read.
  */
 import { ByteReader, ByteWriter, crc32, setMember, toDate } from "@kvs/codec";
-import { KvsError } from "@kvs/env";
 import { badArgument, isBytes } from "@kvs/env/internal";
 
 import { logDamaged } from "../wal/log-error.ts";
+import {
+  type Fidelity,
+  Lock,
+  ShapeReader,
+  ShapeWriter,
+  holesOf,
+  inheritsFromObject,
+  lockOf,
+  malformed,
+} from "./shapes.ts";
 
 const Tag = {
   undefined: 0,
@@ -45,13 +55,47 @@ const DEPTH_MAX = 200;
 const SUPPORTED =
   "made of primitives, Dates, Uint8Arrays, arrays, plain objects, Maps and Sets, without cycles";
 
+const NO_EXTRAS = "made of arrays, Maps, Sets and Dates without extra properties";
+const ORDINARY =
+  "made of objects without getters, setters, symbol keys, and read-only or non-enumerable properties";
+
 export type ContainerKind = "array" | "set" | "map" | "object";
 
+/** Where a value is written. `name` says what the value is, for errors. */
+export interface ValueTarget {
+  readonly writer: ByteWriter;
+  readonly name: string;
+  readonly shapes: ShapeWriter;
+}
+
 /**
+ * Writes a value and its notes, which must end their frame.
+ *
  * @param name What the value is, for the error.
- * @throws {KvsError} `BAD_ARGUMENT` for a function, a symbol, a class instance or a cycle; `CODEC_TOO_LARGE`.
+ * @throws {KvsError} `BAD_ARGUMENT` for a function, a symbol, a class instance, a cycle, or a
+ *   property that a copy would lack; `CODEC_TOO_LARGE`.
  */
-export function writeValue(writer: ByteWriter, name: string, value: unknown, depth = 0): void {
+export function writeValue(
+  writer: ByteWriter,
+  name: string,
+  value: unknown,
+  fidelity: Fidelity = "message",
+): void {
+  const shapes = new ShapeWriter(fidelity);
+  writeNested({ writer, name, shapes }, value, 0);
+  shapes.flush(writer);
+}
+
+/** Writes `[value]`, whose array has no index among the shapes, and the notes. */
+export function writeWrapped(target: ValueTarget, value: unknown): void {
+  target.writer.u8(Tag.array);
+  target.writer.varint(1);
+  writeNested(target, value, 1);
+  target.shapes.flush(target.writer);
+}
+
+function writeNested(target: ValueTarget, value: unknown, depth: number): void {
+  const { writer } = target;
   if (typeof value === "string") return writeString(writer, value);
   if (typeof value === "number") return writeNumber(writer, value);
   if (value === undefined) return writer.u8(Tag.undefined);
@@ -61,25 +105,35 @@ export function writeValue(writer: ByteWriter, name: string, value: unknown, dep
     writer.u8(Tag.bigint);
     return writer.varString(String(value));
   }
-  if (depth > DEPTH_MAX) throw badArgument(name, SUPPORTED, value);
-  writeObject(writer, name, value, depth + 1);
+  if (depth > DEPTH_MAX) throw badArgument(target.name, SUPPORTED, value);
+  writeObject(target, value, depth + 1);
 }
 
-function writeObject(writer: ByteWriter, name: string, value: object, depth: number): void {
-  if (isBytes(value)) {
+function writeObject(target: ValueTarget, value: object, depth: number): void {
+  const { writer, name, shapes } = target;
+  const kind = containerKindOf(value);
+  if (kind === undefined) return writeLeaf(target, value);
+  const { count, children } = contentOf(kind, value, name);
+  shapes.begin(value);
+  writer.u8(Tag[kind]);
+  writer.varint(count);
+  for (const child of children) writeNested(target, child, depth);
+}
+
+/** Byte arrays are not searched for extra properties, because that would list every index. */
+function writeLeaf({ writer, name, shapes }: ValueTarget, value: object): void {
+  const className = classNameOf(value);
+  if (isBytes(value) && (className === "Uint8Array" || className === "Buffer")) {
+    shapes.begin(value);
     writer.u8(bufferClass()?.isBuffer(value) === true ? Tag.buffer : Tag.bytes);
     return writer.varBytes(value);
   }
-  const kind = containerKindOf(value);
-  if (kind === undefined && Object.prototype.toString.call(value) === "[object Date]") {
-    writer.u8(Tag.date);
-    return writer.f64(Number(value));
-  }
-  if (kind === undefined) throw badArgument(name, SUPPORTED, value);
-  const { count, children } = contentOf(kind, value);
-  writer.u8(Tag[kind]);
-  writer.varint(count);
-  for (const child of children) writeValue(writer, name, child, depth);
+  if (className !== "Date" || Object.prototype.toString.call(value) !== "[object Date]")
+    throw badArgument(name, SUPPORTED, value);
+  if (Object.keys(value).length > 0) throw badArgument(name, NO_EXTRAS, value);
+  shapes.begin(value);
+  writer.u8(Tag.date);
+  writer.f64(Number(value));
 }
 
 function writeNumber(writer: ByteWriter, value: number): void {
@@ -104,29 +158,71 @@ export function containerKindOf(value: unknown): ContainerKind | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   const prototype: unknown = Object.getPrototypeOf(value);
   const parent: unknown = prototype === null ? null : Object.getPrototypeOf(prototype);
-  if (parent === null) return "object";
+  if (parent === null) return inheritsNoData(value) ? "object" : undefined;
   if (Object.getPrototypeOf(parent) !== null) return undefined;
   if (Array.isArray(value)) return "array";
-  const tag: unknown = Reflect.get(value, Symbol.toStringTag);
-  if (tag === "Map") return "map";
-  return tag === "Set" ? "set" : undefined;
+  const className = classNameOf(value);
+  if (className !== Reflect.get(value, Symbol.toStringTag)) return undefined;
+  if (className === "Map") return "map";
+  return className === "Set" ? "set" : undefined;
 }
 
-/** The elements of a container, or its keys and values in turn. `count` counts a key with its value as one. */
+/** Some parsers give their dictionaries an empty prototype in place of none. */
+function inheritsNoData(value: object): boolean {
+  if (inheritsFromObject(value)) return true;
+  return Reflect.ownKeys((Object.getPrototypeOf(value) as object | null) ?? {}).length === 0;
+}
+
+function classNameOf(value: object): unknown {
+  return (value as { constructor?: { name?: unknown } }).constructor?.name;
+}
+
+/**
+ * The elements of a container, or its keys and values in turn. `count` counts a key with its value as one.
+ *
+ * @throws {KvsError} `BAD_ARGUMENT` for a property that a copy would lack, or hold in another way.
+ */
 export function contentOf(
   kind: ContainerKind,
   value: unknown,
+  name = "the value",
 ): { readonly count: number; readonly children: Iterable<unknown> } {
+  if (kind !== "object" && hasExtras(value as object)) throw badArgument(name, NO_EXTRAS, value);
   if (kind === "array") return { count: (value as unknown[]).length, children: value as unknown[] };
   if (kind === "set")
     return { count: (value as Set<unknown>).size, children: value as Set<unknown> };
-  const children: unknown[] = [];
+  const children = kind === "object" ? membersOf(name, value as object) : [];
   if (kind === "map")
     for (const [key, item] of value as Map<unknown, unknown>) children.push(key, item);
-  else
-    for (const key of Object.keys(value as object))
-      children.push(key, Reflect.get(value as object, key));
   return { count: children.length / 2, children };
+}
+
+function hasExtras(container: object): boolean {
+  if (!Array.isArray(container)) return Reflect.ownKeys(container).length > 0;
+  // Counting values avoids a string for each index.
+  const elementCount = container.length - holesOf(container).length;
+  return Object.values(container).length !== elementCount || hasSymbols(container);
+}
+
+function hasSymbols(object: object): boolean {
+  return Object.getOwnPropertySymbols(object).length > 0;
+}
+
+function membersOf(name: string, object: object): unknown[] {
+  if (hasSymbols(object)) throw badArgument(name, ORDINARY, object);
+  const lock = lockOf(object);
+  const children: unknown[] = [];
+  for (const key of Object.getOwnPropertyNames(object)) {
+    const { value, enumerable, writable, configurable } = Object.getOwnPropertyDescriptor(
+      object,
+      key,
+    )!;
+    const isOrdinary =
+      enumerable === true && writable === lock < Lock.frozen && configurable === lock < Lock.sealed;
+    if (!isOrdinary) throw badArgument(name, ORDINARY, object);
+    children.push(key, value);
+  }
+  return children;
 }
 
 /** How many values follow the count of a container. */
@@ -135,7 +231,7 @@ export function childCountOf(kind: ContainerKind, count: number): number {
 }
 
 /** The reverse of `contentOf`. */
-export function containerOf(kind: ContainerKind, children: unknown[]): unknown {
+export function containerOf(kind: ContainerKind, children: unknown[]): object {
   if (kind === "array") return children;
   if (kind === "set") return new Set(children);
   if (kind === "map") {
@@ -149,7 +245,7 @@ export function containerOf(kind: ContainerKind, children: unknown[]): unknown {
   return object;
 }
 
-const READERS: readonly ((reader: ByteReader) => unknown)[] = [
+const READERS: readonly ((reader: ByteReader, shapes?: ShapeReader) => unknown)[] = [
   () => undefined,
   () => null,
   () => false,
@@ -162,18 +258,24 @@ const READERS: readonly ((reader: ByteReader) => unknown)[] = [
   (reader) => new Uint8Array(reader.varBytes()),
   (reader) => (bufferClass() ?? Uint8Array).from(reader.varBytes()),
   (reader) => toDate(reader.f64()),
-  (reader) => readContainer(reader, "array"),
-  (reader) => readContainer(reader, "set"),
-  (reader) => readContainer(reader, "map"),
-  (reader) => readContainer(reader, "object"),
+  (reader, shapes) => readContainer(reader, "array", shapes),
+  (reader, shapes) => readContainer(reader, "set", shapes),
+  (reader, shapes) => readContainer(reader, "map", shapes),
+  (reader, shapes) => readContainer(reader, "object", shapes),
 ];
 
-/** The value shares no memory with the reader. @throws {KvsError} `CODEC_TRUNCATED`, `CODEC_MALFORMED`. */
-export function readValue(reader: ByteReader): unknown {
+/**
+ * Reads a value without its notes, unless `shapes` has them. The value shares no memory with the reader.
+ *
+ * @throws {KvsError} `CODEC_TRUNCATED`, `CODEC_MALFORMED`.
+ */
+export function readValue(reader: ByteReader, shapes?: ShapeReader): unknown {
   const tag = reader.u8();
   const read = READERS[tag];
-  if (read !== undefined) return read(reader);
-  throw malformed(`a value has the unknown tag ${tag}`);
+  if (read === undefined) throw malformed(`a value has the unknown tag ${tag}`);
+  if (shapes === undefined || tag < Tag.bytes) return read(reader);
+  const index = shapes.begin();
+  return shapes.end(index, read(reader, shapes) as object);
 }
 
 function readBigInt(reader: ByteReader): bigint {
@@ -182,14 +284,10 @@ function readBigInt(reader: ByteReader): bigint {
   return BigInt(digits);
 }
 
-function malformed(message: string): KvsError {
-  return new KvsError("CODEC_MALFORMED", message, { outcome: "none" });
-}
-
-function readContainer(reader: ByteReader, kind: ContainerKind): unknown {
+function readContainer(reader: ByteReader, kind: ContainerKind, shapes?: ShapeReader): unknown {
   return containerOf(
     kind,
-    readAll(childCountOf(kind, reader.varint()), () => readValue(reader)),
+    readAll(childCountOf(kind, reader.varint()), () => readValue(reader, shapes)),
   );
 }
 
@@ -209,19 +307,36 @@ function bufferClass(): BufferClass | undefined {
   return (globalThis as { Buffer?: BufferClass }).Buffer;
 }
 
-export function encodeValue(name: string, value: unknown): Uint8Array {
+export function encodeValue(name: string, value: unknown, fidelity?: Fidelity): Uint8Array {
   const writer = new ByteWriter({ initialBytes: 64 });
-  writeValue(writer, name, value);
+  writeValue(writer, name, value, fidelity);
   return writer.view();
 }
 
-export function decodeValue(bytes: Uint8Array): unknown {
-  return readValue(new ByteReader(bytes));
+/**
+ * Reads a value, and reads it again if notes follow.
+ *
+ * @param shapes Those of the earlier frames, if the value is a part of a larger one.
+ */
+export function decodeValue(bytes: Uint8Array, shapes?: ShapeReader): unknown {
+  const reader = new ByteReader(bytes);
+  const count = shapes?.count ?? 0;
+  const plain = readValue(reader, shapes);
+  if (reader.remaining === 0) return plain;
+  const noted = shapes ?? new ShapeReader();
+  noted.rewind(count);
+  noted.load(reader);
+  return readValue(new ByteReader(bytes), noted);
+}
+
+/** The bytes of the value that `writeWrapped` wrote, with its notes; `undefined` for another frame. */
+export function unwrap(frame: Uint8Array): Uint8Array | undefined {
+  return frame[0] === Tag.array && frame[1] === 1 ? frame.subarray(2) : undefined;
 }
 
 /** A copy as another node would get it. @throws {KvsError} as `writeValue`. */
-export function copyOf(name: string, value: unknown): unknown {
-  return decodeValue(encodeValue(name, value));
+export function copyOf(name: string, value: unknown, fidelity?: Fidelity): unknown {
+  return decodeValue(encodeValue(name, value, fidelity));
 }
 
 const RECORD_VERSION = 1;

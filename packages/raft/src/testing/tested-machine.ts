@@ -74,10 +74,10 @@ export class TestedMachine {
   async restore({ isStream: hasItems, items }: Capture): Promise<void> {
     let readCount = 0;
     async function* stream(): AsyncGenerator<unknown, void, undefined> {
-      while (readCount < items.length) yield copyOf("an item", items[readCount++]);
+      while (readCount < items.length) yield copyOf("an item", items[readCount++], "item");
     }
     await this.#guard("restore()", async () => {
-      await this.#machine!.restore(hasItems ? stream() : copyOf("the snapshot", items[0]));
+      await this.#machine!.restore(hasItems ? stream() : copyOf("the snapshot", items[0], "state"));
       if (hasItems && readCount < items.length)
         throw new Error("it returned before it had read all items of the snapshot");
     });
@@ -123,8 +123,8 @@ export function describeCauses(causes: Iterable<string>): string {
 }
 
 async function capture(state: unknown): Promise<Capture> {
-  if (!isStream(state)) return { isStream: false, items: [copyOf("the snapshot", state)] };
+  if (!isStream(state)) return { isStream: false, items: [copyOf("the snapshot", state, "state")] };
   const items: unknown[] = [];
-  for await (const item of state) items.push(copyOf("the snapshot", item));
+  for await (const item of state) items.push(copyOf("the snapshot", item, "item"));
   return { isStream: true, items };
 }
