@@ -38,13 +38,16 @@ export type AdminRequest =
       readonly to: NodeId | undefined;
     };
 
-export interface JoinResult {
+/** The group of the node that has answered a join or a check. */
+export interface PeerResult {
   readonly cluster: number;
+  /** Whether that node has never seen a term. Only a check tells. */
+  readonly isNew?: boolean;
   readonly addresses: ReadonlyMap<NodeId, string>;
 }
 
 export type AdminResponse =
-  | { readonly type: "result"; readonly result: JoinResult | undefined }
+  | { readonly type: "result"; readonly result: PeerResult | undefined }
   | {
       readonly type: "error";
       readonly code: string;
@@ -77,7 +80,7 @@ export class AdminClient {
       addresses,
       ...limits
     }: Omit<RetryOptions, "expired"> & { what: string; addresses: () => readonly string[] },
-  ): Promise<JoinResult | undefined> {
+  ): Promise<PeerResult | undefined> {
     let attempts = 0;
     let unknownCount = 0;
     let hint: string | undefined;

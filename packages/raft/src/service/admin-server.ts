@@ -13,7 +13,7 @@ import {
   type AdminRequest,
   type AdminResponse,
   errorResponse,
-  type JoinResult,
+  type PeerResult,
 } from "./admin-client.ts";
 import { encodeEntry, type NodeIdentity } from "./entries.ts";
 import { type MemberTable } from "./member-table.ts";
@@ -51,15 +51,20 @@ export class AdminServer {
     return { status: 200, body: encodeValue("a response", response) };
   }
 
-  async #execute(request: AdminRequest): Promise<JoinResult | undefined> {
+  async #execute(request: AdminRequest): Promise<PeerResult | undefined> {
     if (request.type === "join") return await this.#join(request);
-    if (request.cluster !== this.#peers.cluster) {
+    const { cluster, addresses } = this.#peers;
+    const isNew = this.#node.core.term === 0;
+    if (request.cluster !== cluster) {
       // A node that has never had a leader may itself be the one with the wrong options.
-      if (request.type === "check" && this.#node.core.term === 0) return undefined;
+      if (request.type === "check" && isNew) return { cluster, addresses: new Map(), isNew };
       throw otherGroup(this.#peers.ownAddress);
     }
-    if (request.type === "check") this.#check(request.node, request.folder, request.origin);
-    else if (request.type === "remove") await this.#remove(request.node);
+    if (request.type === "check") {
+      this.#check(request.node, request.folder, request.origin);
+      return { cluster, addresses, isNew };
+    }
+    if (request.type === "remove") await this.#remove(request.node);
     else await this.#transfer(request.node, request.to);
     return undefined;
   }
@@ -72,7 +77,7 @@ export class AdminServer {
   }
 
   /** The node becomes a learner. The leader makes it a voter once it has caught up. */
-  async #join({ node, folder, address }: NodeIdentity): Promise<JoinResult> {
+  async #join({ node, folder, address }: NodeIdentity): Promise<PeerResult> {
     await this.#confirmLeadership();
     // The other member cannot be running, so the group would gain a voter and tolerate one failure less.
     const other = membersOf(this.#node.configuration).find(

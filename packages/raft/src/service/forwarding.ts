@@ -19,6 +19,8 @@ const FORWARDING_GROUP: GroupId = 2;
 export class Forwarding implements RaftTransport {
   /** Absent while the replica starts. */
   node: RaftNode | undefined;
+  /** Until then the node sends no requests for votes: see founding.ts. */
+  mayCampaign = false;
   readonly #self: NodeId;
   readonly #transport: RaftTransport;
   /** The last batch of each node that was proposed in `#term`. */
@@ -45,7 +47,11 @@ export class Forwarding implements RaftTransport {
   }
 
   send(to: NodeId, messages: readonly Message[]): void {
-    this.#transport.send(to, messages);
+    const isHeld = !this.mayCampaign && (this.node?.core.term ?? 0) === 0;
+    this.#transport.send(
+      to,
+      isHeld ? messages.filter(({ type }) => type !== "vote-request") : messages,
+    );
   }
 
   problemWith(peer: NodeId): string | undefined {

@@ -11,7 +11,7 @@ import { type NodeId } from "../core/ids.ts";
 import { invalidOptions } from "../core/raft-error.ts";
 import { GROUP, type ReplicaFolder } from "../driver/replica-folder.ts";
 import { type GroupLog } from "../store/group-log.ts";
-import { type AdminClient } from "./admin-client.ts";
+import { type AdminClient, type PeerResult } from "./admin-client.ts";
 import { NodeFile, type NodeFileContent } from "./node-file.ts";
 import { type ServiceSettings } from "./options.ts";
 
@@ -42,6 +42,7 @@ export async function identify(
       throw invalidOptions(
         `${folder.path} has a log but no "service" file: either openReplica created the folder, or the file was lost`,
       );
+    await requireKnownIds(starting, stored);
     const file = folder.own(new NodeFile(environment, folder.path, stored));
     await file.update({ addresses: withChangedAddresses(stored, founders), configured: founders });
     return { log, file };
@@ -93,25 +94,59 @@ async function join({ settings, admin }: Starting, file: NodeFile): Promise<void
 
 /** A founder with an empty folder may have lost its earlier one. The peers that are running can tell before it votes. */
 async function checkWithFounders({ admin }: Starting, content: NodeFileContent): Promise<void> {
-  const others = [...content.addresses].filter(([node]) => node !== content.self);
-  const refusals = await Promise.all(
-    others.map(([, address]) => askForRefusal(admin, address, content)),
-  );
-  const refusal = refusals.find((each) => each !== undefined);
-  if (refusal !== undefined) throw refusal;
+  for (const answer of await askOthers(admin, content.addresses, content))
+    if (answer.type === "refused") throw answer.error;
 }
 
-/** Asks a peer whether it knows a reason why this node may not take part. A peer that does not respond knows none. */
-export async function askForRefusal(
+/** Refuses ids in `members` that the group never had. Peers may know of nodes that joined while this one was down. */
+async function requireKnownIds(
+  { settings, admin, folder }: Starting,
+  stored: NodeFileContent,
+): Promise<void> {
+  const { founders } = settings;
+  const unknown = new Set(founders.keys());
+  for (const node of [...stored.addresses.keys(), ...stored.configured.keys()])
+    unknown.delete(node);
+  if (unknown.size === 0) return;
+  for (const answer of await askOthers(admin, founders, stored)) {
+    if (answer.type !== "accepted" || answer.result?.cluster !== stored.cluster) continue;
+    for (const node of answer.result.addresses.keys()) unknown.delete(node);
+  }
+  if (unknown.size === 0) return;
+  throw invalidOptions(
+    `the option "members" must list only nodes of the group in ${folder.path}, but also has ${[...unknown].join(", ")}; ` +
+      'to add a node, start it with an empty folder and the option "join"',
+  );
+}
+
+/** A peer that does not respond is `silent`. */
+type PeerAnswer =
+  | { readonly type: "accepted"; readonly result: PeerResult | undefined }
+  | { readonly type: "refused"; readonly error: KvsError }
+  | { readonly type: "silent" };
+
+/** Asks a peer whether it knows a reason why this node may not take part. */
+export async function askPeer(
   admin: AdminClient,
   address: string,
   { self, cluster, origin, folder }: NodeFileContent,
-): Promise<KvsError | undefined> {
+): Promise<PeerAnswer> {
   const response = await admin.call(
     address,
     { type: "check", cluster, origin, node: self, folder },
     CHECK_MS,
   );
-  if (response.type === "result" || !REFUSALS.includes(response.code)) return undefined;
-  return new KvsError(response.code, response.message, { outcome: "none" });
+  if (response.type === "result") return { type: "accepted", result: response.result };
+  if (!REFUSALS.includes(response.code)) return { type: "silent" };
+  const error = new KvsError(response.code, response.message, { outcome: "none" });
+  return { type: "refused", error };
+}
+
+function askOthers(
+  admin: AdminClient,
+  nodes: ReadonlyMap<NodeId, string>,
+  content: NodeFileContent,
+): Promise<PeerAnswer[]> {
+  const others = [...nodes].filter(([node]) => node !== content.self);
+  return Promise.all(others.map(([, address]) => askPeer(admin, address, content)));
 }

@@ -23,7 +23,7 @@ export interface ServiceOptions<Command = unknown, Result = unknown> {
   /**
    * The ids of the group's initial nodes, each with its address as `host:port`. Pass the same list
    * to each of these nodes. Once the group has elected a leader, it stores its own list of members,
-   * and this option can only change their addresses.
+   * and this option can only change their addresses. The first election waits for all of them.
    */
   readonly members?: Readonly<Record<number, string>> | undefined;
   /**
@@ -37,6 +37,11 @@ export interface ServiceOptions<Command = unknown, Result = unknown> {
   readonly listen?: string | undefined;
   /** Encrypts all traffic, and admits only nodes with a certificate from `authority`. */
   readonly tls?: ServiceTls | undefined;
+  /**
+   * Lets a node without `tls` listen on other addresses than loopback. Anybody who reaches its port
+   * can then read and change the state. Default: false.
+   */
+  readonly insecure?: boolean | undefined;
   /**
    * Receives a log message when the leader or the membership changes, when a member becomes
    * unreachable or reachable, and when the node fails. You can pass `console`. Default: failures go
@@ -104,6 +109,7 @@ const OPTION_NAMES: readonly (keyof ServiceOptions)[] = [
   "address",
   "listen",
   "tls",
+  "insecure",
   "logger",
   "timeoutMs",
   "electionTimeoutMs",

@@ -27,7 +27,8 @@ import { type ReplicaFolder } from "../driver/replica-folder.ts";
 import { type AdminClient, type AdminRequest } from "./admin-client.ts";
 import { encodeEntry } from "./entries.ts";
 import { type Forwarding } from "./forwarding.ts";
-import { askForRefusal } from "./identify.ts";
+import { waitForFounders } from "./founding.ts";
+import { askPeer } from "./identify.ts";
 import { type MachineAdapter } from "./machine-adapter.ts";
 import { type NodeFile } from "./node-file.ts";
 import {
@@ -96,6 +97,7 @@ export class RunningService implements Service {
       },
     };
     this.#tableChanged();
+    this.#inBackground(this.#found());
     this.#inBackground(this.#openSession());
     this.#inBackground(this.#keepUp());
   }
@@ -273,17 +275,24 @@ export class RunningService implements Service {
   }
 
   #explainDelay(): string {
-    const { leader, members } = this.status();
+    const { leader, members, term } = this.status();
     const reasons = members
       .filter(({ problem }) => problem !== undefined)
       .map(
         ({ id, address, problem }) =>
           `node ${id} at ${address ?? "an unknown address"} is unreachable: ${problem}`,
       );
-    if (leader === undefined) reasons.unshift("no leader is known");
+    if (leader === undefined && term === 0)
+      reasons.unshift("no leader is known, and a new group waits for all nodes in `members`");
+    else if (leader === undefined) reasons.unshift("no leader is known");
     else if (!this.#isSessionOpen) reasons.unshift("this node is still catching up");
     else reasons.unshift(`node ${leader} is the leader, but the group is slow`);
     return reasons.join("; ");
+  }
+
+  async #found(): Promise<void> {
+    await waitForFounders(this.#parts, this.#stopping.signal);
+    this.#parts.forwarding.mayCampaign = true;
   }
 
   /** Catches up, so that it knows the session to replace. That also keeps results from arriving in a snapshot. */
@@ -329,9 +338,12 @@ export class RunningService implements Service {
   async #keepUp(): Promise<void> {
     const { environment, node, peers } = this.#parts;
     let checkedTerm = 0;
+    let savedIndex = 0;
     for (let round = 0; ; round++) {
       for (const [level, message] of peers.greetAll()) this.#log(level, message);
       await sleep(environment.clock, UPKEEP_MS, this.#stopping.signal);
+      if (node.appliedIndex > savedIndex) node.saveCommitIndex(); // see commit-hint.ts
+      savedIndex = node.appliedIndex;
       if (this.#isLeaving || (node.leader !== undefined && node.core.term === checkedTerm))
         continue;
       checkedTerm = node.leader === undefined ? 0 : node.core.term;
@@ -344,11 +356,11 @@ export class RunningService implements Service {
 
   /** @throws {KvsError} if the peer knows a reason why this node may not take part. */
   async #requireAccepted(address: string): Promise<void> {
-    const refusal = await askForRefusal(this.#parts.admin, address, this.#parts.file.content);
+    const answer = await askPeer(this.#parts.admin, address, this.#parts.file.content);
     throwIfCanceled(this.#stopping.signal);
     // After a recovery, the old members are of another group, and must not stop this node.
-    if (refusal !== undefined && refusal.code !== "RAFT_OTHER_GROUP" && !this.#isLeaving)
-      throw refusal;
+    if (answer.type === "refused" && answer.error.code !== "RAFT_OTHER_GROUP" && !this.#isLeaving)
+      throw answer.error;
   }
 
   #inBackground(task: Promise<void>): void {

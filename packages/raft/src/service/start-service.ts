@@ -5,6 +5,7 @@ import { HELLO_MAX_BYTES } from "../driver/network-transport.ts";
 import { ReplicaFolder } from "../driver/replica-folder.ts";
 import { AdminClient } from "./admin-client.ts";
 import { AdminServer } from "./admin-server.ts";
+import { replayCommitted, saveApplied } from "./commit-hint.ts";
 import { Forwarding } from "./forwarding.ts";
 import { identify } from "./identify.ts";
 import { MachineAdapter } from "./machine-adapter.ts";
@@ -33,6 +34,8 @@ export async function startService<Command, Result>(
     const peers = new Peers(environment, settings, file);
     const forwarding = new Forwarding(self, peers.transport);
     let service: RunningService | undefined;
+    // Parts close in reverse order, so this one follows the replica.
+    folder.own({ close: async () => forwarding.node && saveApplied(forwarding.node, log) });
     const node = await folder.start(
       { transport: forwarding, onRole: () => service?.leaderChanged() },
       {
@@ -57,6 +60,7 @@ export async function startService<Command, Result>(
       forwarding,
       admin,
     });
+    await replayCommitted(environment.clock, node, log);
     return service as Service<Command, Result>;
   });
 }

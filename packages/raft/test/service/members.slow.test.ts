@@ -42,9 +42,12 @@ test("a node cannot join under the id of a member, or of a removed node", async 
   });
 });
 
-test("a node cannot join under the id of a founder that has not started", async () => {
+test("a node cannot join under the id of a founder that has not opened its session", async () => {
   const first = await world.open(1);
   await world.open(2);
+  const third = await world.open(3);
+  await world.run(120); // the others learn that it is new, but nobody campaigns yet
+  world.crash(third);
   await world.settle(first.waitForLeader());
 
   await expect(world.open(3, { host: "x", join: "n1:7000" })).rejects.toMatchObject({
@@ -81,8 +84,12 @@ test("founders with different lists do not form a group, say so, and can be corr
 
   await world.settle(wrong.close());
   const corrected = await world.open(2);
+  const third = await world.open(3);
   expect(await world.settle(corrected.submit(1))).toBe(1);
-  await expect(world.open(3, { members: { 1: MEMBERS[1], 3: MEMBERS[3] } })).rejects.toMatchObject({
+  world.crash(third);
+  await expect(
+    world.open(3, { path: "other", members: { 1: MEMBERS[1], 3: MEMBERS[3] } }),
+  ).rejects.toMatchObject({
     code: "RAFT_OTHER_GROUP",
   });
 });
@@ -189,6 +196,7 @@ test("the logger hears when a peer becomes unreachable, and when it is back", as
   await world.open(1, { logger: { info: log, warn: log, error: log } });
   await world.run(3000);
   await world.open(2);
+  await world.open(3);
   await world.run(3000);
 
   expect(lines.filter((line) => line.startsWith("node 2 at"))).toEqual([
@@ -203,8 +211,10 @@ test("a founder stops instead of following a majority that has founded the group
   await world.settle(nodes[0].submit("old"));
   await world.run(100);
   for (const node of nodes) world.crash(node);
-  const [again] = [await world.open(2, { path: "empty" }), await world.open(3, { path: "empty" })];
+  const founders = await world.found(() => ({ path: "empty" }));
+  const again = founders.find(({ id }) => id === 2)!;
   await world.settle(again.submit("new"));
+  world.crash(founders.find(({ id }) => id === 1)!);
 
   const old = await world.open(1);
 
@@ -236,3 +246,54 @@ test("after a restart without a majority, the status shows whose log is longer",
   expect(current.status().lastTerm).toBe(behind.status().lastTerm);
   expect(current.status().lastIndex).toBe(behind.status().lastIndex + 1);
 });
+
+test("a longer list of members founds no second group, and the old node refuses it", async () => {
+  const members = { 1: MEMBERS[1] };
+  const alone = await world.open(1, { members });
+  await world.settle(alone.submit("old"));
+  await world.settle(alone.close());
+  const added = [await world.open(2), await world.open(3)];
+
+  await expect(world.settle(added[0]!.submit("new"))).rejects.toThrow("waits for all nodes");
+  await expect(world.open(1)).rejects.toThrow(/must list only nodes of the group .* has 2, 3/u);
+
+  const old = await world.open(1, { members });
+  await world.run(1000);
+  expect(await world.listOf(old)).toEqual(["old"]);
+  for (const node of added) expect(node.status().failure?.code).toBe("RAFT_OTHER_GROUP");
+});
+
+test("two founders that have lost their folders do not found the group again", async () => {
+  for (const node of await world.found()) world.crash(node);
+
+  const emptied = await world.open(2, { path: "empty" });
+  await world.open(3, { path: "empty" });
+
+  await expect(world.settle(emptied.submit("new"))).rejects.toMatchObject({ code: "RAFT_TIMEOUT" });
+});
+
+test("`members` may list a node that joined while this one was down", async () => {
+  const [leader, follower] = await world.found();
+  world.crash(follower);
+  const joined = await world.open(4, { join: `n${leader.id}:7000` });
+  await world.settle(joined.submit("joined"));
+
+  const again = await world.open(follower.id, { members: { ...MEMBERS, 4: "n4:7000" } });
+
+  expect(await world.listOf(again)).toEqual(["joined"]);
+});
+
+test.for(["close", "crash"])(
+  "after a %s, a node opens with its state although it has no majority",
+  async (end) => {
+    const nodes = await world.found();
+    await world.settle(nodes[1].submit("kept"));
+    if (end === "close") await world.settle(nodes[1].close());
+    else await world.run(1500);
+    for (const node of nodes) world.crash(node);
+
+    const { machine } = await world.open(nodes[1].id);
+
+    expect(machine.list).toEqual(["kept"]);
+  },
+);

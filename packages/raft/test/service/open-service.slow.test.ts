@@ -136,3 +136,17 @@ test.runIf(hasOpenssl)("a node refuses its own certificate if its peers would", 
     "both serverAuth and clientAuth",
   );
 });
+
+test("a node without TLS listens beyond loopback only if it is told to be insecure", async () => {
+  const [address] = await freeAddresses(1);
+  const options = {
+    self: 1,
+    members: { 1: address! },
+    listen: address!.replace("127.0.0.1", "0.0.0.0"),
+  };
+
+  await expect(open(options)).rejects.toThrow('must have the option "tls"');
+
+  await using service = await open({ ...options, insecure: true });
+  expect(await service.submit("a")).toBe(1);
+});
