@@ -86,7 +86,14 @@ export class Members {
     const port = await host.open({ ...options, serve });
     member.address = port.cluster().members.find(({ isSelf }) => isSelf)?.address;
     member.changed = () => options.changed();
-    return overriding(port, { cluster: () => this.#clusterOf(member, port.cluster()) });
+    return overriding(port, {
+      cluster: () => this.#clusterOf(member, port.cluster()),
+      // Members share their data, so each running member has every write.
+      progress: () =>
+        member === this.#primary
+          ? { commitIndex: 0, storedIndexes: this.#running().map(() => 0) }
+          : undefined,
+    });
   }
 
   #clusterOf(own: Member, alone: GatewayCluster): GatewayCluster {

@@ -112,7 +112,9 @@ const ALSO_LOWER: ReadonlySet<string> = new Set(
 export interface HandlerOptions {
   readonly topology?: () => Topology;
   readonly connections?: () => GatewayConnections | undefined;
-  readonly port?: () => Pick<GatewayPort, "replica" | "noteStream" | "compileFilter"> | undefined;
+  readonly port?: () =>
+    | Pick<GatewayPort, "replica" | "noteStream" | "compileFilter" | "progress">
+    | undefined;
   /** As in `GatewayConfig`. */
   readonly parameters?: ServerParameters | undefined;
   readonly onDifference?: DifferenceListener | undefined;
@@ -127,6 +129,7 @@ export class Handlers {
   readonly times: ClusterTimes;
   readonly starts: StreamStarts;
   readonly parameters: ServerParameters;
+  readonly progress: NonNullable<GatewayPort["progress"]>;
   readonly #onDifference: DifferenceListener | undefined;
   readonly #profiler: Profiler;
   readonly #entries = new Map<string, HandlerEntry>();
@@ -144,6 +147,7 @@ export class Handlers {
     const replica = (): GatewayPort["replica"] => options.port?.()?.replica;
     const noteStream = (isLogOff: boolean): void => options.port?.()?.noteStream(isLogOff);
     this.times = new ClusterTimes({ clock, replica, cluster: () => topology().cluster });
+    this.progress = () => options.port?.()?.progress?.();
     this.starts = new StreamStarts(clock, replica);
     const profiler = (this.#profiler = new Profiler(environment, () => options.port?.()));
     this.#add(WRITE, {

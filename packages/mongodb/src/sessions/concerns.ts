@@ -1,17 +1,16 @@
 /**
- * Read preferences, read concerns and write concerns. KVS gives more than most of them ask for, but a `w` above the majority waits
- * for no further node:
+ * Read preferences and read concerns. KVS gives more than most of them ask for:
  *
  * 1. Every write is durable on a majority before it is answered, and no read sees one that is not.
  * 2. Reads on the leader are linearizable.
  * 3. Reads elsewhere see that node's data. Those with an `afterClusterTime` first wait for it: see `ClusterTimes`.
  */
-import { type DocumentValue, Timestamp, isDocument } from "@kvs/codec";
+import { Timestamp } from "@kvs/codec";
 import { quote } from "@kvs/env";
 import type { GatewayCluster, ReadConsistency } from "@kvs/protocol";
-import type { Command, Reply } from "../command.ts";
-import { errorReply, mongoError, unsupported } from "../commands/errors.ts";
-import { Members, membersOf, numberIn } from "../commands/members.ts";
+import type { Command } from "../command.ts";
+import { mongoError, unsupported } from "../commands/errors.ts";
+import { Members, membersOf } from "../commands/members.ts";
 import type { Numbering } from "./numbering.ts";
 
 const MODES = "primary primaryPreferred secondary secondaryPreferred nearest".split(" ");
@@ -22,20 +21,11 @@ const OF_READ_CONCERN: ReadonlySet<string> = new Set([
   "atClusterTime",
   "provenance",
 ]);
-const OF_WRITE_CONCERN: ReadonlySet<string> = new Set([
-  "w",
-  "j",
-  "fsync",
-  "wtimeout",
-  "provenance",
-]);
 /** Where a concern is from, as MongoDB's own nodes tell each other. It has no effect. */
 const PROVENANCES =
   "clientSupplied implicitDefault customDefault getLastErrorDefaults internalWriteDefault".split(
     " ",
   );
-/** As in MongoDB. */
-const W_MAX = 50;
 export const LOCAL: ReadConsistency = { consistency: "local" };
 
 export interface ReadConcern {
@@ -78,7 +68,7 @@ function timeIn(concern: Members, name: string): Timestamp | undefined {
   throw mongoError("TypeMismatch", `readConcern.${name} must be a timestamp`);
 }
 
-function checkProvenance(concern: Members): void {
+export function checkProvenance(concern: Members): void {
   const provenance = concern.text("provenance");
   if (provenance !== undefined) oneOf(provenance, PROVENANCES, "provenance");
 }
@@ -112,57 +102,15 @@ export function consistencyOf(
   return LOCAL;
 }
 
-/**
- * The `writeConcernError` of a concern that this cluster can never meet. As in MongoDB, the command is executed anyway.
- *
- * @throws {KvsError} if the concern is malformed.
- */
-export function writeConcernError(
-  command: Command,
-  { members }: GatewayCluster,
-): Reply | undefined {
-  const concern = within(command, "writeConcern")?.only(OF_WRITE_CONCERN);
-  const w = concern && wOf(concern);
-  if (w === undefined || w === "majority") return undefined;
-  const count = numberIn(w);
-  if (count !== undefined && count <= members.filter(hasData).length) return undefined;
-  const { ok: _ok, ...error } = errorReply(
-    count === undefined
-      ? mongoError(
-          "UnknownReplWriteConcern",
-          'write concern tags are not supported; use w: "majority"',
-        )
-      : mongoError("UnsatisfiableWriteConcern", "Not enough data-bearing nodes"),
-  );
-  return { ...error, errInfo: { writeConcern: { w } } };
-}
-
-/** Checks the other members, too. */
-function wOf(concern: Members): DocumentValue | undefined {
-  checkProvenance(concern);
-  concern.flag("j");
-  concern.flag("fsync");
-  if (numberIn(concern.value("wtimeout") ?? 0)! >= 2 ** 31)
-    throw mongoError("FailedToParse", "wtimeout must be less than 2^31");
-  const w = concern.value("w");
-  if (w === undefined || typeof w === "string" || isDocument(w)) return w;
-  const count = Math.trunc(numberIn(w) ?? -1);
-  if (count >= 0 && count <= W_MAX) return count + 0;
-  throw mongoError(
-    "FailedToParse",
-    `writeConcern.w must be "majority" or a number from 0 to ${W_MAX}`,
-  );
-}
-
 function isSelfWithData(node: GatewayCluster["members"][number]): boolean {
   return node.isSelf && hasData(node);
 }
 
-function hasData({ role }: GatewayCluster["members"][number]): boolean {
+export function hasData({ role }: GatewayCluster["members"][number]): boolean {
   return role === "voter" || role === "learner";
 }
 
-function within(command: Command, name: string): Members | undefined {
+export function within(command: Command, name: string): Members | undefined {
   const bytes = membersOf(command).filled(name);
   return bytes && Members.within(bytes, name);
 }

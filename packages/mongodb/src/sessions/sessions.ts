@@ -22,12 +22,13 @@ import { mongoError, unsupported } from "../commands/errors.ts";
 import type { HandlerEntry, Handlers } from "../commands/handlers.ts";
 import { membersOf } from "../commands/members.ts";
 import { asKilled } from "../commands/operations.ts";
-import { type ReadConcern, consistencyOf, readConcernOf, writeConcernError } from "./concerns.ts";
+import { type ReadConcern, consistencyOf, readConcernOf } from "./concerns.ts";
 import { type Numbering, failure, numberingOf, sessionOf } from "./numbering.ts";
 import { versionOf } from "./cluster-times.ts";
 import { isOfHistory, presentVersion } from "./past-reads.ts";
 import { Snapshots, withClusterTime } from "./snapshots.ts";
 import { type Isolation, Transactions } from "./transactions.ts";
+import { awaitWriteConcern, writeConcernOf } from "./write-concern.ts";
 
 /** As in MongoDB, and the longest delay of a timer. */
 const TIME_MS_MAX: number = 2 ** 31 - 1;
@@ -78,17 +79,21 @@ export class Sessions {
 
   /** The whole answer, with `ok`. It rejects only for a bug. */
   async run(command: Command): Promise<Reply> {
-    const { cursors, times } = this.#handlers;
+    const { cursors, times, progress } = this.#handlers;
+    const { clock } = this.#environment;
     const hasSession = command.body.names.includes("lsid");
     cursors.lifetimes.noteCommand(command);
     try {
-      const unmet = writeConcernError(command, this.#cluster());
-      const result = await this.#dispatch(command);
-      if (!hasSession)
-        return { ...result, writeConcernError: unmet, ok: 1, operationTime: undefined };
+      const concern = writeConcernOf(command, clock);
+      let result = await this.#dispatch(command);
+      if (concern !== undefined) {
+        const deps = { clock, cluster: this.#cluster, progress };
+        result = { ...result, ...(await awaitWriteConcern(deps, command, concern)) };
+      }
+      if (!hasSession) return { ...result, ok: 1, operationTime: undefined };
       const operationTime = result.operationTime ?? times.now().operationTime;
       const $clusterTime = times.clusterTimeAfter(operationTime);
-      return { ...result, writeConcernError: unmet, ok: 1, $clusterTime, operationTime };
+      return { ...result, ok: 1, $clusterTime, operationTime };
     } catch (error) {
       if (!isKvsError(error)) throw error;
       const reply = failure(command, asKilled(command, error));

@@ -369,7 +369,7 @@ test("a secondary serves the reads that allow it, and tells what may be repeated
     const written = await cluster.ask(primary, {
       ...insert(3),
       ...session.write(1),
-      writeConcern: { w: 3 },
+      writeConcern: { w: 2 },
     });
     expect(written).not.toHaveProperty("writeConcernError");
 

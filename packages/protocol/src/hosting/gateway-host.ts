@@ -51,6 +51,8 @@ export interface GatewayPortOptions {
 export interface GatewayPort {
   readonly port: number;
   cluster(): GatewayCluster;
+  /** How far the members have stored the log; `undefined` unless this node is the leader. */
+  progress?(): GatewayProgress | undefined;
   connections(): GatewayConnections;
   readonly replica: LocalReplica | undefined;
   /**
@@ -68,6 +70,14 @@ export interface GatewayPort {
   compileFilter?(filter: unknown): (document: DocumentObject) => boolean;
   /** Refuses new commands, waits for those under way as `Server.close` does, and ends the connections. */
   close(): Promise<void>;
+}
+
+/** The replication of the log, as its leader sees it. */
+interface GatewayProgress {
+  /** Every write that has been answered is at or before this entry. */
+  readonly commitIndex: number;
+  /** For each member that holds data, the last entry on its disk. */
+  readonly storedIndexes: readonly number[];
 }
 
 /** Of one port. */

@@ -162,6 +162,13 @@ export class OpenPort implements GatewayPort {
     };
   }
 
+  progress(): ReturnType<NonNullable<GatewayPort["progress"]>> {
+    const { role, commitIndex, members } = this.#host.cluster.status();
+    if (role !== "leader") return undefined;
+    const withData = members.filter((each) => each.role === "voter" || each.role === "learner");
+    return { commitIndex, storedIndexes: withData.map(({ matchIndex = 0 }) => matchIndex) };
+  }
+
   connections(): GatewayConnections {
     return {
       openCount: this.#connections.size,

@@ -190,10 +190,9 @@ export class Roster {
 
   /** A node's replication progress, which only the leader knows. */
   #progressOf(id: NodeId, core: RaftCore): MemberProgress {
-    const { state, lastIndex } = core;
-    const { leading } = state;
+    const { leading } = core.state;
     if (leading === undefined) return { matchIndex: undefined, isActive: undefined };
-    if (id === this.self) return { matchIndex: lastIndex, isActive: true };
+    if (id === this.self) return { matchIndex: leading.own.matchIndex, isActive: true };
     const progress = leading.others.find((other) => other.id === id);
     const isActive = progress?.isActive === true || progress?.wasActive === true;
     const isPresumed = isActive && !hasAnswered(core, id);
