@@ -364,7 +364,10 @@ describe.runIf(canUnshare)("the operator", { timeout: 900_000 }, () => {
       const flags = `--url ${url.replace("@shop.", "@reader.")} --tls-authority /etc/kvs/nodes/ca.crt`;
 
       await expect
-        .poll(() => shell(`kubectl exec reader-0 -- kvsctl get news ${flags}`), POLL)
+        .poll(
+          () => shell(`kubectl exec reader-0 -- kvsctl get news --consistency local ${flags}`),
+          POLL,
+        )
         .toContain("late");
       expect((await reader.resource()).status!.role).toBe("standby");
     });

@@ -10,7 +10,6 @@ import {
   freshnessOf,
   notLeader,
   protocolError,
-  isLive,
   requireUnderRules,
 } from "@kvs/protocol";
 import { type DatabaseEngine, versionOfToken } from "@kvs/query/engine";
@@ -24,17 +23,9 @@ import { CATCH_UP_MS } from "./source-watch.ts";
 import { type StreamFollower } from "./stream-follower.ts";
 
 export interface StreamReaderReplicaOptions {
-  /**
-   * The consistency of a read that names none. Default: `linearizable`.
-   * - `linearizable`: the node asks the primary, through its sources, which commit it must have applied.
-   * - `local`: the node reads the data that it has, which are the primary's data of some past moment.
-   */
-  readonly defaultReads?: "linearizable" | "local" | undefined;
   /** Gives the leader that a refused write is redirected to. Default: refusals name no node. */
   readonly leader?: (() => LeaderHint | undefined) | undefined;
 }
-
-const LOCAL: Freshness = { maxStalenessMs: Infinity, minVersion: 0 };
 
 /** Gives databases access to a stream reader's data. Writes and transactions get `NOT_LEADER`. */
 export class StreamReaderReplica implements Replica, LocalReplica {
@@ -42,13 +33,11 @@ export class StreamReaderReplica implements Replica, LocalReplica {
   readonly leadership: Replica["leadership"];
   readonly condition: StoreCondition;
   readonly #follower: StreamFollower;
-  readonly #default: Freshness | undefined;
   readonly #leader: () => LeaderHint | undefined;
 
-  constructor(follower: StreamFollower, { defaultReads, leader }: StreamReaderReplicaOptions) {
+  constructor(follower: StreamFollower, { leader }: StreamReaderReplicaOptions) {
     this.#follower = follower;
     this.condition = follower.condition;
-    this.#default = defaultReads === "local" ? LOCAL : undefined;
     this.#leader = leader ?? (() => undefined);
     this.leadership = {
       engine: undefined,
@@ -99,13 +88,13 @@ export class StreamReaderReplica implements Replica, LocalReplica {
     this.#follower.watch.noteWatch(true);
   }
 
-  isFresh(freshness: Freshness | undefined = this.#default): boolean {
+  isFresh(freshness?: Freshness): boolean {
     if (freshness === undefined || this.version < Math.max(1, freshness.minVersion)) return false;
     const { maxStalenessMs } = freshness;
     return maxStalenessMs === Infinity || this.#follower.stalenessMs <= maxStalenessMs;
   }
 
-  async confirm(freshness: Freshness | undefined = this.#default): Promise<void> {
+  async confirm(freshness?: Freshness): Promise<void> {
     if (this.isFresh(freshness)) return;
     const follower = this.#follower;
     const ways = [follower.watch.confirm()];
@@ -157,26 +146,18 @@ export class StreamReaderReplica implements Replica, LocalReplica {
    * Makes the executor for the requests to one database.
    *
    * Only the primary can turn the change log on and keep it on. So when a client watches changes here, the next request
-   * for a confirmation tells the primary, unless the client is ruled. A read that explicitly asks for `linearizable`
-   * gets it, whatever `defaultReads` says.
+   * for a confirmation tells the primary, unless the client is ruled.
    */
   executorOf(local: () => DatabaseExecutor, turns?: TurnBudget): DatabaseExecutor {
     const { watch } = this.#follower;
     const inner = new ReplicatedExecutor(this, local, turns);
-    const strictReplica = new StreamReaderReplica(this.#follower, { leader: this.#leader });
-    const strict = new ReplicatedExecutor(strictReplica, local, turns);
     const execute = (request: DataRequest, context: RequestContext): unknown => {
       const { type } = request;
       if (type === "watch" || type === "watchAll") {
         if (context.claims === undefined) watch.noteWatch(false);
         return inner.execute(request, this.#reaching(request.from, context));
       }
-      if (isLive(request) && context.consistency === undefined && this.#default !== undefined)
-        return inner.execute(request, { ...context, consistency: { consistency: "local" } });
-      if (type !== "startChanges") {
-        const isStrict = context.consistency?.consistency === "linearizable";
-        return (isStrict ? strict : inner).execute(request, context);
-      }
+      if (type !== "startChanges") return inner.execute(request, context);
       if (context.claims !== undefined) requireUnderRules(request);
       watch.noteWatch(true);
       return watch.confirm().catch((error: unknown) => Promise.reject(this.#withHint(error)));
@@ -192,7 +173,7 @@ export class StreamReaderReplica implements Replica, LocalReplica {
    * the data here, and would then be refused as a token of other data.
    */
   #reaching(token: string | undefined, context: RequestContext): RequestContext {
-    const freshness = freshnessOf(context.consistency) ?? this.#default;
+    const freshness = freshnessOf(context.consistency);
     if (token === undefined || freshness?.maxStalenessMs !== Infinity) return context;
     const minVersion = Math.max(freshness.minVersion, versionOfToken(token));
     return { ...context, consistency: { consistency: "local", minVersion } };

@@ -74,7 +74,8 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
     this.#environment = environment;
     this.#options = options;
     this.#replica = new StreamReaderReplica(follower, options);
-    follower.accounts.serveBy(this.#replica);
+    const isStandby = options.verifiedAs?.type === "standby";
+    follower.accounts.serveBy(isStandby ? new LocalAccounts(follower, options) : this.#replica);
     const admits: StreamReaderCheck = (name, secret) =>
       options.admitsFollower?.(name, secret) === true;
     this.feed = new CommitStreamServer(environment, follower.origin(admits));
@@ -219,5 +220,15 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+}
+
+/**
+ * A standby judges logins and rights by its own copy of the accounts. It is needed most while its
+ * primary is gone, and a backup target can never confirm them.
+ */
+class LocalAccounts extends StreamReaderReplica {
+  override confirm(): Promise<void> {
+    return super.confirm({ maxStalenessMs: Infinity, minVersion: 0 });
   }
 }

@@ -245,7 +245,6 @@ async function openStandby(
     name,
     sources: [],
     isPaused: file.site!.standby!.accepted !== undefined,
-    defaultReads: "local",
     verifiedAs: {
       type: "standby",
       site: { id: identity.clusterId, names: members.map((member) => member.name).toSorted() },

@@ -37,7 +37,7 @@ describe("a follower whose source has gone back to older data", () => {
   it("keeps the commits that a rolled-back volume lacks, also once the source's log cannot tell", async () => {
     await withFollowers(SHORT_LOG, async (world) => {
       await put(world, "shared");
-      await world.start("f1", { of: ["n1"], defaultReads: "local" });
+      await world.start("f1", { of: ["n1"] });
       await untilState(world, "f1", "following");
       world.crash("n1");
       const snapshot = world.simulation.host("n1").storage.clone();
@@ -56,10 +56,12 @@ describe("a follower whose source has gone back to older data", () => {
         for (let at = 0; at < 15; at++) await put(world, `later ${at}`);
         await world.node("n1").store.checkpoint();
       }
-      await world.start("f1", { of: ["n1"], defaultReads: "local" });
+      await world.start("f1", { of: ["n1"] });
       await world.sleep(5000);
 
-      expect(await (await world.followed("f1")).kv.get("lost by the source")).toBe(1);
+      expect(
+        await (await world.followed("f1")).kv.get("lost by the source", { consistency: "local" }),
+      ).toBe(1);
       expect(world.follower("f1").status().state).toBe("diverged");
       world.follower("f1").discardDiverged();
       await world.expectSame("f1", "n1");
@@ -69,7 +71,7 @@ describe("a follower whose source has gone back to older data", () => {
   it("sees the fork of a restored copy in which a program has written before it was served", async () => {
     await withFollowers(SHORT_LOG, async (world) => {
       await put(world, "shared");
-      await world.start("ahead", { of: ["n1"], defaultReads: "local" });
+      await world.start("ahead", { of: ["n1"] });
       await world.start("before", { of: ["n1"] });
       await untilState(world, "ahead", "following");
       await world.sleep(2000);
@@ -92,7 +94,11 @@ describe("a follower whose source has gone back to older data", () => {
       await world.follower("before").resume();
       await world.sleep(5000);
 
-      expect(await (await world.followed("ahead")).kv.get("lost by the source")).toBe(1);
+      expect(
+        await (
+          await world.followed("ahead")
+        ).kv.get("lost by the source", { consistency: "local" }),
+      ).toBe(1);
       expect(world.follower("ahead").status()).toMatchObject({ state: "diverged", forkTs });
       await world.expectSame("before", "n1");
       expect(world.simulation.host("n1").storage.files().join()).not.toContain("fork");

@@ -115,7 +115,7 @@ describe("a follower whose data are no ancestor", () => {
   it("keeps them from a primary that was made anew, and serves relaxed reads", async () => {
     await withFollowers(ONE, async (world) => {
       await (await world.app(await world.leader())).kv.put("a", 1);
-      await world.start("f1", { of: ["n1"], defaultReads: "local" });
+      await world.start("f1", { of: ["n1"] });
       await world.caughtUp("f1", "n1");
 
       world.loseDisk("n1");
@@ -123,7 +123,7 @@ describe("a follower whose data are no ancestor", () => {
       await write(world, 3);
 
       await until(world, "f1", { state: "diverged", forkTs: 0 });
-      expect(await (await world.followed("f1")).kv.get("a")).toBe(1);
+      expect(await (await world.followed("f1")).kv.get("a", { consistency: "local" })).toBe(1);
       expect(await world.server("f1").health()).toMatchObject({
         status: "degraded",
         replication_status: "broken",

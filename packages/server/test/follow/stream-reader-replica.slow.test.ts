@@ -57,28 +57,12 @@ describe("reads on a follower", () => {
     });
   });
 
-  it("are linearizable if they say so, although the default is local", async () => {
-    await withFollowers(ONE, async (world) => {
-      const { kv } = await world.app(await world.leader());
-      await kv.put("a", 1);
-      await world.start("f1", { of: ["n1"], defaultReads: "local" });
-      await world.until(() => world.follower("f1").status().lagMs === 0);
-      const far = (await world.followed("f1")).kv;
-      world.simulation.network.override("n1", "f1", { delayMinMs: 200 });
-
-      await kv.put("a", 2);
-
-      expect(await far.get("a")).toBe(1);
-      expect(await far.get("a", { consistency: "linearizable" })).toBe(2);
-    });
-  });
-
   it("are refused while it has no data, and so is /ready", async () => {
     await withFollowers(ONE, async (world) => {
       const ready = async (): Promise<string> =>
         decodeUtf8((await world.environment.network.request("http://f1:5000/ready")).body!);
       await world.leader();
-      await world.start("f1", { of: ["n1"], defaultReads: "local", isPaused: true });
+      await world.start("f1", { of: ["n1"], isPaused: true });
 
       await expect((await world.followed("f1")).kv.get("a")).rejects.toMatchObject(NOT_LEADER);
       expect(await ready()).toBe("the node has no data yet\n");
@@ -94,7 +78,7 @@ describe("watch on a follower", () => {
     await withFollowers({}, async (world) => {
       const leader = await world.leader();
       const primary = await world.app(leader);
-      await world.start("f1", { of: [leader === "n1" ? "n2" : "n1"], defaultReads: "local" });
+      await world.start("f1", { of: [leader === "n1" ? "n2" : "n1"] });
       await world.until(() => world.follower("f1").status().lagMs === 0);
       const feed = (await world.followed("f1")).watch();
       await feed.token();
@@ -131,7 +115,7 @@ describe("watch on a follower", () => {
     await withFollowers(ONE, async (world) => {
       const primary = await world.app(await world.leader());
       await primary.watch().token();
-      await world.start("f1", { of: ["n1"], defaultReads: "local" });
+      await world.start("f1", { of: ["n1"] });
       await world.until(() => world.follower("f1").status().lagMs === 0);
       const app = await world.followed("f1");
       world.simulation.network.override("n1", "f1", { delayMinMs: 200 });

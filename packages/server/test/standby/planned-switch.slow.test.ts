@@ -70,12 +70,26 @@ describe.each([
   });
 });
 
-test("a standby serves reads by default, and refuses writes", async () => {
+test("a standby's default read sees every acknowledged write", async () => {
+  await withSites({ a: 1, b: 1 }, async (sites) => {
+    const primary = await sites.app("a1");
+    const standby = await sites.app("b1");
+
+    for (let n = 1; n <= 5; n++) {
+      await primary.kv.put("n", n);
+      expect(await standby.kv.get("n")).toBe(n);
+    }
+  });
+});
+
+test("a standby that is cut off serves only local reads, and refuses writes", async () => {
   await withSites({ a: 1, b: 1 }, async (sites) => {
     sites.cut();
     const app = await sites.app("b1");
 
-    expect(await app.kv.get(sites.written[0]!)).toBe(1);
+    expect(await app.kv.get(sites.written[0]!, { consistency: "local" })).toBe(1);
+    await expect(app.kv.get(sites.written[0]!)).rejects.toMatchObject(NOT_LEADER);
+    await expect(sites.node("b1")!.accounts.catchUp()).resolves.toBeUndefined(); // as a login does
     await expect(app.kv.put("own", 1)).rejects.toMatchObject(NOT_LEADER);
     expect(sites.node("b1")!.status()).toMatchObject({ isStandby: true, timelineStart: 0 });
     await sites.until(() => sites.status("b1")!.state === "connecting");
@@ -383,7 +397,11 @@ test("an index that was being built is finished by the new primary", async () =>
     const old = (await sites.app("a1")).collection("people");
     await old.insertMany(Array.from({ length: 3000 }, (_, age) => ({ _id: age, age })));
     const stateOf = async (host: string): Promise<string | undefined> => {
-      const indexes = await (await sites.app(host)).collection("people").indexes();
+      const indexes = await (
+        await sites.app(host)
+      )
+        .collection("people")
+        .indexes({ consistency: "local" });
       return indexes.find(({ name }) => name === "age_1")?.state;
     };
     void old.createIndex({ age: 1 }).catch(() => undefined);

@@ -17,9 +17,10 @@ const LOST = { code: "HISTORY_LOST" };
 async function step(
   executor: Executor,
   from: Position = { id: 0, after: 0 },
+  consistency: "linearizable" | "local" = "linearizable",
 ): Promise<{ position: Position; ids: unknown[] }> {
   const request = { type: "tail", collection: "jobs", query: {}, waitMs: 0, ...from } as const;
-  const batches = await executor.execute(request, {});
+  const batches = await executor.execute(request, { consistency: { consistency } });
   try {
     const [position, ...documents] = (await batches.next(100, 1 << 20)).items.map(objectOf);
     return { position: position as Position, ids: documents.map(({ _id }) => _id) };
@@ -79,7 +80,7 @@ test("a tailable cursor waits on a node that is behind, and goes on after a plan
     await insert(old, "first");
     const { position } = await step(hostedExecutor(old));
 
-    const behind = await step(hostedExecutor(await sites.app("b1")), position);
+    const behind = await step(hostedExecutor(await sites.app("b1")), position, "local");
     await old.collection("jobs").delete("first");
     link.heal();
     await sites.untilFollowing("b", "a");

@@ -86,7 +86,7 @@ async function lagsDuring(
   };
   const watch = async (): Promise<void> => {
     while (state.isCounting || seenMs.length < answeredMs.length) {
-      const seen = Number(await standby.kv.get(COUNTER));
+      const seen = Number(await standby.kv.get(COUNTER, { consistency: "local" }));
       while (first + seenMs.length <= seen) seenMs.push(performance.now());
       await sleep(PAUSE_MS.read);
     }

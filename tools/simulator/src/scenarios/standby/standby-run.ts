@@ -184,7 +184,8 @@ export class StandbyRun {
       await sleep(clock, random.below(READ_PAUSE_MS_MAX));
       if (!this.#fleet.isBusy) continue;
       const name = pick(random, this.#fleet.deps.knobs.nodes);
-      const options = knowsStaleness && random.chance(0.7) ? drawReadOptions(random) : {};
+      const usual = knowsStaleness ? {} : ({ consistency: "local" } as const);
+      const options = knowsStaleness && random.chance(0.7) ? drawReadOptions(random) : usual;
       const role = this.#sites.status(name)?.role;
       try {
         const url = `kvs://${name}:${this.#fleet.portOf(name)}/${DATABASE}`;

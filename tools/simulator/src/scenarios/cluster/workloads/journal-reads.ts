@@ -33,7 +33,7 @@ export class JournalReads {
     { kv }: Pick<Database, "kv">,
     options: ReadOptions,
   ): Promise<JournalContents> {
-    const { consistency = "local", maxStalenessMs = 0 } = options;
+    const { consistency = "linearizable", maxStalenessMs = 0 } = options;
     const dueNs =
       consistency === "local" ? -1 : this.#history.nowNs() - maxStalenessMs * DRIFT * 1e6;
     this.#history.operations++;
