@@ -156,6 +156,8 @@ export class Channel extends ManyFields implements SiteState {
   /** As the welcome told. */
   isStandby: boolean | undefined = undefined;
   timelineStart: number | undefined = undefined;
+  isStandalone: boolean | undefined = undefined;
+  clusterId: number | undefined = undefined;
   standbyNodes: readonly string[] = [];
   /** The version of the node's data, as of its latest answer. */
   version = 0;
@@ -534,6 +536,8 @@ export class Channel extends ManyFields implements SiteState {
     this.#takesTraces = welcome.takesTraces === true;
     this.isStandby = welcome.isStandby;
     this.timelineStart = welcome.timelineStart;
+    this.isStandalone = welcome.isStandalone;
+    this.clusterId = welcome.clusterId;
     this.standbyNodes = welcome.standbyNodes ?? [];
     this.#connectionId = welcome.connectionId;
     this.#held = welcome.held ?? [];

@@ -114,6 +114,21 @@ export function notPrimary(address: string, isStandby: boolean): KvsError<Client
   return new KvsError("CONNECTION_FAILED", message, options);
 }
 
+/** `CONNECTION_FAILED`: the node is a standalone server, and the other hosts are of another cluster. */
+export function otherCluster(address: string): KvsError<ClientErrorCode> {
+  const message =
+    `${address} is a single server, but the other hosts belong to a different cluster; all hosts of the URL ` +
+    "must belong to one cluster or its standby. If this node has lost its data, replace it";
+  const options = { outcome: "none", retryable: true, details: { address } } as const;
+  return new KvsError("CONNECTION_FAILED", message, options);
+}
+
+/** `CONNECTION_FAILED`: the node closed a new connection before the client could use it. */
+export function lostWhileOpening(address: string): KvsError<ClientErrorCode> {
+  const options = { outcome: "none", retryable: true, details: { address } } as const;
+  return new KvsError("CONNECTION_FAILED", `${address} closed the new connection`, options);
+}
+
 /** `CONNECTION_FAILED`: only a standby answers, and the URL names a host that is not known to belong to it. */
 export function primaryMissing(standby: string, address: string): KvsError<ClientErrorCode> {
   const message =

@@ -9,11 +9,19 @@ import {
 } from "@kvs/env";
 import { CURSOR_IDLE_MS, leaderAddressOf, retryAfterMsOf } from "@kvs/protocol";
 import { type Channel, type ChannelHandlers, type HostRace } from "./channel.ts";
-import { everyHostFailed, isUnanswered, notPrimary, primaryMissing } from "./client-error.ts";
+import {
+  everyHostFailed,
+  isUnanswered,
+  lostWhileOpening,
+  notPrimary,
+  otherCluster,
+  primaryMissing,
+} from "./client-error.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { type ClientNotifier } from "./client-status.ts";
 import { type HostAddress, describeHost, parseAddress } from "./connection-url.ts";
 import { type Dialer } from "./dialer.ts";
+import { isOutvoted } from "./outvote.ts";
 import { backoffMs, seekDelayMs } from "./retry-policy.ts";
 import { type Topology, isSame } from "./topology.ts";
 
@@ -284,6 +292,7 @@ export class ConnectionPool {
       };
       const channel = await this.#options.dialer.dial(address, timeoutMs, handlers, { race });
       if (!channel.isAlive) return; // lost in the same turn; `#lost` has handled it
+      if (this.#topology.needsVote(channel)) await this.#requireVote(channel);
       const isWanted = race ? !race.signal.aborted && !this.#hasOpened : slot.opening === address;
       if (!isWanted || this.#isClosed) channel.close();
       else if (this.#topology.isUsable(channel, address)) this.#opened(slot, channel);
@@ -293,9 +302,18 @@ export class ConnectionPool {
     }
   }
 
+  /** @throws {KvsError} `CONNECTION_FAILED` if the channel is outvoted, or has closed meanwhile. */
+  async #requireVote(channel: Channel): Promise<void> {
+    const isRejected = await isOutvoted(this.#topology, this.#options.dialer, channel);
+    if (!isRejected && channel.isOpen) return;
+    channel.close();
+    throw (isRejected ? otherCluster : lostWhileOpening)(describeHost(channel.address));
+  }
+
   /** Closes a channel to a node that is not of the primary. */
   #refuse(channel: Channel): KvsError {
     channel.close();
+    if (this.#topology.isStranger(channel)) return otherCluster(describeHost(channel.address));
     if (channel.isStandby === true && !this.#hasOpened) this.#standbys.push(channel);
     return notPrimary(describeHost(channel.address), channel.isStandby === true);
   }

@@ -1,3 +1,4 @@
+import { ManyFields } from "@kvs/env";
 import { type ClusterStatus, type SiteState } from "@kvs/protocol";
 import { type HostAddress, describeHost, parseAddress } from "./connection-url.ts";
 
@@ -28,7 +29,7 @@ export interface ReadNode {
  * connects again until it meets the leader. After several redirects in a row it tries the leader's own address, and if that
  * answers, it uses all reported addresses from then on.
  */
-export class Topology {
+export class Topology extends ManyFields {
   readonly #seeds: readonly HostAddress[];
   /** Whether the client keeps to the hosts of its URL, and learns of no leader or member. */
   readonly #isDirect: boolean;
@@ -50,8 +51,11 @@ export class Topology {
   readonly #siteHosts = new Set<string>();
   /** Whether the URL names only the nodes of one standby. That ends for good when one of them answers as a primary. */
   isOfStandby = false;
+  /** The cluster of the last node that the client has met, standalone servers and standbys aside. */
+  #clusterId: number | undefined;
 
   constructor(seeds: readonly HostAddress[], isDirect = false, prefersSeeds = false) {
+    super();
     this.#prefersSeeds = prefersSeeds;
     this.#isDirect = isDirect;
     this.#seeds = seeds;
@@ -91,11 +95,29 @@ export class Topology {
   }
 
   /**
-   * Whether a promotion has replaced the cluster of this node. An earlier timeline at an address of the current primary
-   * means something else: its data were restored to an earlier moment.
+   * Whether this node is a stranger, or a promotion has replaced its cluster. An earlier timeline at an address of the
+   * current primary means something else: its data were restored to an earlier moment.
    */
-  isReplaced({ timelineStart = Infinity }: SiteState, via: HostAddress): boolean {
+  isReplaced(node: SiteState, via: HostAddress): boolean {
+    const { timelineStart = Infinity } = node;
+    if (this.isStranger(node)) return true;
     return timelineStart < (this.#timelineStart ?? 0) && !this.#siteHosts.has(describeHost(via));
+  }
+
+  /** Whether this node is a standalone server, although the hosts are known to be of another cluster. */
+  isStranger({ isStandalone, clusterId }: SiteState): boolean {
+    if (isStandalone !== true || this.#addresses.length === 1) return false;
+    return (this.#clusterId ?? clusterId) !== clusterId;
+  }
+
+  /** Whether only the other hosts can tell if this node is a stranger. */
+  needsVote({ isStandalone }: SiteState): boolean {
+    return isStandalone === true && this.#addresses.length > 1 && this.#clusterId === undefined;
+  }
+
+  /** Remembers the cluster of a node, unless the node may have been founded by mistake. */
+  noteCluster({ isStandalone, clusterId = 0 }: SiteState): void {
+    if (isStandalone !== true && clusterId !== 0) this.#clusterId = clusterId;
   }
 
   /** Whether requests for the leader may go to this node. */
@@ -104,9 +126,11 @@ export class Topology {
   }
 
   /** Takes note of what a usable node says about its site. @returns Whether its timeline replaces a known one. */
-  meet({ isStandby, timelineStart }: SiteState, via: HostAddress): boolean {
+  meet(node: SiteState, via: HostAddress): boolean {
+    const { isStandby, timelineStart } = node;
     if (this.#isAvoided(via)) this.#prefersSeeds = false;
     if (isStandby === true) return false;
+    this.noteCluster(node);
     const before = this.#timelineStart;
     this.#timelineStart = timelineStart ?? before;
     const isOther = this.#timelineStart !== before;

@@ -92,6 +92,13 @@ export interface SiteState {
    * has no timelines.
    */
   readonly timelineStart?: number | undefined;
+  /**
+   * Whether the node is a single server that began with an empty directory. A member that has lost
+   * its disk looks the same, so a client with several hosts checks it against the others.
+   */
+  readonly isStandalone?: boolean | undefined;
+  /** The unique id of the cluster. Absent or 0 if the server reports none. */
+  readonly clusterId?: number | undefined;
 }
 
 /**
@@ -204,11 +211,13 @@ export interface ClusterMember extends NodeLocation {
 
 /** The document of an answer to CLUSTER_STATUS. Unknown values are omitted. */
 export function clusterStatusDocument(status: ClusterStatus): DocumentObject {
-  const { leaderName, founding, members, replicas, isStandby, timelineStart, ...known } = status;
+  const { leaderName, founding, members, replicas, isStandby, timelineStart, ...rest } = status;
+  const { isStandalone, ...known } = rest;
   return {
     ...known,
     ...(leaderName === undefined ? {} : { leaderName }),
     ...(isStandby === true ? { isStandby } : {}),
+    ...(isStandalone === true ? { isStandalone } : {}),
     ...(timelineStart === undefined ? {} : { timelineStart }),
     ...(replicas === undefined ? {} : { replicas: replicas.map((each) => ({ ...each })) }),
     ...(founding === undefined ? {} : { founding: foundingDocument(founding) }),
@@ -286,6 +295,7 @@ const STATUS = new MessageSchema<ClusterStatus>(
     members: z.array(MEMBER),
     replicas: z.optional(z.array(REPLICA)),
     isStandby: z.optional(z.boolean()),
+    isStandalone: z.optional(z.boolean()),
     timelineStart: z.optional(countSchema),
     preferredRegion: z.optional(z.string()),
     survival: z.optional(SURVIVAL),

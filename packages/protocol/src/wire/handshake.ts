@@ -140,8 +140,11 @@ function transactionsDocument({ takesAtCommit, transactionPrefix }: Welcome): Do
   };
 }
 
-function siteDocument({ isStandby, standbyNodes = [], timelineStart }: Welcome): DocumentObject {
+function siteDocument(welcome: Welcome): DocumentObject {
+  const { isStandby, standbyNodes = [], timelineStart, isStandalone, clusterId = 0 } = welcome;
   return {
+    ...(clusterId === 0 ? {} : { clusterId }),
+    ...(isStandalone === true ? { isStandalone } : {}),
     ...(isStandby === true ? { isStandby, standbyNodes: standbyNodes.slice(0, IDS_MAX) } : {}),
     ...(timelineStart === undefined ? {} : { timelineStart }),
   };
@@ -238,6 +241,8 @@ const WELCOME = new MessageSchema<Welcome>("the response to HELLO", HANDSHAKE, {
   held: ids,
   compression: ifKnown(z.enum(["fast", "zstd"])),
   isStandby: ifKnown(z.literal(true)),
+  isStandalone: ifKnown(z.literal(true)),
+  clusterId: ifKnown(countSchema),
   standbyNodes: ids,
   timelineStart: ifKnown(countSchema),
   challenge: z.optional(z.string()),

@@ -702,8 +702,9 @@ function tooSilent(what: string, ms: number): KvsError {
 }
 
 /** What a welcome tells of the node's site, so that a client never takes a standby for the primary. */
-function siteOf({ isStandby, timelineStart, members }: ClusterStatus): Partial<Welcome> {
-  if (isStandby !== true) return { timelineStart };
+function siteOf(status: ClusterStatus): Partial<Welcome> {
+  const { isStandby, timelineStart, members, clusterId, isStandalone } = status;
+  if (isStandby !== true) return { timelineStart, clusterId, isStandalone };
   return { isStandby, timelineStart, standbyNodes: members.map(({ address }) => address) };
 }
 

@@ -142,6 +142,14 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     this.#deps.members.listensAt(address);
   }
 
+  /**
+   * Call it as soon as the node's port is open. A single server with a new directory then holds
+   * requests back for half a second, in which a cluster that misses it as a member can stop it.
+   */
+  waitForMembers(): void {
+    this.#deps.members.lostDisk.waitForMembers();
+  }
+
   /** The replica's store. */
   get store(): Store {
     return this.#deps.state.store;
@@ -219,14 +227,16 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   /** @throws {KvsError} `BAD_DATABASE_NAME`; `NOT_LEADER` on a witness, which has no data. */
   open(name: string): Promise<HostedDatabase> {
     checkDatabaseName(name);
-    const { environment, replica, isWitness, roster, node } = this.#deps;
+    const { environment, replica, isWitness, roster, node, members } = this.#deps;
     const { clock, random } = environment;
     if (name === CLUSTER_DATABASE) {
       const message = `the database name ${name} is reserved for the cluster; choose another name`;
       return Promise.reject(protocolError("BAD_DATABASE_NAME", message));
     }
     if (isWitness) return Promise.reject(notLeader(roster.hint(node.leader)));
-    return Promise.resolve(new ReplicatedDatabase(name, { clock, random, replica }));
+    return members.lostDisk.admit(() =>
+      Promise.resolve(new ReplicatedDatabase(name, { clock, random, replica })),
+    );
   }
 
   get replica(): LocalReplica {
@@ -277,6 +287,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
           declinesLeadership: true,
         }),
       ...(timelineStart !== undefined && { timelineStart }),
+      ...(members.lostDisk.isStandalone && { isStandalone: true }),
       ...(this.#deps.fence.isRaised && { isStandby: true }),
     };
   }

@@ -6,6 +6,7 @@ import { serverError } from "../../base/server-error.ts";
 import { askNode } from "../../calls/ask-node.ts";
 import { type ClusterNode, type ClusterOptions, addressOf } from "../cluster-options.ts";
 import { refuseForgetful } from "./founding.ts";
+import { startedAlone } from "./lost-disk-check.ts";
 import { type NodeFile, type NodeIdentity } from "./node-file.ts";
 import { removeStore } from "../replica-state.ts";
 
@@ -44,6 +45,7 @@ export async function identify(
   { file, cluster, join, path }: IdentifyOptions,
 ): Promise<Identified> {
   refuseFollower(file, path);
+  if (file.claimedBy !== undefined) throw startedAlone(path, file.claimedBy);
   if (join !== undefined && file.isFounding) await clear(environment, file, path);
   if (file.identity !== undefined) {
     const found = knownNode(file, cluster, path);

@@ -6,6 +6,7 @@ import { FormatGate } from "../format-gate.ts";
 import { type JoinOptions } from "./identify.ts";
 import { moveLeader } from "./leader-placement.ts";
 import { locationOf } from "./location.ts";
+import { LostDiskCheck } from "./lost-disk-check.ts";
 import { MemberLocations } from "./member-locations.ts";
 import { Membership } from "./membership.ts";
 import { MembershipReconciler, type VersionedList } from "./membership-reconciler.ts";
@@ -33,6 +34,8 @@ export interface MemberServiceDependencies {
     readonly cluster: ClusterOptions;
     readonly join?: Pick<JoinOptions, "seeds"> | undefined;
     readonly membership?: Partial<MembershipSettings>;
+    readonly store: { readonly path: string };
+    readonly tls?: { readonly isRequired: boolean } | undefined;
   };
 }
 
@@ -43,6 +46,7 @@ export interface MemberService {
   readonly book: MembershipStore;
   readonly formats: FormatGate;
   readonly locations: MemberLocations;
+  readonly lostDisk: LostDiskCheck;
   /** Hands leadership to the best successor, if there is one. @throws {KvsError} as `Leadership.transfer`. */
   handOver(): Promise<void>;
   /** Tells where this node is reached: host and port. */
@@ -57,19 +61,16 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
   const { environment, node, roster, replica, state, file, options } = deps;
   const { cluster, join } = options;
   const settings = { ...DEFAULT_MEMBERSHIP, ...options.membership };
-  const { clock, random } = environment;
-  const shared = new ReplicatedDatabase(CLUSTER_DATABASE, { clock, random, replica });
-  const local = () => replica.engine.database(CLUSTER_DATABASE);
-  const book = new MembershipStore({ environment, local, shared, file });
+  const { clock } = environment;
+  const book = openBook(deps);
   const formats = new FormatGate({ environment, node, roster, book, file, state });
   connectFormats(replica, formats);
   const quorum = new Quorum(clock, node, roster, settings);
   const locations = new MemberLocations(environment, node, roster);
-  const isWitness = file.identity?.isWitness === true;
   const witnessList = new WitnessList(environment, roster);
-  const listed = cluster.nodes.length > 1 ? cluster.nodes : []; // a node alone only names itself
-  const told = new Map(listed.map(({ name, host, port }) => [name, addressOf(host, port)]));
+  const told = addressesIn(cluster);
   const finder = openFinder(deps, quorum, [...told.values(), ...(join?.seeds ?? [])]);
+  const lostDisk = openLostDiskCheck(deps);
   let address = told.get(cluster.nodeName);
   if (address !== undefined) roster.move(address);
   /** This node's entry as it should be. A single node may also change its name, because no other node knows it. */
@@ -95,7 +96,7 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
     moveLeader: (list) => moveLeader({ environment, node, roster, steady, transfer }, list),
     follow: () => formats.follow(),
     raiseNewCluster: () => formats.raiseNewCluster(),
-    read: () => (isWitness ? witnessList.read() : book.read()),
+    read: () => (file.identity?.isWitness === true ? witnessList.read() : book.read()),
     isLeading: () => replica.leadership.engine !== undefined,
     isBeginning: () => file.isSeceded,
     changed: ({ members }) =>
@@ -106,6 +107,7 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
     book,
     formats,
     locations,
+    lostDisk,
     handOver,
     membership: new Membership({ environment, node, roster, book, quorum, settings, file }),
     listensAt: (where) => {
@@ -114,13 +116,27 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
     },
     greeted: (from, where) => {
       if (from === roster.clusterId) finder.hint(where);
-      else if (from !== file.identity?.formerClusterId) finder.refused(where);
+      else if (from !== file.identity?.formerClusterId) lostDisk.dialedBy(where);
     },
     close: async () => {
+      lostDisk.close();
       await finder.close();
       await keeper.close();
     },
   };
+}
+
+function openBook({ environment, replica, file }: MemberServiceDependencies): MembershipStore {
+  const { clock, random } = environment;
+  const shared = new ReplicatedDatabase(CLUSTER_DATABASE, { clock, random, replica });
+  const local = () => replica.engine.database(CLUSTER_DATABASE);
+  return new MembershipStore({ environment, local, shared, file });
+}
+
+/** The addresses in the list of founders, by name. */
+function addressesIn({ nodes }: ClusterOptions): Map<string, string> {
+  const listed = nodes.length > 1 ? nodes : []; // a node alone only names itself
+  return new Map(listed.map(({ name, host, port }) => [name, addressOf(host, port)]));
 }
 
 function openFinder(
@@ -137,6 +153,19 @@ function openFinder(
     greet: (id) => transport.send(id, []),
     founders: () => file.founders,
     told,
+  });
+}
+
+function openLostDiskCheck(deps: MemberServiceDependencies): LostDiskCheck {
+  const { environment, file, roster, node, replica, options } = deps;
+  return new LostDiskCheck({
+    environment,
+    file,
+    roster,
+    path: options.store.path,
+    arePeersAuthenticated: options.tls?.isRequired === true,
+    databases: () => replica.engine.databases(),
+    failed: (error) => node.fail(error),
   });
 }
 

@@ -44,6 +44,10 @@ const CONTENT = z.object({
    * once the node has committed its own list.
    */
   isSeceded: z.boolean(),
+  /** True if the node was founded as a single server without data, until it is recovered or changes its role. */
+  isFoundedEmpty: z.optional(z.boolean()),
+  /** The address of a node whose cluster has a member in this node's place; see `LostDiskCheck`. */
+  claimedBy: z.optional(z.string()),
   /** Identifies this directory among all that the node ever had. Absent unless several nodes found a cluster. */
   diskId: z.optional(z.string()),
   /** The disks with which the cluster began. Absent until this node knows that it has begun. */
@@ -85,6 +89,7 @@ export class NodeFile {
   #content: Content;
   /** Whether the last save failed, so that the file may say something else than `#content`. */
   #isInDoubt = false;
+  #isJustFounded = false;
 
   private constructor(environment: Environment, directory: string, content: Content) {
     this.#environment = environment;
@@ -173,6 +178,24 @@ export class NodeFile {
     return this.#content.isSeceded;
   }
 
+  /** Whether this process has claimed the directory for a founder. */
+  get isJustFounded(): boolean {
+    return this.#isJustFounded;
+  }
+
+  get isFoundedEmpty(): boolean {
+    return this.#content.isFoundedEmpty === true;
+  }
+
+  get claimedBy(): string | undefined {
+    return this.#content.claimedBy;
+  }
+
+  /** Records durably that the node must not start again, unless it is recovered. */
+  async setClaimedBy(address: string): Promise<void> {
+    await this.#save({ claimedBy: address });
+  }
+
   /** Whether the node joined an existing cluster. */
   get isInvited(): boolean {
     return this.#content.attempt !== "";
@@ -215,8 +238,10 @@ export class NodeFile {
       attempt: "",
       diskId,
       isSeceded: hasData,
+      isFoundedEmpty: (members.length === 1 && !hasData) || undefined,
       foundingFormat,
     });
+    this.#isJustFounded = true;
   }
 
   /** Records durably that the cluster has begun. @param founders `undefined` if only nodes without disk ids reported it. */
@@ -294,6 +319,7 @@ export class NodeFile {
       attempt: "",
       ...(dropsStore === true && { state: this.nextStateName() }),
       isSeceded: false,
+      isFoundedEmpty: undefined,
       foundingFormat: undefined,
       nextRole: undefined,
     });
@@ -317,6 +343,8 @@ export class NodeFile {
       members: own,
       diskId: this.site?.standby && this.diskId,
       founders: undefined,
+      isFoundedEmpty: undefined,
+      claimedBy: undefined,
     };
     const site = this.site && { ...this.site, promotion: undefined };
     await this.#save({ ...alone, site, nextRole: undefined, isSeceded: true });

@@ -52,8 +52,6 @@ export interface PeerFinderDependencies {
 export class PeerFinder {
   readonly #deps: PeerFinderDependencies;
   readonly #hints = new Set<string>();
-  /** The addresses of nodes of other clusters that `refused` has already examined. */
-  readonly #refused = new Set<string>();
   #delayMs = LOOK_MS_MIN;
   #missedLooks = 0;
   #told = "";
@@ -76,35 +74,6 @@ export class PeerFinder {
       this.#hints.delete(oldest);
       break;
     }
-  }
-
-  /**
-   * Is called when a node of another cluster connects as if this node were its member. If this node is alone, it may
-   * indeed have been that member, and have started afresh because its disk was lost or is not mounted. It then logs an
-   * error. Nothing else would reveal the problem, because clients just find a working server that is empty.
-   */
-  refused(address: string): void {
-    const { roster } = this.#deps;
-    if (roster.members.length > 1 || this.#refused.has(address) || !ADDRESS.test(address)) return;
-    if (this.#refused.size >= HINTS_MAX) return;
-    this.#refused.add(address);
-    void this.#tellStranger(address);
-  }
-
-  async #tellStranger(address: string): Promise<void> {
-    const { environment, roster } = this.#deps;
-    const status = await askNode(environment, address);
-    if (this.#isClosed) return;
-    const own = roster.members[0]?.address;
-    const member = status?.members.find((each) => each.hasJoined && each.address === own);
-    if (status === undefined || status.clusterId === roster.clusterId || member === undefined)
-      return;
-    const message =
-      `this node is running alone, but another cluster lists it as a member (${member.name}, according ` +
-      `to ${status.nodeName} at ${address}): writes to this node do not reach that cluster. ` +
-      "If the data was lost or the disk is not mounted, stop this node; " +
-      "then mount the disk, or rejoin with an empty directory, --join and a token from kvsctl cluster add";
-    environment.trace.event("error", "server.members", message);
   }
 
   async close(): Promise<void> {
@@ -265,4 +234,9 @@ export class PeerFinder {
       "list, or with --join and the address of another member";
     environment.trace.event("warn", "server.members", message, { unreached });
   }
+}
+
+/** Whether a string that another node has sent is a host and a port. */
+export function isAddress(address: string): boolean {
+  return ADDRESS.test(address);
 }

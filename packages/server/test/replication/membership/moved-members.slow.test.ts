@@ -115,28 +115,6 @@ test("a member that is told one address of another one finds all", async () => {
   });
 });
 
-test("a member that was founded alone, and begins anew without its disk, is told that it is missed", async () => {
-  const told: string[] = [];
-  const onTrace = ({ message }: { message: string }): void => {
-    if (message.includes("lists it as a member (n1,")) told.push(message);
-  };
-  const options = { names: ["n1"], spares: ["n2", "n3"], onTrace };
-  await withNodes(options, async (world) => {
-    const { node, until, loseDisk, restart, leader } = world;
-    await grow(world, "n2", "n3");
-    if ((await leader()) === "n1") await node("n1").transferLeadership("n2");
-    await until(() =>
-      node("n2")
-        .status()
-        .members.every(({ hasJoined }) => hasJoined),
-    );
-    expect(told).toEqual([]);
-    loseDisk("n1");
-    await restart("n1");
-    await until(() => told.length > 0);
-  });
-});
-
 /** All nodes get other ports, and are told the new list. */
 async function moveAll({ leader, app, crash, ports, restart }: ClusterWorld): Promise<void> {
   await (await app(await leader())).kv.put("a", 1);

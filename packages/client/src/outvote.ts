@@ -1,0 +1,43 @@
+import { isKvsError } from "@kvs/env";
+import { type Channel, type ChannelHandlers } from "./channel.ts";
+import { type HostAddress } from "./connection-url.ts";
+import { type Dialer } from "./dialer.ts";
+import { type Topology, isSame } from "./topology.ts";
+
+/** The most hosts to ask. Any 4 of 7 nodes include a member of every majority. */
+const ASKED_MAX = 4;
+
+/** For a connection that ends after its handshake. */
+const IGNORED: ChannelHandlers = {
+  answered: () => undefined,
+  drained: () => undefined,
+  draining: () => undefined,
+  isBusy: () => false,
+  lost: () => undefined,
+};
+
+/**
+ * Returns whether another known host belongs to a different cluster than this standalone server. A
+ * member that has lost its disk may restart as such a server, and only the other hosts can reveal
+ * that. Silent hosts have no vote, and neither has a standby, which has a cluster id of its own.
+ */
+export async function isOutvoted(
+  topology: Topology,
+  dialer: Dialer,
+  { address, clusterId }: Channel,
+): Promise<boolean> {
+  const ask = async (other: HostAddress): Promise<Channel[]> => {
+    try {
+      const channel = await dialer.dial(other, dialer.shortTimeoutMs, IGNORED);
+      channel.close();
+      return channel.clusterId === undefined || channel.isStandby === true ? [] : [channel];
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      return [];
+    }
+  };
+  const others = topology.addresses.filter((each) => !isSame(each, address));
+  const voters = (await Promise.all(others.slice(0, ASKED_MAX).map(ask))).flat();
+  for (const voter of voters) topology.noteCluster(voter);
+  return voters.some((voter) => voter.clusterId !== clusterId);
+}
