@@ -209,7 +209,7 @@ export const INPUT_CASES: readonly ConformanceCase[] = [
 
         for (const call of calls) await expectError("BAD_OPTION", call);
 
-        assert.equal(await kv.get("key"), 1);
+        assert.equal((await kv.scan({ prefix: "key" }).first())?.value, 1);
         assert.equal(await notes.count({ a: { $exists: false } }), 2);
       });
     },
