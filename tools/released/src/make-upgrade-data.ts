@@ -69,7 +69,7 @@ export const UPGRADE_DATA_MAKERS: Readonly<Record<string, (folder: string) => Pr
     const draftVersion = await step(async (database) => {
       await database.compact({ convert: true });
       for (const [key, value] of LONG_VALUES) await database.kv.put(key, value);
-      const version = await database.kv.put("draft", "first");
+      const { version } = await database.kv.put("draft", "first");
       await database.kv.put("draft", "second");
       return version;
     });

@@ -1,7 +1,8 @@
+import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { GEOJSON_FIRST } from "@kvs/codec";
 import { fileKeyProvider } from "@kvs/node";
-import { checkIndexes, openEngine } from "@kvs/query/engine";
+import { checkIndexes, openDatabase, openEngine } from "@kvs/query/engine";
 import { ReplicatedNode, Server } from "@kvs/server";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { ALONE, startNode } from "../src/make-data.ts";
@@ -39,9 +40,42 @@ describe.each(RELEASES.filter(({ format }) => format >= 24))("in the data of $na
     await expect(posts.delete("first")).rejects.toThrow("FORBIDDEN");
   });
 
-  test("a store that got its key later has the values from before and after", async () => {
+  test("stored rules refuse a second owner, and protect a fixed field from inserts and deletes", async () => {
+    const { database } = await openGuarded(name);
+    const profiles = database.as({ sub: "ada" }).collection("profiles");
+
+    await profiles.insert({ owner: "ada" });
+
+    await expect(profiles.insert({ owner: ["ada", "bob"] })).rejects.toThrow("FORBIDDEN");
+    await expect(profiles.insert({ owner: "ada", plan: "paid" })).rejects.toThrow("is fixed");
+    await expect(profiles.delete("ada")).rejects.toThrow("is fixed");
+  });
+
+  test("an open without the option history keeps the stored window", async () => {
+    const { path, readManifest } = temporaryFixture(`${name}/guarded`);
+    const manifest = readManifest() as GuardedManifest;
+    await (await openDatabase(environmentAt(manifest), path)).close();
+
+    await using database = await openDatabase(environmentAt(manifest), path);
+
+    expect(await database.at(manifest.draftVersion).kv.get("draft")).toBe("first");
+  });
+
+  test("a stored document's version does not match its successor", async () => {
+    const { database } = await openGuarded(name);
+    const bookings = database.collection("bookings");
+    const { _version: ifVersion } = (await bookings.getDocument("room"))!;
+
+    await bookings.delete("room");
+    await bookings.insert({ _id: "room", guest: "bob" });
+
+    await expect(bookings.delete("room", { ifVersion })).rejects.toThrow("VERSION_MISMATCH");
+  });
+
+  test("a store that got its key later keeps its values, and loses its plain text", async () => {
     const { path } = temporaryFixture(`${name}/half-encrypted`);
     const provider = fileKeyProvider(join(path, "../master.keys"));
+    expect(filesContaining(path, PLAIN_SECRET)).not.toEqual([]);
 
     const running = await startNode({ name: "node-1", path, nodes: ALONE, provider });
     const { kv } = await running.node.open("default");
@@ -49,6 +83,7 @@ describe.each(RELEASES.filter(({ format }) => format >= 24))("in the data of $na
     await running.close();
 
     expect(values).toEqual([PLAIN_SECRET, true]);
+    expect(filesContaining(path, PLAIN_SECRET)).toEqual([]);
   });
 
   test("a cluster below format 19 keeps its geospatial index and its documents", async () => {
@@ -83,6 +118,13 @@ describe.each(RELEASES.filter(({ format }) => format >= 24))("in the data of $na
     }
   });
 });
+
+function filesContaining(folder: string, text: string): string[] {
+  return readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => join(parentPath, name))
+    .filter((file) => readFileSync(file).includes(text));
+}
 
 async function openGuarded(release: string) {
   const { path, readManifest } = temporaryFixture(`${release}/guarded`);
