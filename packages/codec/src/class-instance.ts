@@ -87,6 +87,11 @@ export function adviceAgainst(instance: object): string | undefined {
     return "convert it to an array or a string";
   }
   if (isBuiltIn) return "convert it to a string, a number or a plain object first";
+  return adviceAgainstHiddenData(instance);
+}
+
+/** Says what to do about an instance of a program's class that may keep data outside its own properties. */
+function adviceAgainstHiddenData(instance: object): string | undefined {
   if ("toJSON" in instance && typeof instance.toJSON === "function")
     return "its own properties may not be all of its data, so call its toJSON() and store the result";
   if (Object.keys(instance).length === 0 || inheritsData(instance))
