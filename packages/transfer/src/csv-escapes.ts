@@ -9,11 +9,6 @@ import { TransferFailure } from "./transfer-failure.ts";
 /** An export's first line begins with the column `_id`, is separated by commas, and ends with CRLF. */
 const EXPORT_HEADER = /^_id(?:,[^\r\n]*)?\r\n/;
 
-/** Whether a file begins as the output of `CsvWriter` does. */
-export function beginsLikeExport(head: Uint8Array): boolean {
-  return EXPORT_HEADER.test(new TextDecoder().decode(head));
-}
-
 /** Returns why a field cannot be imported unless the user says what its apostrophe means. */
 export function ambiguityOf(field: string): string {
   return (
@@ -22,22 +17,26 @@ export function ambiguityOf(field: string): string {
   );
 }
 
-/** Checks the fields of a file for which the user has not chosen whether to remove escapes. */
+/** Finds out whether a file is an export, unless the user has chosen whether to remove escapes. */
 export class EscapeSurvey {
+  readonly #choice: boolean | undefined;
   #mayBeExport: boolean;
   #ambiguity: string | undefined;
 
-  constructor(mayBeExport: boolean) {
-    this.#mayBeExport = mayBeExport;
+  /** @param head The beginning of the file. */
+  constructor(head: Uint8Array, choice: boolean | undefined) {
+    this.#choice = choice;
+    this.#mayBeExport = EXPORT_HEADER.test(new TextDecoder().decode(head));
   }
 
-  /** Whether the file is an export, judging by the fields so far. */
-  get isExport(): boolean {
-    return this.#mayBeExport;
+  /** Whether to remove escapes, judging by the fields so far. `undefined` if a field with one is ambiguous. */
+  get unescapes(): boolean | undefined {
+    return this.#choice ?? (this.#mayBeExport || undefined);
   }
 
   /** @throws {TransferFailure} if the file has an escaped string, and is not an export. */
   note(fields: readonly string[], line: number): void {
+    if (this.#choice !== undefined) return;
     for (const field of fields) {
       if (!needsApostrophe(field) || isTextFormula(field)) continue;
       if (hasEscapingApostrophe(field)) this.#ambiguity ??= `line ${line}: ${ambiguityOf(field)}`;

@@ -1,6 +1,6 @@
 import { type ReadNotes, UnfitValue } from "@kvs/codec";
 import { type Column, ColumnSurvey, type ColumnWishes, valueOf } from "./csv-columns.ts";
-import { EscapeSurvey, ambiguityOf, beginsLikeExport } from "./csv-escapes.ts";
+import { EscapeSurvey, ambiguityOf } from "./csv-escapes.ts";
 import { type Fields, hasEscapingApostrophe, readFields, unescaped } from "./csv-fields.ts";
 import { type CsvLayout, findLayout, isEmptyRecord } from "./csv-layout.ts";
 import type { SourceRecord } from "./source-record.ts";
@@ -81,17 +81,16 @@ export async function surveyCsv(
   const layout = await layoutOf(begun.head, begun.isWhole && isWhole, wishes.headerLine);
   if (layout === undefined) return undefined;
   const { footerLine, trims, nullText } = wishes;
-  const escapes =
-    wishes.unescapes === undefined ? new EscapeSurvey(beginsLikeExport(begun.head)) : undefined;
-  escapes?.note(layout.names, layout.headerLine);
-  const unescapes = wishes.unescapes ?? escapes?.isExport;
+  const escapes = new EscapeSurvey(begun.head, wishes.unescapes);
+  escapes.note(layout.names, layout.headerLine);
+  const { unescapes } = escapes;
   const names = unescapes === true ? layout.names.map(unescaped) : layout.names;
   const found = { ...layout, names, footerLine, trims, nullText, unescapes };
   const survey = new ColumnSurvey(names, { ...wishes, unescapes });
   const note = (record: RecordText): void => {
     const fields = record.problem === undefined ? fieldsOf(record.text, found).fields : undefined;
     if (fields === undefined || !isComplete(fields, names)) return;
-    escapes?.note(fields, record.line);
+    escapes.note(fields, record.line);
     survey.note(fields, record.line);
   };
   let last: RecordText | undefined;
@@ -103,7 +102,7 @@ export async function surveyCsv(
   if (isWhole && footerLine === undefined) survey.refuseTotal();
   return {
     ...found,
-    unescapes: escapes?.isExport === false ? undefined : unescapes,
+    unescapes: escapes.unescapes,
     columns: survey.columns(layout.delimiter, isWhole),
   };
 }
