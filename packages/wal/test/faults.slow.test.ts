@@ -154,7 +154,7 @@ test("power fails at any disk call of such an opening: nothing acknowledged is l
 
 test("power fails at any disk call of an opening without space: nothing acknowledged is lost", async () => {
   let crashed = 0;
-  for (const n of [20, 30, 40, 50]) {
+  for (const n of [20, 30, 40, 44]) {
     for (let call = 0; ; call++) {
       const { storage, model } = await failAt(n);
       let calls = 0;
