@@ -118,9 +118,24 @@ async function play(
   outcomes.push(
     await points.aggregate([{ $group: { _id: null, sum: { $sum: "$n" } } }], EXACT).toArray(),
   );
+  outcomes.push(await scanInInsertionOrder(db, random));
   for (const hint of ["_id_", "n_1", "a_-1_n_1"])
     outcomes.push(await things.find({ hint }, EXACT).toArray());
   return [...outcomes, (await db.kv.scan().toArray()).map(({ key, value }) => [key, value])];
+}
+
+async function scanInInsertionOrder(db: Database, random: Random): Promise<unknown[]> {
+  const messages = db.collection<object, unknown>("messages");
+  await db.createCollection("messages", { insertionOrder: true });
+  await messages.insertMany(
+    Array.from({ length: 400 }, (_, n) => ({ _id: (n * 7) % 400, n, room: random.below(9) })),
+  );
+  const counts = [{ $group: { _id: "$room", count: { $sum: 1 } } }, { $sort: { _id: 1 } }];
+  return [
+    await messages.find({ filter: { room: 1 } }).toArray(),
+    await messages.find({ sort: { room: 1 }, limit: 60 }).toArray(),
+    await messages.aggregate(counts).toArray(),
+  ];
 }
 
 function refusalOf(error: unknown): string {

@@ -68,6 +68,26 @@ export const BEST_CASES: Readonly<Record<keyof typeof SHORTCUTS, BestCase>> = {
     pairs: 21,
     prepare: onThings(MANY, ["n"], (things) => things.count({ n: { $gte: 0 } })),
   },
+  "unordered-scan": {
+    does: "a $group of 20,000 documents with insertion order",
+    calls: 1,
+    pairs: 21,
+    prepare: onOrderedThings((things) =>
+      things.aggregate([{ $group: { _id: "$kind", sum: { $sum: "$n" } } }]).toArray(),
+    ),
+  },
+  "sort-by-position": {
+    does: "a sort with a limit of 20,000 documents with insertion order",
+    calls: 1,
+    pairs: 21,
+    prepare: onOrderedThings((things) => things.find({ sort: { kind: 1 }, limit: 10 }).toArray()),
+  },
+  "filter-first": {
+    does: "a find that rejects all but one of 20,000 documents with insertion order",
+    calls: 1,
+    pairs: 21,
+    prepare: onOrderedThings((things) => things.find({ filter: { n: 0 } }).toArray()),
+  },
   "column-groups": {
     does: "a $group of 20,000 points by minute",
     calls: 1,
@@ -189,6 +209,20 @@ function onThings(
     );
     for (const field of indexed) await things.createIndex({ [field]: 1 });
     return (index) => work(things, index % length);
+  };
+}
+
+/** The ids of these documents have no relation to their insertion order. */
+function onOrderedThings(work: (things: Things) => Promise<unknown>): OfDatabase["prepare"] {
+  return async (db, sized) => {
+    const things: Things = db.collection("ordered");
+    const length = sized(MANY);
+    await things.drop();
+    await db.createCollection("ordered", { insertionOrder: true });
+    await things.insertMany(
+      Array.from({ length }, (_, n) => ({ _id: idOf((n * 7919) % length), n, kind: n % 10 })),
+    );
+    return () => work(things);
   };
 }
 

@@ -51,13 +51,12 @@ export function queryOf(command: Members, statement: Members, parts: QueryParts)
   const { filter = ALL, projection, skip = 0, limit = 0 } = parts;
   const collation = statement.filled("collation");
   const sort = statement.filled("sort");
-  const isNatural = isNaturalOrder(sort);
   const maxTimeMS = command.integer("maxTimeMS") ?? 0;
   const query = documentFrom({
     filter: collation === undefined ? filter : documentFrom({ $collation: filter }),
     collation,
-    sort: isNatural ? undefined : sort,
-    hint: isNatural ? sort : statement.hint(),
+    sort,
+    hint: statement.hint(),
     projection,
     skip: unlessZero(skip),
     limit: unlessZero(limit),

@@ -110,13 +110,14 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
       methods[request.type];
     if (method !== undefined) return method.call(this, request as never, context) as AnswerTo<R>;
     if (!("query" in request) || request.type === "live") throw misplaced(request.type);
-    const { memoryBytes, memoryQuota, queries, scans, span } = context;
+    const { memoryBytes, memoryQuota, queries, scans, span, insertionOrder } = context;
     const source = this.documents.source(request.collection, {
       memoryBytes,
       memoryQuota,
       queries,
       scans,
       span,
+      insertionOrder,
     });
     return QUERIES[request.type](request as never, source, context) as AnswerTo<R>;
   }

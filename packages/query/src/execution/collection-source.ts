@@ -24,7 +24,7 @@ import type { RuledCollection } from "./ruled-collection.ts";
 /** What a query takes from the context of its request. */
 export type SourceContext = Pick<
   RequestContext,
-  "memoryBytes" | "memoryQuota" | "kill" | "queries" | "scans" | "span"
+  "memoryBytes" | "memoryQuota" | "kill" | "queries" | "scans" | "span" | "insertionOrder"
 >;
 
 /** Where a query finds the documents of a collection. @throws {KvsError} `QUERY_BAD_NAME`. */
@@ -47,6 +47,7 @@ export function sourceOf(
     traceId: span?.traceId,
     kill,
     scans,
+    isForDriver: context.insertionOrder !== undefined,
     clock,
     turns,
     sortSpace: limitedSpace(sortSpace, context),

@@ -22,6 +22,7 @@ import { Encoded, type Explanation, type FindQuery, decodeQuerySoon } from "@kvs
 import { takeGeoRule } from "../indexes/geo/pairs-first.ts";
 import { planForSource } from "../indexes/series/sorted-meta.ts";
 import { COLLATION_COST } from "../language/collation/collation.ts";
+import { parsePath } from "../language/document-path.ts";
 import { PAUSE_WORK } from "../language/element-stack.ts";
 import { type FilterNode } from "../language/filter/filter-node.ts";
 import { geoTestsAt } from "../language/filter/geo-test.ts";
@@ -348,7 +349,7 @@ export class QueryExecution extends ManyFields implements Turns {
     if (indexSearch !== undefined || need === "count") return undefined;
     if (sort.length > 0 && limit < Infinity)
       return {
-        take: (bytes, from, to) => this.#dropLate?.(bytes, from, to) === true,
+        take: (bytes, from, to, position) => this.#dropLate?.(bytes, from, to, position) === true,
         paths: sort.map(({ path }) => path.names),
         onlyDrops: true,
       };
@@ -456,8 +457,9 @@ export class QueryExecution extends ManyFields implements Turns {
     const { sort } = this.plan;
     const space = this.#source.sortSpace;
     this.#isSorting = true;
+    const direction = this.#search!.positionDirection;
     const sorter = new ExternalSorter({
-      sort,
+      sort: direction === undefined ? sort : [...sort, { path: POSITION_PATH, direction }],
       skip,
       limit,
       space,
@@ -472,7 +474,11 @@ export class QueryExecution extends ManyFields implements Turns {
         for (const match of await this.#test(step.documents, step.isDecided)) {
           const key = withScores(match.key!, sort, match.document);
           if (this.#paging?.follows(key) === false) continue;
-          const spilled = sorter.add(match.document, key);
+          const { document } = match;
+          const spilled = sorter.add(
+            document,
+            direction === undefined ? key : [...key, document.position],
+          );
           if (spilled !== undefined) await spilled;
         }
         if (sorter.isFull && !this.#search!.isSorted) this.#dropLate ??= this.#dropperFor(sorter);
@@ -486,11 +492,17 @@ export class QueryExecution extends ManyFields implements Turns {
   #dropperFor(sorter: ExternalSorter): Sink["take"] {
     const { sort, scope } = this.plan;
     if (sort.some(isByScore) || !readsStoredBytes(this)) return undefined;
-    return feeding(
-      droppingLate(sort, () => sorter),
-      scope,
-      this.#source.sortSpace.budget,
+    let offered: number | undefined;
+    const sink = droppingLate(
+      sort,
+      () => sorter,
+      () => offered,
     );
+    const feed = feeding(sink, scope, this.#source.sortSpace.budget);
+    return (bytes, from, to, position) => {
+      offered = position;
+      return feed(bytes, from, to);
+    };
   }
 
   /** Prepares the lists of the filter. It runs even if no document is tested, so that an invalid regular expression is always an error. */
@@ -629,6 +641,8 @@ export class QueryExecution extends ManyFields implements Turns {
   }
 }
 
+/** Names the last value of a sort key, if that is the document's position in the insertion order. */
+const POSITION_PATH = parsePath("$natural");
 /** The size of a page whose query has no limit. */
 const PAGE_DOCUMENTS_DEFAULT = 100;
 /** A long document takes so many times its length while it is tested: a walk holds it twice, and leaves as much garbage. */

@@ -1,7 +1,7 @@
 import type { Explanation, PlanDescription } from "@kvs/protocol";
 import { describePlan, summaryOf } from "./describe-plan.ts";
 import { FallbackReader } from "./fallback-reader.ts";
-import { type Plans, isScan } from "./index-plan.ts";
+import { type Plans, isOrderScan, isScan, positionScanOf } from "./index-plan.ts";
 import { PlanReader, type PlanReaderDependencies, type Step } from "./plan-reader.ts";
 import type { Choice, Planner } from "./planner.ts";
 
@@ -26,9 +26,10 @@ export type ExplainedPath = Pick<Explanation, "plan" | "rejectedPlans" | "isCach
 export type DocumentReader = Pick<
   PlanReader,
   "counted" | "heldBytes" | "isAtEnd" | "isScanning" | "close"
-> & {
-  next(): Step | undefined | Promise<Step | undefined>;
-};
+> &
+  Partial<Pick<PlanReader, "positionDirection">> & {
+    next(): Step | undefined | Promise<Step | undefined>;
+  };
 
 /** Reads ranges of indexes, or of the documents themselves. */
 export class PlannedPath implements AccessPath {
@@ -57,6 +58,13 @@ export class PlannedPath implements AccessPath {
   }
 
   open(deps: PlanReaderDependencies): DocumentReader {
+    const plan = this.#choice.plans[0]!;
+    const { rows, space } = deps.view;
+    const byPosition = rows.shortcuts["sort-by-position"];
+    if (isOrderScan(plan) && !plan.isSorted && byPosition.isOn) {
+      byPosition.noteTaken();
+      return new PlanReader({ plans: [positionScanOf(plan, space)], isCached: false }, deps);
+    }
     const Reader = this.#choice.fallback === undefined ? PlanReader : FallbackReader;
     return new Reader(this.#choice, deps);
   }

@@ -30,6 +30,8 @@ export interface DocumentSource {
   /** As `RequestContext.kill`: the query fails with its reason at the next pause. */
   readonly kill?: CancelSignal | undefined;
   readonly scans?: RequestContext["scans"];
+  /** Whether the caller is a MongoDB driver, for which the hint `{$natural: -1}` means the newest first. */
+  readonly isForDriver?: boolean;
   readonly clock: Clock;
   readonly turns: Turns;
   readonly sortSpace: SortSpace;

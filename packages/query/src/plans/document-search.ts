@@ -24,6 +24,7 @@ import { BY_ID, NO_COLLECTION, summaryOf } from "./describe-plan.ts";
 import { Constants, withComparisons } from "./expression-bounds.ts";
 import { conditionsOf } from "./field-bounds.ts";
 import { fixedPathOf } from "./fixed-path.ts";
+import { noInsertionOrder } from "./hint.ts";
 import { type Step, type Sink } from "./plan-reader.ts";
 import { type PlannedQuery } from "./plan-search.ts";
 import { type Choice, Planner } from "./planner.ts";
@@ -47,7 +48,7 @@ export type Need =
   | "count"
   | { readonly distinct: string }
   | Partial<
-      Pick<PlannedQuery, "paths" | "groups" | "sample"> & {
+      Pick<PlannedQuery, "paths" | "groups" | "sample" | "ignoresOrder"> & {
         readonly orderedPaths: readonly string[];
       }
     >;
@@ -83,6 +84,8 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
   #isById: boolean;
   /** Set by `choose` in a transaction, unless the query reads whole documents. */
   #fields: ReadFields | undefined;
+  /** Whether the query asks for insertion order by `$natural`. Paging replaces the query, so the constructor decides. */
+  readonly #asksForOrder: boolean;
   #steps = 0;
   /** The step that ended a run, until it is given out. */
   #held: Step | undefined;
@@ -93,6 +96,7 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
     this.#need = need;
     this.#deps = deps;
     this.#isById = query.id !== undefined && query.hint === undefined;
+    this.#asksForOrder = need !== "count" && asksForOrder(query, deps.source);
   }
 
   /** As `PlanReader.counted`. */
@@ -103,6 +107,11 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
   /** As `PlanReader.heldBytes`. */
   get heldBytes(): number {
     return this.#reader?.heldBytes ?? this.#onlyBytes;
+  }
+
+  /** As `PlanReader.positionDirection`. */
+  get positionDirection(): 1 | -1 | undefined {
+    return this.#reader?.positionDirection;
   }
 
   get isScan(): boolean {
@@ -190,6 +199,7 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
     const seeing = view.catalog();
     const catalog = seeing instanceof Promise ? await seeing : seeing;
     const { source, meter, turns, sink } = this.#deps;
+    if (this.#asksForOrder) requireNaturalOrder(catalog, source.collection);
     const query = plannedQuery(this.#query, this.#need);
     const fixed = fixedPathOf(catalog, this.#query, query, turns);
     // An explanation counts the documents that do not match, too.
@@ -314,6 +324,18 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
     if (this.#path !== undefined) return this.#path.describe();
     return this.#isById ? BY_ID : NO_COLLECTION;
   }
+}
+
+/** A forward hint only forces a scan. So does a backward one, except for MongoDB's drivers. */
+function asksForOrder({ hint, sort }: QueryPlan, { isForDriver }: DocumentSource): boolean {
+  if (hint?.type !== "natural" || sort.length > 0) return false;
+  return hint.isSort === true || (hint.direction < 0 && isForDriver === true);
+}
+
+/** As in MongoDB, the natural order of a clustered collection or a time series is that of its storage. */
+function requireNaturalOrder({ order, series, entry }: Catalog, collection: string): void {
+  if ((order ?? series ?? entry.options?.clusteredName) === undefined)
+    throw noInsertionOrder(collection);
 }
 
 /** The indexes that a choice may come to read. */
@@ -450,6 +472,7 @@ function partNeeded(
   const isAll = isUnsorted && isFree && conditionsOf(filter).length === 0;
   return {
     paths: need.paths,
+    ignoresOrder: isUncut && need.ignoresOrder,
     groups: isUncut ? need.groups : undefined,
     sample: isAll ? need.sample : undefined,
   };

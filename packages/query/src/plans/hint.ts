@@ -9,7 +9,7 @@ import { INDEX_FIELDS_MAX } from "../indexes/index-rows.ts";
 export type Hint =
   | { readonly type: "name"; readonly name: string }
   | { readonly type: "key"; readonly key: readonly (readonly unknown[])[] }
-  | { readonly type: "natural"; readonly direction: number };
+  | { readonly type: "natural"; readonly direction: number; readonly isSort?: boolean };
 
 /** @returns `undefined` for no hint, or an empty one. @throws {KvsError} `QUERY_BAD_HINT`. */
 export function parseHint(hint: unknown): Hint | undefined {
@@ -36,7 +36,16 @@ export function parseHint(hint: unknown): Hint | undefined {
 export function naturalSort(sort: unknown): Hint | undefined {
   const pairs: unknown = isDocument(sort) ? entriesOf(sort) : sort;
   const only: unknown = Array.isArray(pairs) && pairs.length === 1 ? pairs[0] : undefined;
-  return isPair(only) && only[0] === "$natural" ? parseHint(pairs) : undefined;
+  const hint = isPair(only) && only[0] === "$natural" ? parseHint(pairs) : undefined;
+  return hint?.type === "natural" ? { ...hint, isSort: true } : undefined;
+}
+
+/** The error for a query that asks for the insertion order of a collection that has none. */
+export function noInsertionOrder(collection: string): Error {
+  return badHint(
+    `to be ordered by $natural, a collection must keep insertion order, but ${showValue(collection)} does not; ` +
+      'sort by _id or another field, or copy the documents into a new collection with "insertionOrder"',
+  );
 }
 
 function isPair(pair: unknown): pair is [string, string | NumberValue] {

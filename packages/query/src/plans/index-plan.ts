@@ -78,6 +78,8 @@ export interface IndexPlan {
   readonly needsId: boolean;
   /** For `distinct` and for groups: the first entry, or that and the last, is enough for each value of this field. */
   readonly skippedField: number | undefined;
+  /** Whether each document comes with its `position`: see `positionScanOf`. */
+  readonly readsPositions?: boolean;
 }
 
 /** What the keys of the first entries of a page begin with, behind the merged fields. Bytes are strings, as in intervals.ts. */
@@ -149,6 +151,22 @@ export function scanOf(index: PlannedIndex): IndexPlan {
   };
 }
 
+/**
+ * Returns a scan that finds the documents of a scan in insertion order, but by `_id`, which needs
+ * no lookup for each document. The caller restores the order from their positions. Documents that
+ * share a position come in the same order in both scans.
+ *
+ * @param space The space of the collection.
+ */
+export function positionScanOf({ isExact, isReverse }: IndexPlan, space: number): IndexPlan {
+  return { ...scanOf(idIndex(space)), isExact, isReverse, readsPositions: true };
+}
+
+/** Whether a plan reads all documents in insertion order, or in its reverse. */
+export function isOrderScan({ index }: IndexPlan): boolean {
+  return index.fields === ORDER_FIELDS;
+}
+
 export function isIdIndex({ fields }: PlannedIndex): boolean {
   return fields === ID_FIELDS;
 }
@@ -160,7 +178,7 @@ export function isBounded({ bounds, index }: IndexPlan): boolean {
 
 /** Whether a plan reads all documents in the order of their ids or of their insertion, or in its reverse. */
 export function isScan(plan: IndexPlan): boolean {
-  return (isIdIndex(plan.index) && !isBounded(plan)) || plan.index.fields === ORDER_FIELDS;
+  return (isIdIndex(plan.index) && !isBounded(plan)) || isOrderScan(plan);
 }
 
 /** How many ranges the first `fields` of some bounds give. */

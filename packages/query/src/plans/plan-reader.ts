@@ -3,7 +3,7 @@ import { ManyFields } from "@kvs/env";
 import type { Bucket } from "@kvs/series";
 import { type Entry, type ScanRange } from "@kvs/txn";
 import type { CollectionView } from "./collection-view.ts";
-import { documentStart, keyOfRow, storedDocument } from "../rows/rows.ts";
+import { documentStart, keyOfRow, sequenceOf, storedDocument } from "../rows/rows.ts";
 import { idKeyOfEntry, orderedPrefixOf, rowKeyOfEntry } from "../indexes/index-rows.ts";
 import { queryError } from "../language/query-error.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
@@ -13,13 +13,16 @@ import { type Paths } from "../language/stored/path-reader.ts";
 import { MAYBE, NO, YES } from "../language/stored/stored-comparison.ts";
 import { type StoredTest, storedTestFor } from "../language/stored/stored-filter.ts";
 import { coveredDocument } from "./covered-document.ts";
+import { FilterFirstReader } from "./filter-first-reader.ts";
 import { IndexIntersection } from "./index-intersection.ts";
 import {
   type IndexPlan,
   type Plans,
   idIndex,
   isIdIndex,
+  isOrderScan,
   isScan,
+  positionScanOf,
   rangeAt,
   scanOf,
 } from "./index-plan.ts";
@@ -62,8 +65,11 @@ export interface Sink {
   /**
    * Is offered the document in [from, to), which may lie in its page, once all earlier matches have reached the caller.
    * It keeps no reference to the bytes. Absent in a sink that takes only columns.
+   * It gets the document's position only from a plan that `readsPositions`.
    */
-  readonly take?: ((bytes: Uint8Array, from: number, to: number) => boolean) | undefined;
+  readonly take?:
+    | ((bytes: Uint8Array, from: number, to: number, position?: number) => boolean)
+    | undefined;
   /** All that `take` reads. The document that it is given may have only the top-level members of these paths. */
   readonly paths: Paths;
   /** True if it takes only documents that change no result. It is then offered documents ahead of earlier matches too. */
@@ -133,6 +139,8 @@ export class PlanReader extends ManyFields {
   #matchCount = 0;
   /** A step ends once so many documents are examined, so that the fallback can take over there. */
   #pauseAtDocuments: number;
+  /** The same as `#reader`, in a scan in insertion order that may reject documents. */
+  #filterFirst: FilterFirstReader | undefined;
 
   constructor({ plans, entries, intersection, fallback }: Choice, deps: PlanReaderDependencies) {
     super();
@@ -151,6 +159,12 @@ export class PlanReader extends ManyFields {
   /** Whether the latest step came from the documents themselves, and not through an index. */
   get isScanning(): boolean {
     return isIdIndex(this.#plan.index);
+  }
+
+  /** Set if the caller must break the ties of its sort by the documents' positions, in this direction. */
+  get positionDirection(): 1 | -1 | undefined {
+    if (this.#plan.readsPositions !== true) return undefined;
+    return this.#plan.isReverse ? -1 : 1;
   }
 
   /** Of the rows and the documents that it has read last. */
@@ -303,10 +317,23 @@ export class PlanReader extends ManyFields {
       return new SkippingReader(view.rows, plan, query, examined);
     const options = { firstRows: this.#firstRows(), inPage: this.#testInPage() };
     const reader = readerOf(view.rows, plan, options);
+    if (isOrderScan(plan) && plan.isSorted) return this.#filteringFirst(plan, reader);
     const { sample } = query;
     return sample === undefined || !isScan(plan)
       ? reader
       : new SamplingReader(view.rows, rangeAt(plan, 0), sample, reader);
+  }
+
+  /** Lets a scan in insertion order skip the documents that the filter or the sink would reject. */
+  #filteringFirst(plan: IndexPlan, inOrder: RowReader): RowReader {
+    const deps = this.#deps;
+    const { rows, space } = deps.view;
+    const mayReject = this.#test !== undefined || deps.sink?.onlyDrops === true;
+    if (!mayReject || !rows.shortcuts["filter-first"].isOn) return inOrder;
+    const choice = { plans: [positionScanOf(plan, space)], isCached: false };
+    const openScan = (sink: Sink): PlanReader => new PlanReader(choice, { ...deps, sink });
+    this.#filterFirst = new FilterFirstReader(plan, inOrder, deps, openScan);
+    return this.#filterFirst;
   }
 
   /**
@@ -358,7 +385,7 @@ export class PlanReader extends ManyFields {
   /** Drops what does not match, and counts the matches or offers them to the sink. */
   #evaluateInPage(counts: boolean): InPage | undefined {
     const { view, query, examined, sink, needsSlot } = this.#deps;
-    const { isExact, isSorted } = this.#plan;
+    const { isExact, isSorted, readsPositions } = this.#plan;
     const test = this.#test;
     // A plan that gives the order of a sort reads no more than its limit, so there is nothing to drop.
     const isOrdered = isSorted && query.sort.length > 0;
@@ -366,12 +393,13 @@ export class PlanReader extends ManyFields {
     if (test === undefined && (!isExact || take === undefined)) return undefined;
     const keepsOrder = take !== undefined && sink!.onlyDrops !== true;
     const returnRowsMax = keepsOrder ? RETURN_TAKEN_ROWS : RETURN_ROWS;
-    const isDone = (bytes: Uint8Array, from: number, to: number): boolean => {
+    const isDone = (bytes: Uint8Array, row: number, from: number, to: number): boolean => {
       const answer = test === undefined ? YES : test(bytes, from, to);
       if (answer !== YES) return answer === NO;
       if (counts) this.counted++;
       if (counts || take === undefined) return counts;
-      return !(keepsOrder && this.#rowsUnderWay > 0) && take(bytes, from, to);
+      if (keepsOrder && this.#rowsUnderWay > 0) return false;
+      return take(bytes, from, to, readsPositions === true ? sequenceOf(bytes, row) : undefined);
     };
     let rows = 0;
     let returnRows = needsSlot === true ? RETURN_ROWS : returnRowsMax;
@@ -386,7 +414,7 @@ export class PlanReader extends ManyFields {
       const isLeft =
         from === to || rows === 0 || examined.documentsExamined >= this.#pauseAtDocuments;
       const start = isLeft ? -1 : documentStart(bytes, from);
-      const isKept = start < 0 || !isDone(bytes, start, to);
+      const isKept = start < 0 || !isDone(bytes, from, start, to);
       if (isKept) this.#rowsUnderWay++;
       else examined.documentsExamined++;
       return isKept;
@@ -419,10 +447,11 @@ export class PlanReader extends ManyFields {
   #documentOf(entry: Entry): StoredDocument | undefined | Promise<StoredDocument | undefined> {
     const { view, examined } = this.#deps;
     const plan = this.#plan;
-    if (isIdIndex(plan.index)) {
-      examined.documentsExamined++;
-      const isNew = this.#seen?.isNew(keyOfRow(entry.key)) ?? true;
-      return isNew && !this.#counts() ? storedDocument(entry.key, entry.value) : undefined;
+    if (isIdIndex(plan.index)) return this.#documentIn(entry);
+    if (isOrderScan(plan)) {
+      // The index of the insertion order is hidden, so its entries count as documents.
+      if (this.#filterFirst?.hasExaminedAll !== true) examined.documentsExamined++;
+      return this.#counts() ? undefined : view.documentAt(rowKeyOfEntry(view.space, entry));
     }
     examined.keysExamined++;
     if (plan.testsKeys && !isWithin(entry.key, plan)) return undefined;
@@ -431,6 +460,16 @@ export class PlanReader extends ManyFields {
     if (covered !== undefined) return covered;
     examined.documentsExamined++;
     return view.documentAt(rowKeyOfEntry(view.space, entry));
+  }
+
+  /** As `#documentOf`, for a row of the collection itself. */
+  #documentIn({ key, value }: Entry): StoredDocument | undefined {
+    this.#deps.examined.documentsExamined++;
+    const isNew = this.#seen?.isNew(keyOfRow(key)) ?? true;
+    if (!isNew || this.#counts()) return undefined;
+    const document = storedDocument(key, value);
+    if (this.#plan.readsPositions !== true) return document;
+    return { id: document.id, data: document.data, position: sequenceOf(value) };
   }
 
   #isWanted(entry: Entry): boolean {
@@ -458,10 +497,11 @@ export class PlanReader extends ManyFields {
     const { data } = document;
     this.#stepBytes += data.length;
     const answer = this.#plan.isExact ? YES : (this.#test?.(data, 0, data.length) ?? MAYBE);
-    if (answer === NO) return;
+    if (answer === NO) return this.#filterFirst?.noteRejected();
     if (answer === YES) this.#matchCount++;
     else step.isDecided = false;
     if (answer === MAYBE || !this.#offers(step, data)) step.documents.push(document);
+    else if (this.#deps.sink!.onlyDrops === true) this.#filterFirst?.noteRejected();
   }
 
   /** Offers a match to the sink, and returns whether it was taken. */

@@ -38,6 +38,8 @@ export interface PlannedQuery extends Pick<FilterToTest, "memberships" | "scope"
   /** Whether the caller only wants the different values at its one path. */
   readonly isDistinct: boolean;
   readonly isCount: boolean;
+  /** Whether the caller takes all matches, and its result does not depend on their order. */
+  readonly ignoresOrder?: boolean | undefined;
   readonly groups?: Groups | undefined;
   /** Set only for a query of all documents in any order, without a hint. */
   readonly sample?: Sample | undefined;

@@ -1,6 +1,7 @@
 import type { Catalog } from "../indexes/catalog.ts";
 import { type Turns } from "@kvs/codec";
 import { type Entry } from "@kvs/txn";
+import type { SortField } from "../language/sort/sort-spec.ts";
 import type { RowView } from "../rows/row-access.ts";
 import type { CollectionView } from "./collection-view.ts";
 import type { IndexPlanner } from "../indexes/index-kind.ts";
@@ -129,7 +130,7 @@ export class Planner {
   ): Promise<Choice> {
     const catalog = seeing instanceof Promise ? await seeing : seeing;
     this.#cache = catalog.choices;
-    if (catalog.order !== undefined && showsOrder(this.#query))
+    if (catalog.order !== undefined && this.#needsInsertionOrder())
       this.#scanned = orderIndex(catalog.order.space);
     this.#indexes = [new OrderedPlanner(ID_KEY, this.#id), ...catalog.planners];
     this.#hasIndexes = catalog.planners.length > 0;
@@ -141,6 +142,16 @@ export class Planner {
     const evident = this.#evident();
     if (evident !== undefined) return { plans: [evident], isCached: false };
     return plans.length > 1 || this.#unions.length > 0 ? this.#among() : this.#orScan(plans[0]!);
+  }
+
+  /** Whether a scan must find the documents in insertion order, because the result could show it. */
+  #needsInsertionOrder(): boolean {
+    const { isCount, isDistinct, sample, ignoresOrder, sort } = this.#query;
+    if (isCount || isDistinct || sample !== undefined) return false;
+    const shortcut = this.#view.rows.shortcuts["unordered-scan"];
+    if (!shortcut.isOn || !(ignoresOrder === true || sort.some(isTieless))) return true;
+    shortcut.noteTaken();
+    return false;
   }
 
   /** Finds the plans. An equality takes that of the one before, with its own value. */
@@ -526,9 +537,9 @@ function readsDocuments({ plans }: Estimate): boolean {
   return plans.length === 1 && (isIdIndex(plans[0]!.index) || isScan(plans[0]!));
 }
 
-/** Whether the answer depends on the order in which a scan finds the documents. */
-function showsOrder({ isCount, isDistinct, sample }: PlannedQuery): boolean {
-  return !isCount && !isDistinct && sample === undefined;
+/** Whether no two documents tie in this field of a sort. Under a collation, even ids can. */
+function isTieless({ path, collation }: SortField): boolean {
+  return path.text === "_id" && collation === undefined;
 }
 
 /** Whether the second plan bounds a field that the first does not, which has to read documents to know. */

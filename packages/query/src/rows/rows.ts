@@ -4,6 +4,7 @@ import {
   ByteWriter,
   compareBytes,
   decodeKey,
+  readVarint,
   varintLength,
   writeVarint,
 } from "@kvs/codec";
@@ -214,9 +215,9 @@ export function documentStart(bytes: Uint8Array, from: number): number {
   return at + 1;
 }
 
-/** The sequence number in the row of a document; 0 if it has none. */
-export function sequenceOf(row: Uint8Array): number {
-  return row[0]! < FORM_NUMBERED ? 0 : new ByteReader(row.subarray(1)).varint();
+/** The sequence number in the row of a document, which begins at `from`; 0 if it has none. */
+export function sequenceOf(row: Uint8Array, from = 0): number {
+  return row[from]! < FORM_NUMBERED ? 0 : readVarint(row, from + 1);
 }
 
 /** A copy of a document's row, which has no sequence number, with this one. */

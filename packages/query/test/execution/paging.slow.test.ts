@@ -119,7 +119,7 @@ type Fields = Record<string, 1 | -1>;
 const SEEKS: [string, Fields[], FindQuery, IndexOptions?][] = [
   ["no sort", [], {}],
   ["no sort, under a collation", [], { collation }],
-  ["the reverse of the stored order", [], { sort: { $natural: -1 } }],
+  ["the reverse of the stored order", [], { hint: { $natural: -1 } }],
   ["a list of ids", [], { filter: { _id: { $in: idsOf(ROWS) } }, sort: { _id: -1 } }],
   ["an equality", [{ a: 1 }], { filter: { a: 1 } }],
   ["ties", [{ a: 1 }], { sort: { a: 1 } }],

@@ -11,12 +11,22 @@ import {
 } from "@kvs/codec";
 import { type GroupEnds } from "../../indexes/series/series-path.ts";
 import { type Need } from "../../plans/document-search.ts";
+import { ignoresOrder } from "./order-needs.ts";
 import { flagOf } from "./stage-effects.ts";
 import { type StageCall } from "./stage.ts";
 import { sampleSize } from "./stream-stages.ts";
 
-/** @param call A stage that has been compiled. */
-export function needOf(call: StageCall | undefined): Need {
+type PartNeed = "whole" | Exclude<Need, string | { readonly distinct: string }>;
+
+/** @param calls The stages after the query, which have been compiled. */
+export function needOf(calls: readonly StageCall[]): Need {
+  const need = fieldsNeededBy(calls[0]);
+  // Under a collation, the first of several equal strings stands for all of them.
+  if (calls[0]?.within.collation !== undefined || !ignoresOrder(calls)) return need;
+  return { ...(need !== "whole" && need), ignoresOrder: true };
+}
+
+function fieldsNeededBy(call: StageCall | undefined): PartNeed {
   if (call?.name === "$sample")
     return { sample: { size: sampleSize(call), random: call.run.scope.random } };
   if (call?.name === "$project") return includedBy(call);
@@ -58,7 +68,7 @@ function groupsOf(call: StageCall): GroupEnds | undefined {
  * Returns the paths of a `$project` that only includes fields. An index may cover one field and `_id`. It could give
  * several fields in another order than the document has them.
  */
-function includedBy({ operand }: StageCall): Need {
+function includedBy({ operand }: StageCall): PartNeed {
   const members = new Map(entriesIn(operand));
   const id = members.has("_id") ? flagOf(members.get("_id")!) : true;
   members.delete("_id");

@@ -8,7 +8,7 @@ import {
   encodeDocument,
 } from "@kvs/codec";
 import { KvsError, ManyFields, type Shortcuts, type Soon, finish, isKvsError } from "@kvs/env";
-import { type MemoryLimits, type RequestContext, protocolError } from "@kvs/protocol";
+import { type MemoryLimits, protocolError } from "@kvs/protocol";
 import { CollectionView, type DocumentSource, NO_ID_INDEX } from "../../plans/collection-view.ts";
 import { rowKeyOfId } from "../../rows/document-id.ts";
 import { type DocumentRows } from "../document-rows.ts";
@@ -31,7 +31,7 @@ import { metaOf, withMeta } from "../../language/document-meta.ts";
 import type { Thresholds } from "../../rows/thresholds.ts";
 import { type Decoding, withMembers } from "../../language/stored-members.ts";
 import { type PathReader } from "../../language/stored/path-reader.ts";
-import { sourceOf } from "../collection-source.ts";
+import { type SourceContext, sourceOf } from "../collection-source.ts";
 
 /** Sorts that are under way at once, as in the branches of a `$facet`. Each takes a megabyte even when there is no room. */
 const SORTS_MAX = 32;
@@ -58,7 +58,7 @@ export class PipelineRun extends ManyFields implements Turns {
   /** The own collation of the first collection that `open` was given. */
   firstCollation: object | undefined;
   readonly #documents: DocumentRows;
-  readonly #context: Pick<RequestContext, keyof MemoryLimits | "queries" | "scans" | "span">;
+  readonly #context: SourceContext;
   readonly #space: SortSpace;
   readonly #decoding: Decoding;
   readonly #sources = new Map<string, DocumentSource>();
@@ -73,13 +73,13 @@ export class PipelineRun extends ManyFields implements Turns {
   constructor(
     documents: DocumentRows,
     { memoryBytes, memoryQuota }: MemoryLimits,
-    { queries, scans, span }: Pick<RequestContext, "queries" | "scans" | "span"> = {},
+    { queries, scans, span, insertionOrder }: SourceContext = {},
   ) {
     super();
     const { rows } = documents;
     const { random, timeZones } = rows;
     this.#documents = documents;
-    this.#context = { memoryBytes, memoryQuota, queries, scans, span };
+    this.#context = { memoryBytes, memoryQuota, queries, scans, span, insertionOrder };
     this.#space = limitedSpace(rows.sortSpace, this.#context);
     this.#decoding = { turns: this, decoding: this.#space.decoding };
     this.shortDocument = rows.budget.shortDocument;

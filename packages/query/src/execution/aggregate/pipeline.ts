@@ -118,7 +118,7 @@ export async function compilePipeline(
     calls.push(new StageCall({ name, operand: checked, at }, within, left.slice(position + 1)));
     stages.push(await STAGES.get(name)!(calls.at(-1)!));
   }
-  if (query !== undefined) query.need = needOf(calls[0]);
+  if (query !== undefined) query.need = needOf(calls);
   const counted = query && calls[0] && counting(calls[0], query);
   if (counted !== undefined) stages[0] = counted;
   const stage: Stage = (input) =>

@@ -56,7 +56,7 @@ export function orderEntry(order: OrderIndex, number: number, row: Uint8Array): 
 }
 
 /** What the keys of the entries with this number begin with. In a capped collection it is the whole key. */
-export function orderKey({ space }: OrderIndex, number: number): Uint8Array {
+export function orderKey({ space }: Pick<OrderIndex, "space">, number: number): Uint8Array {
   const key = new Uint8Array(FIRST_ENTRY.length + NUMBER_BYTES);
   key.set(FIRST_ENTRY);
   for (let at = key.length - 1, rest = number; rest > 0; at--, rest = Math.floor(rest / 0x100))
@@ -65,8 +65,14 @@ export function orderKey({ space }: OrderIndex, number: number): Uint8Array {
 }
 
 export function numberOfEntry({ key }: Pick<Entry, "key">): number {
+  return numberOfKey(key, 0);
+}
+
+/** Returns the number in the key of an entry, which begins at `from`. */
+export function numberOfKey(bytes: Uint8Array, from: number): number {
+  const start = from + NUMBER_AT;
   let number = 0;
-  for (let at = NUMBER_AT; at < NUMBER_AT + NUMBER_BYTES; at++) number = number * 0x100 + key[at]!;
+  for (let at = start; at < start + NUMBER_BYTES; at++) number = number * 0x100 + bytes[at]!;
   return number;
 }
 

@@ -25,6 +25,8 @@ export interface StoredDocument {
   /** Its `_id`, a text that is not empty; `undefined` if the `_id` is the first member of `data`. */
   readonly id: string | undefined;
   readonly data: Uint8Array;
+  /** Its sequence number in the insertion order. Only a plan that `readsPositions` sets it. */
+  readonly position?: number;
 }
 
 /** A new object to decode the members of a document into: it has the `_id`, unless that is among them. */

@@ -54,10 +54,15 @@ export function feeding(
   };
 }
 
-/** A sink that takes the documents which a sort with a limit would drop. */
+/**
+ * A sink that takes the documents which a sort with a limit would drop.
+ *
+ * @param position Returns the position of the offered document, if the sorter's keys end with it.
+ */
 export function droppingLate(
   sort: SortSpec,
   sorter: () => ExternalSorter | undefined,
+  position?: () => number | undefined,
 ): DocumentSink {
   // A string `_id` is not in the page. So where the `_id` only breaks ties, the other fields decide, and ties are not dropped.
   const breaksTies = sort.length > 1 && sort.at(-1)!.path.text === "_id";
@@ -68,7 +73,9 @@ export function droppingLate(
       documents.every((document) => {
         // `$unwind` may have made many copies, and a collation key takes much longer than decoding its string.
         if (documents.length > 1 || sort[0]!.collation !== undefined) run.spend(sizeOf(document));
-        return sorter()?.isTooLate(sortKeyOf(document, fields)) === true;
+        const key = sortKeyOf(document, fields);
+        const last = breaksTies ? undefined : position?.();
+        return sorter()?.isTooLate(last === undefined ? key : [...key, last]) === true;
       }),
     commit: () => undefined,
   };
