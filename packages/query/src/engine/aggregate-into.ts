@@ -23,6 +23,7 @@ import { type CollectionService } from "./catalog/collection-service.ts";
 import { type DocumentRows } from "../execution/document-rows.ts";
 import { insertInto } from "../execution/collection-writes.ts";
 import { ModifyDocuments } from "../execution/modify-documents.ts";
+import { unlessDropped } from "../execution/unless-dropped.ts";
 import { whileMoved } from "../indexes/named-writes.ts";
 import { emptiedMark } from "../rows/change-log-rows.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
@@ -77,7 +78,6 @@ export class AggregateInto {
     try {
       // A pipeline that is refused does not make its collection.
       const isOut = await this.#withResults(this.#documents, async ({ writer }) => writer.isOut);
-      await this.#deps.collections.createImplied(this.#request.into, this.#context);
       const isAtomic = this.#request.atomicity !== "document";
       if (isAtomic || this.#readsTarget) {
         const hasWritten = await this.#inOneCommit(!isAtomic).catch(unlessTooLarge);
@@ -108,7 +108,7 @@ export class AggregateInto {
   /** @param isShort Whether the commit is bounded as a part is. */
   async #inOneCommit(isShort: boolean): Promise<boolean> {
     const documents = this.#documents;
-    const space = (await documents.space(this.#request.into, true))!;
+    const space = await this.#targetSpace();
     const sources = this.#readsTarget ? await this.#sourceSpaces() : [];
     return documents.rows.atomically({ space, sources }, this.#context, (rows) => {
       const within = isShort ? documents.within(rows).asPart() : documents.within(rows);
@@ -123,6 +123,18 @@ export class AggregateInto {
         for await (const some of stream) await writer.write(some, target);
         return target.writtenCount > 0;
       });
+    });
+  }
+
+  /** Returns the space of the target, which it creates if that is missing or was dropped. */
+  #targetSpace(): Promise<number> {
+    const { into } = this.#request;
+    const { resolver } = this.#documents;
+    return whileMoved(async () => {
+      await this.#deps.collections.createImplied(into, this.#context);
+      return (await unlessDropped(resolver, into, this.#context, () =>
+        resolver.space(into, true),
+      ))!;
     });
   }
 
@@ -151,6 +163,7 @@ export class AggregateInto {
         for await (const list of listsOf(stream))
           await writeInParts(list, write, { rows, context: this.#context });
       });
+    await this.#deps.collections.createImplied(collection, this.#context);
     await this.#deps.collections.replace(collection, fill, this.#context);
     return true;
   }
@@ -162,7 +175,7 @@ export class AggregateInto {
     let writtenCount = 0;
     const write = async (results: Results, part: readonly StoredDocument[]): Promise<void> => {
       this.#context.onPart?.();
-      const space = (await documents.space(this.#request.into, true))!;
+      const space = await this.#targetSpace();
       const isPart = part.length > 1;
       const count = await rows.atomically(
         { space, isPart },
@@ -177,7 +190,7 @@ export class AggregateInto {
       writtenCount += count;
     };
     try {
-      await documents.space(this.#request.into, true);
+      await this.#targetSpace();
       await this.#withResults(documents, async (results) => {
         await results.writer.begin(this.#targetIn(documents, results));
         for await (const list of listsOf(results.stream))

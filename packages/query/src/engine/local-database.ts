@@ -37,6 +37,7 @@ import { type LeaseFence } from "./lease-fence.ts";
 import { LongWorkSteps } from "./long-work-steps.ts";
 import type { EngineDependencies } from "./database-engine.ts";
 import { Dump } from "./inspect/dump.ts";
+import { whileMoved } from "../indexes/named-writes.ts";
 import { type Expiry } from "../rows/expiry.ts";
 import { KeyRows } from "../execution/key-rows.ts";
 import { type LiveQueries } from "./live/live-queries.ts";
@@ -148,10 +149,13 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     if (context.at !== undefined)
       return this.#deps.past.execute(this.#name, request, context, context.at) as AnswerTo<R>;
     const implied = context.insertionOrder === true ? impliedCollection(request) : undefined;
-    const creating =
-      implied === undefined ? undefined : this.#collections.createImplied(implied, context);
-    if (creating === undefined) return super.execute(request, context);
-    return creating.then<AnswerTo<R>>(() => super.execute(request, context));
+    if (implied === undefined) return super.execute(request, context);
+    // A drop may come between the creation and the write: see `unlessDropped`.
+    return whileMoved(async (): Promise<AnswerTo<R>> => {
+      const creating = this.#collections.createImplied(implied, context);
+      if (creating !== undefined) await creating;
+      return super.execute(request, context);
+    });
   }
 
   /** The write starts after a wait, when it is too late to `hold` the caller's later requests. */

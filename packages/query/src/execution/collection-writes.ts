@@ -24,6 +24,7 @@ import type { Modifier, ModifyCall } from "./modify-call.ts";
 import { ModifyPoints } from "./modify-points.ts";
 import { ModifyRows } from "./modify-rows.ts";
 import { checkSequences } from "./ordered-writes.ts";
+import { resolveForWrite } from "./unless-dropped.ts";
 
 /** What updates and deletes the documents of this collection; `undefined` if the collection is absent. */
 export function modifierOf(call: ModifyCall, collection: ResolvedCollection): Modifier | undefined {
@@ -132,7 +133,9 @@ export class CollectionInsert implements NamedWrite<unknown> {
   }
 
   #resolve(): Soon<ResolvedCollection> {
-    return this.#call.documents.resolver.resolve(this.#name, this.#insertion.refusal === undefined);
+    const { documents, context } = this.#call;
+    const creates = this.#insertion.refusal === undefined;
+    return resolveForWrite(documents.resolver, this.#name, creates, context);
   }
 
   /**

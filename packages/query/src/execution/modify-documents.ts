@@ -52,6 +52,7 @@ import { type Modifier, ModifyCall, concernsOnlyItsOperation } from "./modify-ca
 import { ModifyRows } from "./modify-rows.ts";
 import { Total } from "./modify-total.ts";
 import { QueryExecution } from "./query-execution.ts";
+import { resolveForWrite } from "./unless-dropped.ts";
 import { WriteOperation } from "./write-operation.ts";
 
 /** How often `any-match` looks for a document, if others keep changing the one that it found. Then it takes a transaction. */
@@ -116,7 +117,12 @@ export class ModifyDocuments implements NamedWrite<ModifyAnswer> {
     if (only === undefined) return Promise.resolve({});
     if (this.#isList) return this.#counted(() => this.#runList(hold));
     const compiling = (this.#compiling ??= WriteOperation.of(only, documents.rows, returns));
-    const resolving = documents.resolver.resolve(collection, only.upsert === true);
+    const resolving = resolveForWrite(
+      documents.resolver,
+      collection,
+      only.upsert === true,
+      context,
+    );
     if (resolving instanceof Promise || compiling instanceof Promise)
       return this.#counted(() => this.#runWhenKnown(resolving, compiling, hold));
     const modifier = modifierOf(this.#call, resolving);
@@ -224,7 +230,12 @@ export class ModifyDocuments implements NamedWrite<ModifyAnswer> {
   async #insert(within: DocumentRows, bytes: Uint8Array): Promise<DocumentValue> {
     const { collection } = this.#call.request;
     const documents = [new Encoded(bytes)];
-    const [id] = await insertInto(within, { type: "insert", collection, documents }, {});
+    const { insertionOrder } = this.#call.context;
+    const [id] = await insertInto(
+      within,
+      { type: "insert", collection, documents },
+      { insertionOrder },
+    );
     return id!;
   }
 
@@ -325,7 +336,7 @@ export class ModifyDocuments implements NamedWrite<ModifyAnswer> {
   #resolveForList(): Soon<ResolvedCollection> {
     const { collection, operations } = this.#call.request;
     const creates = operations.some(({ type, upsert }) => type === "insert" || upsert === true);
-    return this.#call.documents.resolver.resolve(collection, creates);
+    return resolveForWrite(this.#call.documents.resolver, collection, creates, this.#call.context);
   }
 
   async #runAll(within: DocumentRows, modifier: Modifier | undefined): Promise<ModifyAnswer> {
@@ -424,9 +435,9 @@ function strategyOf(
 
 /** The context in which a list of inserts runs as one insert. */
 function insertContextOf({ request, context }: ModifyCall): RequestContext & Requester {
-  const { kill, span, write, principal, memoryQuota, onCommit } = context;
+  const { kill, span, write, principal, memoryQuota, onCommit, insertionOrder } = context;
   const witness = onCommit && { found: () => undefined, committed: onCommit };
-  const origin = { kill, span, write, principal, memoryQuota, witness };
+  const origin = { kill, span, write, principal, memoryQuota, witness, insertionOrder };
   // If an insert fails, a transaction may run the list under the same number, so the failure must not close that number.
   return { ...origin, triesOtherKeys: request.onError !== "undo" };
 }

@@ -17,6 +17,7 @@ import {
   checkCollectionName,
   protocolError,
 } from "@kvs/protocol";
+import { unlessDropped } from "../../execution/unless-dropped.ts";
 import { BackgroundTask } from "../../rows/background-task.ts";
 import { type RowStore } from "../../rows/row-store.ts";
 import { collectionMoved, whileMoved } from "../../indexes/named-writes.ts";
@@ -136,11 +137,15 @@ export class IndexService {
   async #create(
     database: string,
     request: RequestOf<"createIndex" | "replaceIndex">,
-    { write, executedAt, principal, storageQuota, onCommit }: RequestContext,
+    context: RequestContext,
   ): Promise<Answers["createIndex"]> {
+    const { write, executedAt, principal, storageQuota, onCommit } = context;
     const { collection } = request;
     const asked = askedIndex(request);
-    const space = await this.#spaces.ensure(database, "collection", collection);
+    const spaces = this.#spaces;
+    const space = await unlessDropped({ database, spaces }, collection, context, () =>
+      spaces.ensure(database, "collection", collection),
+    );
     if (asked === undefined) return { name: ID_INDEX.name, id: undefined };
     const { entry } = await this.#catalogs.current(space);
     const forms = asked(entry);

@@ -1,5 +1,6 @@
-import { ByteWriter, ObjectId } from "@kvs/codec";
-import { hostedExecutor } from "@kvs/protocol";
+import { ByteWriter, ObjectId, encodeDocument } from "@kvs/codec";
+import { sleep } from "@kvs/env";
+import { type DataRequest, Encoded, hostedExecutor } from "@kvs/protocol";
 import { encodeBatch } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
@@ -37,6 +38,61 @@ test("queries without a sort give documents as they were inserted", () =>
     expect((await things.find().explain()).plan).toMatchObject({ type: "scan", reads: [] });
     expect(await things.indexes()).toMatchObject([{ name: "_id_", key: { _id: 1 } }]);
   }));
+
+test("a sort by $natural is refused if the collection does not keep insertion order", () =>
+  withThings(newStorage(), async ({ things }) => {
+    await things.insertMany(IDS.map((_id, n) => ({ _id, n })));
+    const refusal = { code: "QUERY_BAD_HINT", message: expect.stringContaining("insertion order") };
+
+    for (const $natural of [1, -1] as const) {
+      const sort = { $natural };
+      await expect(things.find({ sort }).toArray()).rejects.toMatchObject(refusal);
+      await expect(things.find({ sort }).page()).rejects.toMatchObject(refusal);
+      await expect(things.findOneAndDelete({}, { sort })).rejects.toMatchObject(refusal);
+    }
+    expect(await orderOf(things, { hint: { $natural: -1 } })).toEqual([2, 3, 0, 5, 1, 4]);
+  }));
+
+const AS_GATEWAY = { insertionOrder: true };
+const content = encodeDocument({ change: { $set: { n: 0 } } });
+
+test.each<[string, (n: number) => DataRequest]>([
+  ["an insert", (n) => ({ type: "insert", collection: "things", documents: [{ _id: n }] })],
+  ["an upsert", (n) => upsertOf([{ _id: n }])],
+  ["an upsert without an _id", (n) => upsertOf([{ m: n }])],
+  ["a list of upserts", (n) => upsertOf([{ m: n }, { _id: n }])],
+])(
+  "%s of a gateway that races with a drop recreates the collection with insertion order",
+  (_, requestOf) =>
+    withThings(newStorage(), async ({ database, environment }) => {
+      const executor = hostedExecutor(database);
+      const write = async (n: number): Promise<unknown> =>
+        executor.execute(requestOf(n), AS_GATEWAY);
+
+      for (let delayMs = 0; delayMs < 8; delayMs++) {
+        await write(-1);
+        const dropping = sleep(environment.clock, delayMs).then(() =>
+          database.collection("things").drop(),
+        );
+        const writers = [0, 10].map(async (first) => {
+          for (let n = first; n < first + 5; n++) await write(n);
+        });
+        await Promise.all([dropping, ...writers]);
+        await write(100);
+
+        expect(await database.collections("things")).toMatchObject([{ options: AS_GATEWAY }]);
+        await database.collection("things").drop();
+      }
+    }),
+);
+
+function upsertOf(filters: readonly object[]): DataRequest {
+  const operations = filters.map((filter) => {
+    const query = new Encoded(encodeDocument({ filter } as never));
+    return { type: "update", query, content, upsert: true } as const;
+  });
+  return { type: "modify", collection: "things", operations, onError: "undo" };
+}
 
 test("a copy takes its places from its original, also where that has counted beyond the highest", () =>
   withThings(newStorage(), async ({ database, things }) => {
