@@ -65,7 +65,6 @@ export class Instance {
       parameters,
       onDifference,
       isolation: "snapshot",
-      insertionOrder: true,
     } as const;
     network.isPortFixed = isPortFixed;
     try {

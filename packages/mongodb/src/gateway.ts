@@ -31,7 +31,7 @@ export interface GatewayConfig {
    * `serializable`, a transaction also fails if another has changed what it read. Default: `serializable`.
    */
   readonly isolation?: "snapshot" | "serializable" | undefined;
-  /** Whether the collections that drivers create keep their documents in the order of insertion. Default: false. */
+  /** Whether the collections that drivers create keep their documents in the order of insertion. Default: true. */
   readonly insertionOrder?: boolean | undefined;
   /** How long a write of a busy gateway may wait for others to share its commit. With 0, none waits. Default: 2. */
   readonly commitDelayMs?: number | undefined;
@@ -82,7 +82,11 @@ export class Gateway implements AsyncDisposable {
       otherNames,
     });
     const known = new Topology(environment, options);
-    const sessions = new Sessions(environment, handlers, () => known.cluster, options);
+    const { isolation, insertionOrder = true } = options;
+    const sessions = new Sessions(environment, handlers, () => known.cluster, {
+      isolation,
+      insertionOrder,
+    });
     let port: GatewayPort | undefined;
     const topology = (): Topology => {
       if (port !== undefined) known.update(port.cluster());

@@ -117,13 +117,7 @@ function checkAddress({ join, nodeAddress, host }: ServerConfig, refuse: Refuse)
 function checkMongodb(config: ServerConfig, refuse: Refuse): void {
   const { mongodbPort = "off", mongodbAddress = "", port, host, nodeAddress } = config;
   const given = (
-    [
-      "mongodbAddress",
-      "mongodbReplicaSet",
-      "mongodbOtherSite",
-      "mongodbInsertionOrder",
-      "mongodbTestCommands",
-    ] as const
+    ["mongodbAddress", "mongodbReplicaSet", "mongodbOtherSite", "mongodbTestCommands"] as const
   ).filter((name) => config[name]);
   if (mongodbPort === "off" && given.length > 0) {
     refuse(given, `cannot be used without ${SETTINGS.mongodbPort.path}`);

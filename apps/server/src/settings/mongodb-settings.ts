@@ -70,7 +70,7 @@ export const MONGODB_SETTINGS: {
     flag: "--mongodb-insertion-order",
     description: "keep documents in insertion order in collections that MongoDB drivers create",
     schema: flagValue,
-    fallback: false,
+    fallback: true,
   },
   mongodbCommitDelay: {
     path: "mongodb.commit_delay",

@@ -3,10 +3,7 @@ import { afterAll, expect, test } from "vitest";
 import { RawClient } from "../raw-client.ts";
 import { startGateway } from "../world.ts";
 
-const world = await startGateway({
-  isReplicated: true,
-  gateway: { setName: "kvs", insertionOrder: true },
-});
+const world = await startGateway({ isReplicated: true });
 const client = await world.connect();
 const db = client.db("app");
 afterAll(() => world.close());
@@ -56,6 +53,42 @@ test.each<[string, (name: string) => Promise<unknown>]>([
     await db.createCollection(name);
   },
 );
+
+test("a collection without insertion order refuses $natural as a sort or a backward hint", async () => {
+  await using plain = await startGateway({ gateway: { insertionOrder: false } });
+  const messages = (await plain.connect()).db("app").collection<{ _id: string }>("messages");
+  await messages.insertMany(IDS.map((_id) => ({ _id })));
+  const backward = { $natural: -1 } as const;
+  const refusal = { code: 2, message: expect.stringContaining("must keep insertion order") };
+
+  await expect(messages.findOne({}, { sort: { $natural: 1 } })).rejects.toMatchObject(refusal);
+  await expect(messages.findOne({}, { sort: backward })).rejects.toMatchObject(refusal);
+  await expect(messages.findOne({}, { hint: backward })).rejects.toMatchObject(refusal);
+  await expect(messages.deleteOne({}, { hint: backward })).rejects.toMatchObject(refusal);
+  await expect(messages.aggregate([], { hint: backward }).next()).rejects.toMatchObject(refusal);
+  expect(await messages.findOne({}, { hint: { $natural: 1 } })).toEqual({ _id: "a" });
+});
+
+test("the natural order of a clustered collection is that of its ids", async () => {
+  await db.createCollection("by-id", { clusteredIndex: { key: { _id: 1 }, unique: true } });
+
+  await named("by-id").insertMany(IDS.map((_id) => ({ _id })));
+
+  expect(await idsOf("by-id", { sort: { $natural: -1 } })).toEqual(["z", "m", "a"]);
+});
+
+test("an index that races with drops recreates its collection with insertion order", async () => {
+  for (let round = 0; round < 10; round++) {
+    await named("raced").insertOne({ _id: 0 });
+
+    await Promise.allSettled([named("raced").createIndex({ n: 1 }), named("raced").drop()]);
+    await named("raced").deleteMany({});
+    await named("raced").insertMany(IDS.map((_id) => ({ _id })));
+
+    expect(await idsOf("raced")).toEqual(IDS);
+    await named("raced").drop();
+  }
+});
 
 test("a transaction creates a collection in its second database", async () => {
   await named("first").insertOne({ _id: 1 });

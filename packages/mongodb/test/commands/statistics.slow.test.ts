@@ -49,7 +49,8 @@ test("the sizes of storage and indexes follow what is stored, and add up", async
   expect(Object.keys(small["indexSizes"])).toEqual(["_id_", "name_1", "absent_1"]);
   const { _id_, name_1, absent_1 } = small["indexSizes"];
   for (const bytes of [small["storageSize"], name_1]) expect(bytes / 100 / 215).toBeCloseTo(1, 1);
-  expect([_id_ > 400, _id_ < 2000, absent_1]).toEqual([true, true, 0]);
+  // The size of `_id_` includes the hidden index of the insertion order.
+  expect([_id_ > 2000, _id_ < 4000, absent_1]).toEqual([true, true, 0]);
   expect(small).toMatchObject({
     totalIndexSize: _id_ + name_1,
     totalSize: small["storageSize"] + _id_ + name_1,

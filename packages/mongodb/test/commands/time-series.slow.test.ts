@@ -5,7 +5,6 @@ import { startGateway } from "../world.ts";
 
 const world = await startGateway({
   isReplicated: true,
-  gateway: { setName: "kvs", insertionOrder: true },
 });
 const db = (await world.connect()).db("app");
 afterAll(() => world.close());
