@@ -148,8 +148,8 @@ async function act(
     case "remove-member":
       return node(action.via).call("DELETE", `/cluster/members/${action.name}`);
     case "set-login":
-      await node(action.via).setLogin(action.login);
-      return kubernetes.patchStatus(cluster, { login: action.login.id });
+      await node(action.via).setLogins(action.accounts);
+      return kubernetes.patchStatus(cluster, { login: action.id });
     case "promote":
       return node(action.via).call("POST", "/cluster/standby/promote", { force: action.isForced });
   }

@@ -52,6 +52,7 @@ export interface Names extends Readonly<Record<Role, string>> {
   readonly authority: string;
   readonly certificates: string;
   readonly connection: string;
+  readonly administrator: string;
   readonly zones: string;
   /** The headless Services, which give the pods their host names. */
   readonly domain: Readonly<Record<Role, string>>;
@@ -64,6 +65,7 @@ export function namesOf({ metadata: { name }, spec }: KvsCluster): Names {
     authority: spec.tls.authoritySecret ?? `${name}-authority`,
     certificates: `${name}-nodes`,
     connection: `${name}-connection`,
+    administrator: `${name}-administrator`,
     zones: `${name}-zones`,
     domain: { member: `${name}-nodes`, replica: `${name}-replicas` },
   };
@@ -131,11 +133,15 @@ export function secret(
   owner: Resource<object, object>,
   name: string,
   texts: Readonly<Record<string, string>>,
+  annotations?: Readonly<Record<string, string>>,
 ): Manifest {
   const entries = Object.entries(texts).map(
     ([key, text]) => [key, Buffer.from(text).toString("base64")] as const,
   );
-  return owned(owner, "Secret", name, { data: Object.fromEntries(entries) });
+  return owned(owner, "Secret", name, {
+    ...(annotations && { annotations }),
+    data: Object.fromEntries(entries),
+  });
 }
 
 /** What a program needs to connect to a database of the cluster. */

@@ -15,21 +15,20 @@
  *
  * Raft does not rely on any of these: the leader chooses the voters, and refuses a removal that would cost its majority.
  */
+import { loginSecrets, wantedAccounts } from "./login-secrets.ts";
 import {
   DIGEST_ANNOTATION,
   type Manifest,
   type Role,
-  connectionOf,
   digestOf,
   disruptionBudget,
   namesOf,
   podNames,
-  secret,
   services,
   statefulSet,
   zoneMap,
 } from "./manifests.ts";
-import type { ClaimState, Login, Observed, PodState, Start } from "./observed.ts";
+import type { Account, ClaimState, Observed, PodState, Start } from "./observed.ts";
 import { Quorum } from "./quorum.ts";
 import { type ClusterRecord, type KvsCluster, bytesOf } from "./resources.ts";
 
@@ -47,7 +46,9 @@ export type Action =
   | {
       readonly type: "set-login";
       readonly via: string;
-      readonly login: Login & { readonly id: string };
+      readonly accounts: readonly Account[];
+      /** Goes into the status once the accounts are set. */
+      readonly id: string;
     }
   | { readonly type: "promote"; readonly via: string; readonly isForced: boolean };
 
@@ -267,21 +268,15 @@ function* apply(
 }
 
 function* keepObjects(situation: Situation): Iterable<Step> {
-  const { cluster, zones, size, certificates, login, otherLogin, newPassword, start } = situation;
+  const { cluster, zones, size, certificates, logins, start } = situation;
+  const followsOther = start === "standby" && cluster.spec.standby?.secret !== undefined;
   const manifests = [
     ...services(cluster),
     zoneMap(cluster, zones),
     disruptionBudget(cluster, size),
+    ...loginSecrets(cluster, logins, { authority: certificates!.trusted, followsOther }),
   ];
   for (const manifest of manifests) yield* apply(situation, manifest, "Applying");
-  // A standby has the accounts of its primary.
-  const known =
-    start === "standby" && cluster.spec.standby?.secret !== undefined
-      ? otherLogin
-      : (login ?? { username: "admin", password: newPassword });
-  if (known === undefined) return;
-  const connection = connectionOf(cluster, known, "default", certificates!.trusted);
-  yield* apply(situation, secret(cluster, namesOf(cluster).connection, connection), "Applying");
 }
 
 /** The fewest pods that leave out no member, and no claim that may hold a member's data. */
@@ -324,12 +319,13 @@ function canStopLast({ cluster, quorum, size }: Situation): boolean {
 }
 
 function* keepMembers(situation: Situation): Iterable<Step> {
-  const { cluster, members, certificates, otherLogin, size, start } = situation;
+  const { cluster, members, certificates, logins, size, start } = situation;
   const other = cluster.spec.standby?.secret;
-  if (other !== undefined && otherLogin === undefined) {
+  if (other !== undefined && logins.other === undefined) {
     yield wait(
       "BadStandbySecret",
-      `spec.standby.secret: the Secret ${other} must contain username, password and ca.crt`,
+      `spec.standby.secret: the Secret ${other} must contain ca.crt, and the username and password of an ` +
+        "account that may follow the primary; use a copy of the primary's Secret NAME-administrator",
     );
     return;
   }
@@ -362,14 +358,16 @@ function* keepMembers(situation: Situation): Iterable<Step> {
 }
 
 function* setLogin(situation: Situation): Iterable<Step> {
-  const { login, record, quorum } = situation;
-  if (login === undefined || login.id === record.login) return;
+  const { logins, record, quorum } = situation;
+  const wanted = wantedAccounts(logins);
+  if (wanted === undefined || wanted.id === record.login) return;
   if (quorum.leader?.site !== "primary" || !isPastFounding(situation)) return;
-  const message = `setting the password of the user ${login.username} from the connection Secret`;
+  const names = wanted.accounts.map(({ username }) => username).join(" and ");
+  const message = `setting the password of ${names} from the Secrets`;
   yield {
     type: "set-login",
     via: quorum.leader.leaderName!,
-    login,
+    ...wanted,
     reason: "SettingLogin",
     message,
   };

@@ -3,7 +3,7 @@ import { request } from "node:https";
 import type { ClusterStatus, StandbyStatus } from "@kvs/protocol";
 import type { Texts } from "./certificates.ts";
 import { OPERATOR_NAME } from "./manifests.ts";
-import type { Login, NodeAnswer } from "./observed.ts";
+import type { Account, Login, NodeAnswer } from "./observed.ts";
 
 /** A node that takes longer to describe itself counts as down, which only makes the operator more careful. */
 const ASK_MS = 5000;
@@ -83,16 +83,20 @@ export class NodeClient {
     };
   }
 
-  /** Makes the user an administrator with this password. A login that works is left alone, and so are its connections. */
-  async setLogin(login: Login): Promise<void> {
-    const { username, password } = login;
+  /** Gives each user its password and role, in order. A login that works is left alone, and so are its connections. */
+  async setLogins(accounts: readonly Account[]): Promise<void> {
+    for (const account of accounts) await this.#setLogin(account);
+  }
+
+  async #setLogin(login: Account): Promise<void> {
+    const { username, password, role } = login;
     const path = `/users/${encodeURIComponent(username)}`;
     try {
-      await this.call("PUT", path, { password, roles: ["admin"] });
+      await this.call("PUT", path, { password, roles: [role] });
     } catch (error) {
       if (!isRefusal(error, "ACCOUNT_EXISTS")) throw error;
       if (await this.#accepts(login)) return;
-      await this.call("PATCH", path, { password, grant: ["admin"], isDisabled: false });
+      await this.call("PATCH", path, { password, grant: [role], isDisabled: false });
     }
   }
 

@@ -9,6 +9,7 @@ import type {
 } from "@kubernetes/client-node";
 import { type Texts, readAuthority, readCertificates } from "./certificates.ts";
 import { type Kubernetes, keptBy, messageOf, textsOf } from "./kubernetes.ts";
+import { APPLICATION_ANNOTATION, APPLICATION_KEYS, APPLICATION_USER } from "./login-secrets.ts";
 import {
   type Kind,
   LEAVING_ANNOTATION,
@@ -27,11 +28,13 @@ import { type Gauges, NodeClient } from "./node-client.ts";
 import type {
   ClaimState,
   Group,
+  Logins,
   NodeAnswer,
   Observed,
   PodState,
   Start,
   StatefulSetState,
+  StoredLogin,
 } from "./observed.ts";
 import { type KvsCluster, bytesOf } from "./resources.ts";
 
@@ -101,9 +104,7 @@ export async function observe(
     variables: variablesOf(sources.map(textsOf), textsOf(other), certificates),
     authority: readAuthority(authority),
     certificates: readCertificates(certificates),
-    login: loginOf(secretOf(names.connection)),
-    otherLogin: other?.data?.["ca.crt"] === undefined ? undefined : loginOf(other),
-    newPassword: drawPassword(),
+    logins: loginsOf(secretOf(names.connection), secretOf(names.administrator), other),
   };
   return { observed, authority, certificates, nodes };
 }
@@ -135,8 +136,35 @@ export function drawPassword(): string {
   return randomBytes(20).toString("hex");
 }
 
+/** @param other The Secret of `spec.standby`. */
+export function loginsOf(
+  connection: V1Secret | undefined,
+  administrator: V1Secret | undefined,
+  other: V1Secret | undefined,
+): Logins {
+  const login = loginOf(connection);
+  const isAdministrator = connection?.metadata?.annotations?.[APPLICATION_ANNOTATION] === undefined;
+  return {
+    connection: login && { ...login, isAdministrator },
+    administrator: loginOf(administrator),
+    other: primaryLoginOf(other),
+    newPassword: drawPassword(),
+  };
+}
+
+/** `undefined` if a key is missing, or if the login is that of the primary's applications, which may not follow it. */
+function primaryLoginOf(secret: V1Secret | undefined): Logins["other"] {
+  const login = loginOf(secret);
+  if (login === undefined || login.username === APPLICATION_USER) return undefined;
+  const texts = textsOf(secret)!;
+  if (texts["ca.crt"] === undefined) return undefined;
+  const username = texts[APPLICATION_KEYS.username];
+  const password = texts[APPLICATION_KEYS.password];
+  return { ...login, application: username && password ? { username, password } : undefined };
+}
+
 /** The id goes into a status. It is salted with the Secret's uid, so that a reader of the status cannot test passwords. */
-export function loginOf(secret: V1Secret | undefined): Observed["login"] {
+export function loginOf(secret: V1Secret | undefined): StoredLogin | undefined {
   const { username, password } = textsOf(secret) ?? {};
   if (!username || !password) return undefined;
   return { username, password, id: digestOf([secret!.metadata!.uid, username, password]) };
@@ -146,11 +174,13 @@ async function readObjects(
   kubernetes: Kubernetes,
   cluster: KvsCluster,
 ): Promise<Map<string, KubernetesObject>> {
-  const { member, replica, authority, certificates, connection, zones, domain } = namesOf(cluster);
+  const { member, replica, authority, certificates, connection, administrator, zones, domain } =
+    namesOf(cluster);
   const kept: Record<Kind, readonly string[]> = {
     Secret: [
       certificates,
       connection,
+      administrator,
       ...(cluster.spec.tls.authoritySecret === undefined ? [authority] : []),
     ],
     ConfigMap: [zones],

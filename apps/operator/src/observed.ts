@@ -16,12 +16,7 @@ export interface Observed {
   readonly variables: Readonly<Record<"member" | "replica", string | undefined>>;
   readonly authority: Authority | undefined;
   readonly certificates: Certificates | undefined;
-  /** From the connection Secret. */
-  readonly login: (Login & { readonly id: string }) | undefined;
-  /** From the Secret of `spec.standby`. */
-  readonly otherLogin: Login | undefined;
-  /** A random password, in case one is needed. */
-  readonly newPassword: string;
+  readonly logins: Logins;
   /** Why steps have failed lately, by their description. They wait, so that they do not hold up the others. */
   readonly failures: ReadonlyMap<string, string>;
 }
@@ -141,4 +136,24 @@ export interface Certificates {
 export interface Login {
   readonly username: string;
   readonly password: string;
+}
+
+/** A login from a Secret. The id changes when the Secret's login does. */
+export interface StoredLogin extends Login {
+  readonly id: string;
+}
+
+/** A user that the operator keeps in the database. */
+export interface Account extends Login {
+  readonly role: string;
+}
+
+/** The logins in the Secrets of login-secrets.ts. */
+export interface Logins {
+  readonly connection: (StoredLogin & { readonly isAdministrator: boolean }) | undefined;
+  readonly administrator: StoredLogin | undefined;
+  /** From the Secret of `spec.standby`, with the login of the primary's applications if it has one. */
+  readonly other: (Login & { readonly application: Login | undefined }) | undefined;
+  /** A random password, in case one is needed. */
+  readonly newPassword: string;
 }

@@ -310,7 +310,9 @@ const STANDBY = z
         "must be kvss://host:5000,… without credentials, or a backup target",
       ]),
     ),
-    secret: text("A Secret with the username, password and ca.crt of the other site.").optional(),
+    secret: text(
+      "A Secret with the username, password and ca.crt of the other site's administrator.",
+    ).optional(),
     promotion: count("Increase this number to promote the standby to primary.").default(0),
     force: z
       .boolean()

@@ -215,7 +215,10 @@ export class World {
         ...claim.expansion,
       },
     ]);
-    const hasSecret = this.#objects.has("Secret/shop-connection");
+    const loginIn = (name: string) =>
+      this.#objects.has(`Secret/shop-${name}`)
+        ? { username: name, password: "secret", id: name, isAdministrator: false }
+        : undefined;
     return {
       nowMs: this.nowMs,
       record: this.record,
@@ -233,9 +236,12 @@ export class World {
         ? { certificate: "authority", expiresAtMs: Infinity }
         : undefined,
       certificates: this.#certificates,
-      login: hasSecret ? { username: "admin", password: "secret", id: "login" } : undefined,
-      otherLogin: undefined,
-      newPassword: "secret",
+      logins: {
+        connection: loginIn("connection"),
+        administrator: loginIn("administrator"),
+        other: undefined,
+        newPassword: "secret",
+      },
       failures: new Map(),
     };
   }
@@ -311,9 +317,9 @@ export class World {
         const member = this.members.find(({ ordinal }) => `shop-${ordinal}` === name);
         if (member !== undefined) member.isLeaving = true;
       },
-      "set-login": ({ login }) => {
+      "set-login": ({ id }) => {
         this.hasLogin = true;
-        this.record = { ...this.record, login: login.id };
+        this.record = { ...this.record, login: id };
       },
       promote: () => assert(false, "a primary is not promoted"),
     };

@@ -113,7 +113,7 @@ export class ManagedCluster {
   /** The field `standby` of a cluster that follows this one. */
   get asPrimary(): object {
     const nodes = [0, 1, 2].map((at) => `${this.name}-${at}.${this.name}-nodes.default.svc:5000`);
-    return { of: `kvss://${nodes.join()}`, secret: `${this.name}-connection` };
+    return { of: `kvss://${nodes.join()}`, secret: `${this.name}-administrator` };
   }
 
   /** The folder of a member's volume, as commands of the rig see it. */
@@ -122,15 +122,15 @@ export class ManagedCluster {
     return `${this.#kubernetes.folder}/volumes/${spec!.volumeName}`;
   }
 
-  /** Runs `kvsctl` in the first pod, with the login of the connection Secret, and with time for a busy machine. */
+  /** Runs `kvsctl` in the first pod, as the administrator, and with time for a busy machine. */
   async kvsctl(words: string): Promise<string> {
-    const { url } = await this.access();
+    const { url } = await this.administrator();
     const flags = `--url '${url}' --tls-authority /etc/kvs/nodes/ca.crt --timeout 120000`;
     return this.#kubernetes.shell(`kubectl exec ${this.name}-0 -- kvsctl ${words} ${flags}`);
   }
 
   async metricsOf(replica: string): Promise<string> {
-    const { url, authority } = await this.access();
+    const { url, authority } = await this.administrator();
     const { username, password } = new URL(url);
     const script = `
       const options = { ca: fs.readFileSync(0), auth: "${username}:${password}" };
@@ -151,6 +151,10 @@ export class ManagedCluster {
     const { data } = await this.#kubernetes.get<V1Secret>(`secret ${secretName}`);
     const read = (key: string): string => Buffer.from(data![key]!, "base64").toString();
     return { url: read("url"), mongodbUrl: read("mongodb-url"), authority: read("ca.crt") };
+  }
+
+  administrator(): Promise<Access> {
+    return this.access(`${this.name}-administrator`);
   }
 
   /** An application that knows only the Secret. */

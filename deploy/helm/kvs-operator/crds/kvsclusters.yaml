@@ -234,7 +234,7 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
-                      description: A Secret with the username, password and ca.crt of the other site.
+                      description: A Secret with the username, password and ca.crt of the other site's administrator.
                     promotion:
                       default: 0
                       type: integer
