@@ -30,7 +30,8 @@ export async function loadAcrossPeers(
     // A question that is under way fails, and is asked again a second later.
     for (const earlier of peers.splice(0, peers.length, ...next)) void earlier.close();
   };
-  if (text !== undefined) files.follow("acrossPeersFile", { text, parse: replacePeers });
+  if (text !== undefined)
+    files.follow("acrossPeersFile", { text, parse: replacePeers, withdrawn: "" });
   return peers;
 }
 

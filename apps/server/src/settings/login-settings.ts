@@ -250,6 +250,7 @@ async function followJwtKeys(
     text: await readText("jwtKeysFile", path),
     parse: (content) => content,
     check: async (content) => void (await parseJwtKeys(content, false)),
+    withdrawn: '{"keys":[]}',
   });
   return { keys: async () => current(), keysVersion: current };
 }

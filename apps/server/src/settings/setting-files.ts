@@ -1,6 +1,7 @@
 /**
  * The files with secrets, or with the zone, that settings name. Each is read at the start, where a fault stops the server, and again when it changes.
- * A later content that is missing, empty or malformed is logged, and the earlier one stays in use.
+ * A later content that is missing, empty or malformed is logged, and the earlier one stays in use. The exception is a
+ * file that grants access: it grants nothing once it has stayed missing or empty.
  */
 import { readFile } from "node:fs/promises";
 import { type Trace, isKvsError, withoutCode } from "@kvs/env";
@@ -9,6 +10,8 @@ import { invalid } from "./load-config.ts";
 import { SETTINGS, type ServerConfig, type SettingName } from "./settings.ts";
 
 const COMPONENT = "server.files";
+/** A file is checked every second. One that is blank for this many checks in a row is not merely being replaced. */
+const BLANK_CHECKS = 5;
 
 type AuthoritySetting = "standbyAuthorityFile" | "acrossAuthorityFile";
 type TextSetting =
@@ -29,6 +32,8 @@ interface Reading<T> {
   readonly check?: (text: string) => void | Promise<void>;
   /** Whether the file may be missing or empty, without a warning, until its first content. */
   readonly mayComeLater?: boolean;
+  /** For a file that grants access: the content that grants nothing. It is used while the file stays missing or empty. */
+  readonly withdrawn?: string;
 }
 
 export class SettingFiles {
@@ -58,10 +63,22 @@ export class SettingFiles {
    * @returns A function that gives the value of the last good content.
    * @throws What `parse` throws for the first content.
    */
-  follow<T>(name: TextSetting, { text, parse, check, mayComeLater }: Reading<T>): () => T {
+  follow<T>(name: TextSetting, reading: Reading<T>): () => T {
+    const { text, parse, check, mayComeLater, withdrawn } = reading;
     let value = parse(text);
     let taken = text;
     let isRefused = false;
+    let blankChecks = 0;
+    const isWithdrawn = (next: string | Error): boolean => {
+      blankChecks = isBlank(next) ? blankChecks + 1 : 0;
+      if (withdrawn === undefined || blankChecks < BLANK_CHECKS) return false;
+      isRefused = false;
+      value = parse(withdrawn);
+      taken = withdrawn;
+      const message = "a file stays missing or empty, so its previous content is not used any more";
+      this.#trace.event("warn", COMPONENT, message, fieldsOf(name));
+      return true;
+    };
     const take = async (next: string | Error, isNew: boolean): Promise<void> => {
       isRefused = false;
       if (next === taken) return;
@@ -84,7 +101,10 @@ export class SettingFiles {
       paths: { file: this.#paths[name] },
       texts: new Map([["file", text]]),
       isUtf8: true, // as at the start, or the same bytes would stand for another secret
-      take: (texts, isNew) => take(texts.get("file")!, isNew),
+      take: (texts, isNew) => {
+        const next = texts.get("file")!;
+        return isWithdrawn(next) ? undefined : take(next, isNew);
+      },
       wantsAgain: () => isRefused, // the mode of a file can be mended without a change of its content
     });
     this.#watches.push(watch);
@@ -115,6 +135,11 @@ export class SettingFiles {
     const message = "could not reload a changed file; still using its previous content";
     this.#trace.event("warn", COMPONENT, message, { ...fieldsOf(name), reason });
   }
+}
+
+/** Whether a file is empty or does not exist. Other errors, such as those of a failing disk, are nobody's decision. */
+function isBlank(content: string | Error): boolean {
+  return typeof content === "string" ? content.trim() === "" : content.message.includes("ENOENT");
 }
 
 function fieldsOf(name: SettingName): { readonly setting: string } {

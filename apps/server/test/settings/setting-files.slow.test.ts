@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { rootCertificates } from "node:tls";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { auditOptionsOf } from "../../src/settings/audit-settings.ts";
 import { loadAcrossPeers } from "../../src/load-across-peers.ts";
 import { loadConfig } from "../../src/settings/load-config.ts";
@@ -173,6 +173,35 @@ test("keys of JWTs that are cut short are reported, and not taken", async () => 
   expect(await keys()).toBe(whole);
   expect(JSON.stringify(warnings)).toMatch(/jwt.keys_file.*must be a JWK/);
 });
+
+test.each(["", undefined])(
+  "the keys of JWTs and the peers are withdrawn while the content of their files stays %j",
+  async (blank) => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] }); // so that only `reload` checks the files
+    onTestFinished(() => void vi.useRealTimers());
+    const key = JSON.stringify({ kty: "oct", k: "a".repeat(43) });
+    const jwtKeysFile = fileWith(key);
+    const acrossPeersFile = fileWith("kvs://a:1\n");
+    const config = configOf({ jwtIssuer: "i", jwtAudience: "a", jwtKeysFile, acrossPeersFile });
+    const { files, change } = filesOf(config);
+    const keys = (await jwtOptionsOf(config, files))!.keys as () => Promise<string>;
+    const peers = await loadAcrossPeers(environment, files, undefined);
+    const granted = async (): Promise<unknown> => [await keys(), peers.length];
+
+    await change(jwtKeysFile, blank);
+    await change(acrossPeersFile, blank);
+    const atFirst = await granted();
+    for (let check = 0; check < 4; check++) await files.reload();
+    const later = await granted();
+    await change(jwtKeysFile, key);
+
+    expect([atFirst, later, await granted()]).toEqual([
+      [key, 1],
+      ['{"keys":[]}', 0],
+      [key, 0],
+    ]);
+  },
+);
 
 test("a standby is promoted although its files of keys have gone", async () => {
   const primary = await start({});
