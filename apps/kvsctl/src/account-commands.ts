@@ -64,7 +64,7 @@ function addUserCommands(user: Command, add: Add): void {
     (all) => all.grant,
   );
   add(user, "revoke <name> <roles...>", "revoke roles from a user", (all) => all.revoke);
-  withLimits(add(user, "set-limits <name>", "replace a user's limits", (all) => all.limitUser));
+  withLimits(add(user, "set-limits <name>", "change a user's limits", (all) => all.limitUser));
   add(
     user,
     "disable <name>",
@@ -106,7 +106,7 @@ function addKeyCommands(key: Command, add: Add): void {
     add(
       key,
       "set <name>",
-      "grant or revoke an API key's roles, or replace its limits",
+      "grant or revoke an API key's roles, or change its limits",
       (all) => all.changeKey,
     ),
   ).option("--without-role <role>", "revoke this role; may be repeated", gather);
@@ -136,7 +136,7 @@ function withLimits(command: Command): Command {
   const names = "requestsPerSecond, bytesPerSecond, connections, queryMemoryBytes";
   return command.option(
     "--limit <name=number>",
-    `set one of the limits ${names}; sizes accept units, such as 4MB; may be repeated`,
+    `set one of the limits ${names}; sizes accept units, such as 4MB; "default" restores the server's limit; may be repeated`,
     limit,
   );
 }
@@ -147,6 +147,7 @@ function gather(text: string, before: readonly string[] = []): string[] {
 
 function limit(text: string, before: object = {}): object {
   const [, name = "", amount = ""] = /^(\w+)=(.+)$/.exec(text) ?? [];
+  if (amount === "default") return { ...before, [name]: null };
   if (/^\d+$/.test(amount)) return { ...before, [name]: Number(amount) };
   if (/bytes/i.test(name)) return { ...before, [name]: size(amount) };
   throw new InvalidArgumentError("It must be NAME=NUMBER, such as connections=10.");

@@ -71,7 +71,8 @@ test("a user is made with a password from standard input, changes it, and is dis
   expect(await as({ ...own, KVS_PASSWORD: "new" }, "user list")).toMatch(/^1 .*needs admin access/);
   await as(admin, "user grant", name, "write@shop", "monitor");
   await as(admin, "user revoke", name, "read");
-  await as(admin, "user limit --limit connections=2", name);
+  await as(admin, "user limit --limit connections=2 --limit bytesPerSecond=9", name);
+  await as(admin, "user limit --limit bytesPerSecond=default", name);
   await as(admin, "user disable", name);
   expect(JSON.parse((await as(admin, "user list --json")).split("\n")[0]!)).toMatchObject({
     name,

@@ -23,7 +23,7 @@ test("a change names only the roles that differ, and all limits if one differs",
   expect(change).toEqual({
     grant: ["write@blog"],
     revoke: ["write@shop"],
-    limits: { requestsPerSecond: 1000 },
+    limits: { requestsPerSecond: 1000, connections: null },
   });
 });
 

@@ -227,3 +227,21 @@ test("a database in this process has no users, and says where there are some", (
 
     expect(() => local.users()).toThrow(/BAD_OPTION: .* use connect instead of open/);
   }));
+
+test("a change of limits keeps those that it omits, and only null or an empty object removes any", () =>
+  withAccess({}, async ({ users }) => {
+    await users.create("ada", { limits: { connections: 3, bytesPerSecond: 1000 } });
+    const after = async (limits: object): Promise<unknown> => {
+      await users.change("ada", { limits });
+      return (await users.list()).find(({ name }) => name === "ada")!.limits;
+    };
+
+    const added = await after({ requestsPerSecond: 5 });
+    const omitted = await after({ connections: undefined });
+    const removed = await after({ bytesPerSecond: null });
+    const emptied = await after({});
+
+    expect(added).toEqual({ connections: 3, bytesPerSecond: 1000, requestsPerSecond: 5 });
+    expect(omitted).toEqual(added);
+    expect([removed, emptied]).toEqual([{ connections: 3, requestsPerSecond: 5 }, {}]);
+  }));

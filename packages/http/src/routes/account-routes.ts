@@ -32,6 +32,20 @@ const LIMITS: Schema = {
     },
   ),
 };
+const LIMIT_CHANGES: Schema = {
+  title: "LimitChanges",
+  description:
+    "An omitted limit keeps its value, and null restores the server's default. An empty object restores all defaults.",
+  ...input(
+    {},
+    Object.fromEntries(
+      Object.keys(LIMITS.properties!).map((name) => [
+        name,
+        { ...COUNT, type: ["integer", "null"] },
+      ]),
+    ),
+  ),
+};
 const GRANTS = listOf({
   title: "Grant",
   ...input(
@@ -41,7 +55,7 @@ const GRANTS = listOf({
 });
 const TENANT = described(TEXT, "The tenant that the account belongs to.");
 const ACCOUNT: Fields = { name: TEXT, roles: ROLES, limits: LIMITS, createdAtMs: NUMBER };
-const CHANGE: Fields = { grant: ROLES, revoke: ROLES, limits: LIMITS };
+const CHANGE: Fields = { grant: ROLES, revoke: ROLES, limits: LIMIT_CHANGES };
 
 export const ACCOUNT_ROUTES: readonly Route[] = [
   {

@@ -2,7 +2,7 @@
 import { describeValue } from "@kvs/env";
 import type { AccountAction, AccountChange, Grant, NewKey } from "./accounts.ts";
 import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
-import { checkCallerLimits } from "./caller-limits.ts";
+import { checkLimitChanges } from "./caller-limits.ts";
 import { KnownOptions } from "../base/known-options.ts";
 import { checkCollectionName, checkDatabaseName } from "../base/names.ts";
 import {
@@ -44,7 +44,7 @@ const NEEDED: Partial<Readonly<Record<AccountAction, readonly Member[]>>> = {
 const CHECKS: { readonly [Name in Member]: (value: never) => AccountChange[Name] } = {
   grant: checkHeldRoles,
   revoke: checkHeldRoles,
-  limits: checkCallerLimits,
+  limits: checkLimitChanges,
   verifier: checkVerifier,
   isDisabled(value: unknown) {
     if (typeof value === "boolean") return value;

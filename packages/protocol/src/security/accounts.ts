@@ -1,5 +1,5 @@
 /** Users, roles and API keys as plain data: what is listed of them, and the changes that can be asked for. */
-import type { CallerLimits } from "./caller-limits.ts";
+import type { CallerLimits, LimitChanges } from "./caller-limits.ts";
 import type { ScramVerifier } from "./scram.ts";
 
 export type Access = "read" | "write" | "admin";
@@ -82,8 +82,7 @@ export interface AccountChange {
   readonly grant?: readonly string[] | undefined;
   /** Roles to take away. */
   readonly revoke?: readonly string[] | undefined;
-  /** Replaces all limits. */
-  readonly limits?: CallerLimits | undefined;
+  readonly limits?: LimitChanges | undefined;
   readonly isDisabled?: boolean | undefined;
   /** Of the new password. */
   readonly verifier?: ScramVerifier | undefined;

@@ -16,6 +16,12 @@ export interface CallerLimits {
   readonly queryMemoryBytes?: number;
 }
 
+/**
+ * Changes the limits of an account. An omitted limit keeps its value, and `null` restores the
+ * server's default. An empty object restores all defaults.
+ */
+export type LimitChanges = { readonly [Name in keyof CallerLimits]?: number | null };
+
 /** The names of the members of `CallerLimits`. */
 export const CALLER_LIMIT_NAMES: readonly (keyof CallerLimits)[] = [
   "requestsPerSecond",
@@ -60,6 +66,22 @@ export function checkCallerLimits(given: unknown): CallerLimits {
     limits[name] = value;
   }
   return limits;
+}
+
+/**
+ * Returns a copy of the changes, or `undefined` if all their members are `undefined`. Such an
+ * object must not pass for an empty one, which removes every limit.
+ *
+ * @throws {KvsError} as `checkCallerLimits`.
+ */
+export function checkLimitChanges(given: LimitChanges): LimitChanges | undefined {
+  const isObject = typeof given === "object" && given !== null && !Array.isArray(given);
+  const removed = isObject ? CALLER_LIMIT_NAMES.filter((name) => given[name] === null) : [];
+  const setTo = (value: null | undefined): LimitChanges =>
+    Object.fromEntries(removed.map((name) => [name, value]));
+  const limits = checkCallerLimits(isObject ? { ...given, ...setTo(undefined) } : given);
+  const changes = { ...limits, ...setTo(null) };
+  return Object.keys(changes).length === 0 && Object.keys(given).length > 0 ? undefined : changes;
 }
 
 /** The time to wait that a `RATE_LIMITED` names; `undefined` for any other error. */

@@ -3,6 +3,7 @@ import { type Environment, type KvsError, hashesOf, quote } from "@kvs/env";
 import {
   type AccountChange,
   type BatchOperation,
+  type CallerLimits,
   type Grant,
   HELD_ROLES_MAX,
   badArgument,
@@ -215,7 +216,7 @@ class Evaluation {
       const message = `an account can have at most ${HELD_ROLES_MAX} roles; define one role that combines their grants`;
       throw badArgument("roles", message);
     }
-    return { ...account, roles, ...(limits && { limits }) };
+    return { ...account, roles, ...(limits && { limits: changedLimits(account.limits, limits) }) };
   }
 
   #requireRole(held: string): void {
@@ -266,6 +267,16 @@ class Evaluation {
 /** As `UserAccount.stamp`. */
 export function newStamp({ random }: Environment): string {
   return toHex(random.fill(new Uint8Array(STAMP_BYTES)));
+}
+
+/** Keeps the limits that the changes omit. `null` removes a limit, and an empty object removes all. */
+function changedLimits(
+  before: CallerLimits | undefined,
+  changes: NonNullable<AccountChange["limits"]>,
+): CallerLimits {
+  if (Object.keys(changes).length === 0) return {};
+  const merged = Object.entries({ ...before, ...changes });
+  return Object.fromEntries(merged.filter(([, max]) => max !== null));
 }
 
 /** Rule 3: `read` becomes `read@acme`. @throws {KvsError} `BAD_OPTION` for a role in another database. */

@@ -65,9 +65,11 @@ export function changeOf(account: Account, draft: AccountDraft): object {
   const revoke = account.roles.filter((role) => !roles.includes(role));
   const names = Object.keys(LIMIT_TITLES) as LimitName[];
   const hasSameLimits = names.every((name) => limits[name] === account.limits[name]);
+  const removed = names.filter((name) => name in account.limits && !(name in limits));
+  const removals = Object.fromEntries(removed.map((name) => [name, null]));
   return {
     ...(grant.length > 0 && { grant }),
     ...(revoke.length > 0 && { revoke }),
-    ...(!hasSameLimits && { limits }),
+    ...(!hasSameLimits && { limits: { ...limits, ...removals } }),
   };
 }
