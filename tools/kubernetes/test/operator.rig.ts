@@ -372,18 +372,35 @@ describe.runIf(canUnshare)("the operator", { timeout: 900_000 }, () => {
       expect((await reader.resource()).status!.role).toBe("standby");
     });
 
-    test("gives the administrator the password that is edited in the Secret", async () => {
-      const before = await shop.access();
+    test("gives applications an account that cannot manage the cluster", async () => {
+      const { url } = await shop.access();
+      const flags = `--url '${url}' --tls-authority /etc/kvs/nodes/ca.crt`;
+      const run = (words: string) => shell(`kubectl exec shop-0 -- kvsctl ${words} ${flags} 2>&1`);
 
-      await shell(
-        `kubectl patch secret shop-connection -p '{"stringData":{"password":"n3w/p@ss word"}}'`,
-      );
-
-      await expect.poll(async () => (await shop.access()).url, POLL).not.toBe(before.url);
-      await expect.poll(() => shop.members(), POLL).toHaveLength(3);
-      expect(await (await shop.startLoad()).finish()).toEqual(UNHARMED);
-      await expect(new Load(kubernetes, before).missing([])).rejects.toThrow("UNAUTHENTICATED");
+      expect(await run("whoami")).toContain("readWrite@default");
+      await expect(run("user list")).rejects.toThrow("FORBIDDEN");
     });
+
+    test.for(["connection", "administrator"])(
+      "sets the password that is edited in the Secret shop-%s",
+      async (kind) => {
+        const access = () => shop.access(`shop-${kind}`);
+        const before = await access();
+
+        await shell(
+          `kubectl patch secret shop-${kind} -p '{"stringData":{"password":"n3w/p@ss ${kind}"}}'`,
+        );
+
+        await expect.poll(async () => (await access()).url, POLL).not.toBe(before.url);
+        const { url } = await access();
+        const flags = `--url '${url}' --tls-authority /etc/kvs/nodes/ca.crt`;
+        await expect
+          .poll(() => shell(`kubectl exec shop-0 -- kvsctl whoami ${flags}`), POLL)
+          .toContain(new URL(url).username);
+        expect(await (await shop.startLoad()).finish()).toEqual(UNHARMED);
+        await expect(new Load(kubernetes, before).missing([])).rejects.toThrow("UNAUTHENTICATED");
+      },
+    );
 
     test("renews the certificates, then their authority, and restarts no pod for it", async () => {
       const load = await shop.startLoad();
@@ -456,7 +473,7 @@ describe.runIf(canUnshare)("the operator", { timeout: 900_000 }, () => {
       await applyDatabase("mover", { cluster: "shop" }, "Active");
       const { written } = await (await (await shop.application("mover-connection")).start()).stop();
 
-      await shop.kvsctl(`tenant move mover --to '${(await east.access()).url}'`);
+      await shop.kvsctl(`tenant move mover --to '${(await east.administrator()).url}'`);
       // Each change of the resource makes the operator look at once.
       await applyDatabase("mover", { cluster: "shop", quotas: { connections: 50 } }, "Moved");
       await shop.kvsctl("tenant drop mover --yes");
