@@ -39,9 +39,11 @@ export const revoke: Action = changing("user", "changed", (users, { name, rest }
   users.revoke(name, ...rest),
 );
 
-export const limitUser: Action = changing("user", "changed", (users, { name, limit = {} }) =>
-  users.change(name, { limits: limit }),
-);
+export const limitUser: Action = changing("user", "changed", (users, { name, limit }) => {
+  if (limit === undefined)
+    throw new CommandFailure("you must pass --limit NAME=NUMBER, or --limit NAME=default");
+  return users.change(name, { limits: limit });
+});
 
 export const disable: Action = changing("user", "disabled", (users, { name }) =>
   users.change(name, { isDisabled: true }),

@@ -11,7 +11,7 @@ import type {
 } from "../../security/accounts.ts";
 import { makeApiKey, parseApiKey } from "../../security/api-key.ts";
 import { badArgument } from "../../base/arguments.ts";
-import type { CallerLimits } from "../../security/caller-limits.ts";
+import type { CallerLimits, LimitChanges } from "../../security/caller-limits.ts";
 import { CallerStackExecutor } from "../caller-stack.ts";
 import { type Executor, PLAIN } from "../../executors/executor.ts";
 import { KnownOptions } from "../../base/known-options.ts";
@@ -129,8 +129,8 @@ export interface ApiKeyChange {
   readonly grant?: readonly string[] | undefined;
   /** Roles to remove. */
   readonly revoke?: readonly string[] | undefined;
-  /** Replaces all limits. `{}` restores the server's limits. */
-  readonly limits?: CallerLimits | undefined;
+  /** Sets these limits, and keeps the others. `null` restores the server's value of one limit, and `{}` of all. */
+  readonly limits?: LimitChanges | undefined;
 }
 
 export interface UserChange extends ApiKeyChange {
