@@ -119,10 +119,9 @@ export class TemporaryFile {
     let kept: readonly string[];
     try {
       // Beside this file's name, there may be what a crash has left, and files that are made at this moment.
-      const names = ownsDirectory
-        ? (await disk.list(directory)).filter((each) => each.startsWith(PREFIX))
-        : [name];
-      kept = await removeNames(disk, directory, names);
+      kept = await (ownsDirectory
+        ? removeTemporaryFiles(disk, directory)
+        : removeNames(disk, directory, [name]));
       await disk.syncDirectory(directory);
     } catch (error) {
       await file.close();
@@ -229,6 +228,12 @@ function noSpace(directory: string, keptBytes: number): KvsError {
     "free some disk space, set a limit on the query, or use a narrower filter";
   const details = { path: directory, keptBytes };
   return new KvsError("DISK_FULL", message, { outcome: "none", retryable: true, details });
+}
+
+/** Removes the names of all temporary files in a store's directory. @returns As `removeNames`. */
+export async function removeTemporaryFiles(disk: Disk, directory: string): Promise<string[]> {
+  const names = (await disk.list(directory)).filter((name) => name.startsWith(PREFIX));
+  return removeNames(disk, directory, names);
 }
 
 /** @returns The paths of the files that Windows keeps because they are open. */

@@ -12,6 +12,8 @@ import { SMALL_SCRIPT } from "./small-script.ts";
 const STORE = { path: "store", memoryBytes: 8 * 4096, segmentBytes: 16_384 };
 /** Segments are opened under other names than they end up with. */
 const LOG = "store/log/";
+/** The offset of the mark in a segment's header: docs/formats/wal.md. */
+const MARK_OFFSET = 52;
 const SYNCS: ReadonlySet<string> = new Set(["writeDurableAt", "datasync", "syncDirectory"]);
 
 const newStorage = (): SimStorage => new SimStorage({ random: createRandom(1) });
@@ -33,11 +35,14 @@ async function liveWithFailedSync(
   const oracle = new AcknowledgementOracle(model, SMALL_SCRIPT.store);
   let syncs = 0;
   let isLogBroken = false;
+  let isAnswerUnderWay = false;
   let answeredAfter = 0;
-  const onCall = ({ operation, path }: DiskCall): DiskVerdict | undefined => {
+  const onCall = ({ operation, path, position }: DiskCall): DiskVerdict | undefined => {
     if (operation === "lock") isLogBroken = false; // another opening
     if (!SYNCS.has(operation) || syncs++ !== failing) return undefined;
     if (operation === "writeDurableAt" && path.startsWith(LOG)) isLogBroken = true;
+    // A segment is marked as continued after a group is durable, while that group's answer is on its way.
+    isAnswerUnderWay = position === MARK_OFFSET;
     return { type: "error", code: "DISK_IO" };
   };
   const world = new InstantWorld(storage, { answers: "in-turn", disk: { onCall } });
@@ -45,7 +50,8 @@ async function liveWithFailedSync(
   await world.run((environment) =>
     SMALL_SCRIPT.run(environment, model, {
       onAcknowledged: () => {
-        if (isLogBroken) answeredAfter++;
+        if (isLogBroken && !isAnswerUnderWay) answeredAfter++;
+        isAnswerUnderWay = false;
         // Up to the failure each life is the same, and storage-oracles.slow.test.ts judges its answers.
         if (syncs > failing) oracle.note(storage);
       },

@@ -16,7 +16,7 @@
 import { CopyOnWriteDisk, type Environment, assert } from "@kvs/env";
 import { storePaths } from "../store-files.ts";
 import type { StoreDependencies } from "../store-lifecycle.ts";
-import { TemporaryFile } from "../temporary-file.ts";
+import { removeTemporaryFiles } from "../temporary-file.ts";
 import { txnError } from "../txn-error.ts";
 import type { KeyRotation } from "./key-ring-rotation.ts";
 import { FIRST_KEY_ID, type KeyRing, readRing } from "./key-ring.ts";
@@ -43,8 +43,8 @@ export async function encryptExisting(deps: StoreDependencies): Promise<void> {
     await pager.eraseFreePages();
   });
   await replaceLogFiles(deps, ring, rotation);
-  // Creating a temporary file removes those that a crash has left.
-  await (await TemporaryFile.create(environment, path, true)).close();
+  await removeTemporaryFiles(environment.disk, path); // those that a crash has left
+  await environment.disk.syncDirectory(path);
   if (ring.currentId !== FIRST_KEY_ID) await noteFullyEncrypted(environment, path);
   if (!ring.isAllSealed) await ring.markRewritten([]);
   trace.event("info", "txn.keys", "the existing data is encrypted", { path });

@@ -141,6 +141,14 @@ test("a store that has a key ring but unencrypted data is encrypted by the next 
   await expectEncrypted(plain);
 });
 
+test("a temporary file that a crash has left is removed by the first open with a key", async () => {
+  const plain = await plainStore("kill");
+
+  plain.storage.writeFile(`${SMALL.path}/temporary-1-2`, new TextEncoder().encode(CANARY));
+
+  await expectEncrypted(plain);
+});
+
 test("plain text in the free pages and the log of a store that release 0.2.0 rotated is erased once", async () => {
   const plain = await plainStore("close");
   const { storage } = plain;
