@@ -58,8 +58,8 @@ export interface StoreOptions {
    */
   readonly historyBytes?: number | "auto" | undefined;
   /**
-   * Encrypts everything that is written to disk, with AES-256-GCM. An unencrypted store encrypts
-   * its new writes, and `rotateKeys` encrypts the rest. An encrypted store cannot be opened without
+   * Encrypts everything that is written to disk, with AES-256-GCM. Opening an unencrypted store
+   * with this option encrypts its existing data first. An encrypted store cannot be opened without
    * this option. Default: no encryption.
    */
   readonly encryption?: EncryptionOptions;
