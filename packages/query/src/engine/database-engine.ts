@@ -47,6 +47,7 @@ import { storageBytesOf } from "./inspect/storage-bytes.ts";
 import { type StoreTimeline } from "./store-timeline.ts";
 import { StoredAnswers } from "../rows/stored-answers.ts";
 import { thresholdsOf } from "../rows/thresholds.ts";
+import { TokenSeals } from "../rows/token-seals.ts";
 
 /** What sorts may hold where the environment has no budget. */
 const MEMORY_BYTES: number = 64 << 20;
@@ -138,6 +139,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       sortSpace,
       indexCaches: environment.indexCaches ?? new IndexCaches(),
       slowQueries,
+      tokenSeals: new TokenSeals(environment, rows),
       shortcuts: shortcutsOf(environment),
       thresholds: thresholdsOf(environment.hooks),
       log,
@@ -217,6 +219,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       for (const part of [engine.#keeper, engine.#expiry, engine.#answers, engine.#indexes])
         await part.start();
       await engine.#across.start();
+      engine.#rows.tokenSeals!.start(engine.#rows);
     } catch (error) {
       await engine.close();
       throw error;
@@ -350,6 +353,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     const tasks = [this.#expiry, this.#answers, this.#indexes, this.#keeper, this.#across];
     await Promise.all(tasks.map((each) => each.stop()));
     await this.#nameSweep?.stop();
+    await this.#rows.tokenSeals!.stop();
     this.#spaces.catalogs.caches.evictAll();
     this.past.close();
   }

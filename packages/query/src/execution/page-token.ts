@@ -1,13 +1,13 @@
 /**
  * The token that leads from one page to the next. It is base64url of:
  *
- *   form (1)    1; so no token begins with "-", which a command line would take for a flag
+ *   form (1)    2, or 1 if the position is not sealed; so no token begins with "-", which a command line would take for a flag
  *   check (4)   the first bytes of the digest of all that follows
  *   scope (4)   the first bytes of the digest of the `TokenScope`
  *   position    an encoded list: `ties`, then a list for each value of the key, which is empty for an empty array
  *
- * Applications hand tokens to their users, who can read them and make their own. So a token names no field and no
- * condition: whatever it holds, it can only leave out some results of the query that it is given to.
+ * Applications hand tokens to their users, so the position is sealed. Only a store without a secret makes and accepts the
+ * form 1; see rows/token-seals.ts.
  */
 import {
   DOCUMENT_DEPTH_MAX,
@@ -26,6 +26,7 @@ import type { Collation } from "../language/collation/collation.ts";
 import { isArray } from "../language/filter/value-kind.ts";
 import type { SortKey } from "../language/sort/sort-key.ts";
 import type { SortSpec } from "../language/sort/sort-spec.ts";
+import type { SealScope, TokenSeal } from "../rows/token-seals.ts";
 
 /** Where a page has ended. */
 export interface Position {
@@ -37,6 +38,7 @@ export interface Position {
 
 /** What must stay the same for a position to keep its meaning. */
 export interface TokenScope {
+  readonly database: string;
   readonly collection: string;
   readonly sort: SortSpec;
   readonly collation: Collation | undefined;
@@ -47,25 +49,54 @@ export interface TokenScope {
 /** A position is encoded and decoded within one turn. */
 export const POSITION_BYTES_MAX: number = 256 << 10;
 const LIMITS = { maxBytes: POSITION_BYTES_MAX, depthMax: DOCUMENT_DEPTH_MAX + 2 };
-const FORM = 1;
+const Form = { PLAIN: 1, SEALED: 2 } as const;
 const HASH_BYTES = 4;
 
-/** @throws {KvsError} `CODEC_TOO_LARGE`. */
-export function encodeToken(scope: TokenScope, { ties, key }: Position): string {
-  const values = key.map((value) => (value === undefined ? [] : [value]));
-  const body = concatBytes([hashOfScope(scope), encodeDocument([ties, ...values], LIMITS)]);
-  return encodeBase64(concatBytes([Uint8Array.of(FORM), hashOf(body), body]), "base64url");
+/** A token whose checksum and scope are right. */
+export interface CheckedToken {
+  readonly isSealed: boolean;
+  readonly position: Uint8Array;
 }
 
-/** @throws {KvsError} `BAD_OPTION`. */
-export function decodeToken(scope: TokenScope, token: unknown): Position {
+/** @throws {KvsError} `CODEC_TOO_LARGE`. */
+export function encodeToken(
+  scope: TokenScope,
+  { ties, key }: Position,
+  seal: TokenSeal | undefined,
+): string {
+  const values = key.map((value) => (value === undefined ? [] : [value]));
+  const position = encodeDocument([ties, ...values], LIMITS);
+  const sealed = seal?.seal(sealScopeOf(scope), position);
+  const body = concatBytes([hashOfScope(scope), sealed ?? position]);
+  const form = sealed === undefined ? Form.PLAIN : Form.SEALED;
+  return encodeBase64(concatBytes([Uint8Array.of(form), hashOf(body), body]), "base64url");
+}
+
+/** Checks what can be checked without the store. @throws {KvsError} `BAD_OPTION`. */
+export function checkToken(scope: TokenScope, token: unknown): CheckedToken {
   const fits = typeof token === "string" && token.length <= 2 * POSITION_BYTES_MAX;
   const whole = fits ? decodeBase64(token, "base64url") : undefined;
-  const bytes = whole?.[0] === FORM ? whole.subarray(1) : undefined;
+  const isSealed = whole?.[0] === Form.SEALED;
+  const bytes = isSealed || whole?.[0] === Form.PLAIN ? whole.subarray(1) : undefined;
   if (bytes === undefined || !hasBytesAt(bytes, 0, hashOf(bytes.subarray(HASH_BYTES))))
     throw damagedToken();
   if (!hasBytesAt(bytes, HASH_BYTES, hashOfScope(scope))) throw foreignToken();
-  const [ties, ...values] = listIn(bytes.subarray(2 * HASH_BYTES));
+  return { isSealed, position: bytes.subarray(2 * HASH_BYTES) };
+}
+
+/** @throws {KvsError} `BAD_OPTION`. */
+export function positionOf(
+  scope: TokenScope,
+  { isSealed, position }: CheckedToken,
+  seal: TokenSeal | undefined,
+): Position {
+  const plain = seal === undefined ? position : seal.open(sealScopeOf(scope), position);
+  if (plain === undefined || isSealed !== (seal !== undefined))
+    throw badToken(
+      'the token in "after" must come from this database, but is from another database or an older version of KVS; ' +
+        "start from the first page",
+    );
+  const [ties, ...values] = listIn(plain);
   if ((ties !== 1 && ties !== -1 && ties !== "inserted") || !values.every(isArray))
     throw damagedToken();
   return { ties, key: values.map(([value]) => value) };
@@ -83,6 +114,11 @@ function listIn(bytes: Uint8Array): readonly DocumentValue[] {
 function hashOfScope({ collection, sort, collation, natural }: TokenScope): Uint8Array {
   const fields = sort.map(({ path, direction }) => [path.text, direction]);
   return hashOf(encodeDocument([collection, fields, collation?.id ?? null, natural]));
+}
+
+function sealScopeOf({ database, collection, sort, collation, natural }: TokenScope): SealScope {
+  const fields = sort.flatMap(({ path, direction }) => [path.text, direction]);
+  return ["page", database, collection, collation?.id ?? null, natural, ...fields];
 }
 
 function hashOf(bytes: Uint8Array): Uint8Array {

@@ -29,14 +29,17 @@ import { ReadFields } from "../plans/read-fields.ts";
 import { rowTestOf } from "../plans/row-filter.ts";
 import { describeIdOf, idOf, rowKeyOfId } from "../rows/document-id.ts";
 import { SPACE_BYTES, sequenceOf } from "../rows/rows.ts";
+import type { TokenSeal } from "../rows/token-seals.ts";
 import {
+  type CheckedToken,
   POSITION_BYTES_MAX,
   type Position,
   type TokenScope,
+  checkToken,
   damagedToken,
-  decodeToken,
   encodeToken,
   foreignToken,
+  positionOf,
 } from "./page-token.ts";
 
 const ID_PATH = parsePath("_id");
@@ -46,7 +49,9 @@ export class Paging {
   readonly #source: DocumentSource;
   readonly #turns: Turns;
   readonly #scope: TokenScope;
-  readonly #position: Position | undefined;
+  readonly #token: CheckedToken | undefined;
+  #position: Position | undefined;
+  #seal: TokenSeal | undefined;
   #plan!: QueryPlan;
   #view!: CollectionView;
   #ties!: Position["ties"];
@@ -63,8 +68,14 @@ export class Paging {
     const natural = sort.length === 0 && hint?.type === "natural" ? hint.direction : 1;
     this.#source = source;
     this.#turns = turns;
-    this.#scope = { collection: source.collection, sort, collation, natural };
-    this.#position = after === "" || after === null ? undefined : decodeToken(this.#scope, after);
+    this.#scope = {
+      database: source.database,
+      collection: source.collection,
+      sort,
+      collation,
+      natural,
+    };
+    this.#token = after === "" || after === null ? undefined : checkToken(this.#scope, after);
   }
 
   /** The query in its total order, from the position on. @throws {KvsError} `BAD_OPTION`, `QUERY_BAD_HINT`. */
@@ -76,6 +87,8 @@ export class Paging {
         "its points have no unique _id, so filter by time ranges instead",
       );
     this.#view = view;
+    this.#seal = await view.catalogs.tokenSeals?.current();
+    this.#position = this.#token && positionOf(this.#scope, this.#token, this.#seal);
     this.#ties = this.#position?.ties ?? (await this.#chooseTies(plan, order));
     const after = this.#position?.key;
     if (this.#ties === "inserted") this.#plan = this.#inInsertionOrder(plan, order);
@@ -104,7 +117,8 @@ export class Paging {
 
   /** The token of a page that ends with this result. The query must still be open. @throws {KvsError} `QUERY_TOO_LARGE`. */
   async tokenAfter(document: StoredDocument): Promise<string> {
-    const encode = (key: SortKey): string => encodeToken(this.#scope, { ties: this.#ties, key });
+    const encode = (key: SortKey): string =>
+      encodeToken(this.#scope, { ties: this.#ties, key }, this.#seal);
     if (this.#ties === "inserted") {
       const id = idOf(document);
       const fields = ReadFields.of(this.#plan, []);

@@ -241,6 +241,11 @@ export class Catalogs extends ManyFields {
     return this.#rows.trace;
   }
 
+  /** For the queries that take or give tokens of pages. */
+  get tokenSeals(): RowStore["tokenSeals"] {
+    return this.#rows.tokenSeals;
+  }
+
   /** How the indexes of a collection use the caches. A tenant has one database, so that stands for their owner. */
   sharedFor(space: number): Shared {
     const caches = this.#rows.indexCaches;

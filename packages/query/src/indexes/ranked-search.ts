@@ -85,6 +85,8 @@ export interface RankedContext {
   readonly needsMeta: boolean;
   /** Whether `collection.search` asks, and not a stage of a user's pipeline. See vector/vector-scores.ts. */
   readonly hasNativeScores: boolean;
+  /** The names to which the tokens of the search are bound. */
+  readonly tokenScope: readonly [database: string, collection: string];
   readonly filter: RankedFilter | undefined;
 }
 

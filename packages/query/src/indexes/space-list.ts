@@ -28,12 +28,10 @@ import {
   rowRange,
   spaceOfRow,
 } from "../rows/rows.ts";
+import { COUNTER_ROW, advanceCounter } from "../rows/space-counter.ts";
 
 /** What a space holds. */
 export type SpaceKind = "kv" | "collection";
-
-/** The counter of spaces: a row of the list that sorts before all others. */
-export const COUNTER_ROW: Uint8Array = rowKey(SPACE_LIST, encodeKey(null));
 
 /** The names of collections that commit 30e44e9 can reach. */
 const FIRST_NAMES = /^[\w.-]{0,128}$/;
@@ -325,7 +323,7 @@ export class SpaceList {
     let space = FIRST_SPACE;
     const evaluate = async (): Promise<readonly Mutation[]> => {
       space = await this.#nextNumber();
-      return [{ type: "put", key: COUNTER_ROW, value: encodeDocument({ space }) }];
+      return [await advanceCounter(this.#rows, space)];
     };
     await this.#rows.write([COUNTER_ROW], evaluate, undefined, UNORDERED);
     return space;
@@ -546,11 +544,7 @@ export class SpaceList {
       const put = { type: "put", key, value: encodeDocument(made as DocumentObject) } as const;
       if (listed.space !== undefined) return [put];
       const versions = place.kind === "kv" ? [] : this.catalogs.versions.rowsOfNew(space);
-      return [
-        { type: "put", key: COUNTER_ROW, value: encodeDocument({ space }) },
-        put,
-        ...versions,
-      ];
+      return [await advanceCounter(this.#rows, space), put, ...versions];
     };
     // The write that needs the space waits for it: it must not wait for that one.
     await this.#rows.write([COUNTER_ROW, key], evaluate, undefined, UNORDERED);

@@ -45,6 +45,7 @@ import {
 } from "./row-access.ts";
 import { type SlowQueryTable } from "./slow-query-table.ts";
 import { type Thresholds, thresholdsOf } from "./thresholds.ts";
+import type { TokenSeals } from "./token-seals.ts";
 import { TransactionRows } from "./transaction-rows.ts";
 
 /** The keys that writes may evaluate in one turn beyond its budget: about 10 ms for short documents. */
@@ -80,6 +81,8 @@ export interface RowStoreDependencies {
   /** Default: caches of its own. */
   readonly indexCaches?: IndexCaches;
   readonly slowQueries?: SlowQueryTable | undefined;
+  /** Without it, tokens of pages are not sealed. */
+  readonly tokenSeals?: TokenSeals;
   readonly shortcuts: Shortcuts;
   /** Default: those of production. */
   readonly thresholds?: Thresholds;
@@ -106,6 +109,7 @@ export class RowStore extends ManyFields implements StoreAccess {
   readonly sortSpace: SortSpace;
   readonly indexCaches: IndexCaches;
   readonly slowQueries: SlowQueryTable | undefined;
+  readonly tokenSeals: TokenSeals | undefined;
   readonly shortcuts: Shortcuts;
   readonly thresholds: Thresholds;
   readonly trace: Trace;
@@ -133,6 +137,7 @@ export class RowStore extends ManyFields implements StoreAccess {
     this.sortSpace = deps.sortSpace;
     this.indexCaches = deps.indexCaches ?? new IndexCaches();
     this.slowQueries = deps.slowQueries;
+    this.tokenSeals = deps.tokenSeals;
     this.shortcuts = deps.shortcuts;
     this.thresholds = deps.thresholds ?? thresholdsOf();
     this.trace = deps.trace ?? noTrace;

@@ -252,20 +252,26 @@ test("a token that is cut, altered or made up is refused", () =>
     await things.insertMany(ROWS.slice(0, 3));
     const token = (await things.find({ limit: 1 }).page()).next!;
     const bytes = decodeBase64(token, "base64url")!;
-    const scope = { collection: "things", sort: [], collation: undefined, natural: 1 };
+    const scope = {
+      database: database.name,
+      collection: "things",
+      sort: [],
+      collation: undefined,
+      natural: 1,
+    };
     const wrong = [
       ...Array.from(token.slice(1), (_, at) => token.slice(0, at + 1)),
       ...Array.from(bytes, (byte, at) => encodeBase64(bytes.with(at, byte ^ 1), "base64url")),
-      ...[[], [1, 2]].map((key) => encodeToken(scope, { ties: 1, key })),
-      ...[[], ["x", 1], [1, undefined], [1, "x".repeat(2000)]].map((key) =>
-        encodeToken(scope, { ties: "inserted", key }),
-      ),
     ];
+    const forged = encodeToken(scope, { ties: "inserted", key: [1, 1] }, undefined);
 
     for (const after of wrong)
       await expect(things.find({ after }).page()).rejects.toThrow(
         /"after" is not a valid page token/u,
       );
+    await expect(things.find({ after: forged }).page()).rejects.toThrow(
+      "must come from this database",
+    );
   }));
 
 test("a token of insertion order is refused once the collection has lost that order", () =>

@@ -98,6 +98,21 @@ export const PAGING_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "a token does not show a sort value that the projection hides",
+    async run(database) {
+      const people = database.collection("people");
+      await people.insertMany(["ada", "bob"].map((name) => ({ name, email: `${name}@private` })));
+      const query = { sort: { email: 1 }, projection: { name: 1, _id: 0 }, limit: 1 } as const;
+
+      const after = (await people.find(query).page()).next!;
+
+      assert.ok(!atob(after.replaceAll("-", "+").replaceAll("_", "/")).includes("@private"));
+      assert.deepEqual((await people.find({ ...query, after }).page()).documents, [
+        { name: "bob" },
+      ]);
+    },
+  },
+  {
     name: "after: null, which searchParams.get returns for a missing token, is the first page",
     async run(database) {
       const items = await itemsIn(database);

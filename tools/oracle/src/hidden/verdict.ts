@@ -35,9 +35,9 @@ export function verdictOn(
   return isByPlan ? "byPlan" : "different";
 }
 
-/** @param sorted Whether fields come in the order of their names. */
+/** Each store seals page tokens with its own secret, so only their presence shows. @param sorted Whether fields come in the order of their names. */
 export function textOf({ value }: Outcome, sorted = false): string {
-  return inspect(value, { ...WHOLE, sorted });
+  return inspect(value, { ...WHOLE, sorted }).replaceAll(/\bnext: '[\w-]+'/gu, "next");
 }
 
 /** Only an administrator is told which document has a unique key. */

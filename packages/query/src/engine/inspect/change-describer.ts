@@ -27,7 +27,7 @@ import { isOrderDefinition } from "../../indexes/natural/order-index.ts";
 import { type CatalogEntry, entryOf } from "../../indexes/catalog.ts";
 import { changesOfRow, pointsOfRow } from "../../indexes/series/points.ts";
 import { isNewlyAppended, isSeriesKey } from "../../indexes/series/series-rows.ts";
-import { COUNTER_ROW, readSpace } from "../../indexes/space-list.ts";
+import { readSpace } from "../../indexes/space-list.ts";
 import {
   FIRST_SPACE,
   SPACE_BYTES,
@@ -41,6 +41,7 @@ import {
   spaceOfRow,
   storedDocument,
 } from "../../rows/rows.ts";
+import { COUNTER_ROW } from "../../rows/space-counter.ts";
 import { decisionOfRow } from "../across-decisions.ts";
 import {
   type Name,

@@ -3,7 +3,7 @@ import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "@kvs/txn";
 import { entryOf } from "../../indexes/catalog.ts";
 import { deletedCountOf } from "../../indexes/series/points.ts";
 import { isNewlyAppended } from "../../indexes/series/series-rows.ts";
-import { COUNTER_ROW, MOVED_NOW, readListed } from "../../indexes/space-list.ts";
+import { MOVED_NOW, readListed } from "../../indexes/space-list.ts";
 import { spaceEmptiedBy } from "../../rows/change-log-rows.ts";
 import { type RowSource } from "../../rows/row-store.ts";
 import {
@@ -16,6 +16,7 @@ import {
   keyOfRow,
   rowRange,
 } from "../../rows/rows.ts";
+import { COUNTER_ROW } from "../../rows/space-counter.ts";
 
 /** A commit that deletes fewer documents or keys than this from one collection is listed only in a series of such commits. */
 const DELETED_MIN = 10;

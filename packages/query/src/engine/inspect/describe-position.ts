@@ -9,7 +9,6 @@ import { type Entry, MAIN_TREE, type RowPosition, type Snapshot, type Store } fr
 import { Catalog, entryOf } from "../../indexes/catalog.ts";
 import { FIRST_ENTRY, idKeyOfEntry } from "../../indexes/index-rows.ts";
 import {
-  COUNTER_ROW,
   type SpaceKind,
   describeIdKey,
   describeKey,
@@ -32,6 +31,7 @@ import {
   rowRange,
   spaceOfRow,
 } from "../../rows/rows.ts";
+import { COUNTER_ROW } from "../../rows/space-counter.ts";
 
 const INTERNAL_SPACES: ReadonlyMap<number, string> = new Map([
   [SPACE_LIST, "the list of databases and collections"],

@@ -145,6 +145,7 @@ export class RankedStage {
       metaNames: within.metaNames(),
       needsMeta,
       hasNativeScores: within.hasNativeScores === true,
+      tokenScope: [source.database, source.collection],
       filter:
         filter &&
         new StageFilter(filter, { run, source, view: view!, examined }, this.#hasConditions),

@@ -1,11 +1,11 @@
 /**
  * The order of a search's results: `sort`, and the tokens of `searchAfter` and `searchBefore`.
  *
- *   token   Base64 of the encoded array  [score, id, the value of each sorted path, [statistics]]
+ *   token   Base64 of the sealed array  [score, id, the value of each sorted path, [statistics]]
  *
  * A token names a place and not a document, so its hit may be changed or deleted. The statistics are those by which the search has
  * scored. With them, every unchanged document keeps its place on later pages, on any node. A token ends before the statistics if
- * its order needs none, and so do all tokens of the release `3f42e9e0`.
+ * its order needs none. In a store without a secret, the array is only encoded; see rows/token-seals.ts.
  */
 import {
   type DocumentValue,
@@ -20,12 +20,14 @@ import {
 import { isKvsError } from "@kvs/env";
 import { FixedStatistics } from "@kvs/search";
 import { isNumber, toDouble } from "../../language/expression/arithmetic.ts";
+import type { SealScope } from "../../rows/token-seals.ts";
+import type { RankedContext } from "../ranked-search.ts";
 import type { Options } from "./options.ts";
 
 export interface Order {
   readonly keys: readonly SortKey[];
-  /** Only results behind this place are given. */
-  readonly after: Token | undefined;
+  /** The option that has a token, if any. Only results behind the token's place are given. */
+  readonly tokenOption: "searchAfter" | "searchBefore" | undefined;
   /** With `searchBefore`, results come from that place backwards, as in Atlas. */
   readonly isReversed: boolean;
 }
@@ -49,6 +51,16 @@ export interface Place {
   readonly values: readonly Uint8Array[];
 }
 
+/** The tokens of one run of a search. */
+export interface Tokens {
+  /** The place from which the search continues. */
+  readonly after: Place | undefined;
+  /** For the searcher, which notes in them what it uses. */
+  readonly statistics: FixedStatistics;
+  /** Makes what `{$meta: "searchSequenceToken"}` gives. Call it once the search has found a match, and so has used its statistics. */
+  tokenOf(place: Place): string;
+}
+
 interface Token extends Place {
   /** As `FixedStatistics.encode` gives them. */
   readonly statistics: Uint8Array | undefined;
@@ -66,11 +78,12 @@ export function parseOrder(stage: Options): Order {
   if (sort !== undefined && (sort.names.length === 0 || sort.names.length > KEYS_MAX))
     throw sort.error(undefined, `give 1 to ${KEYS_MAX} fields`);
   const keys = sort?.names.map((name) => sortKeyOf(sort, name)) ?? BY_SCORE;
-  const after = tokenIn(stage, "searchAfter", keys);
-  const before = tokenIn(stage, "searchBefore", keys);
-  if (after !== undefined && before !== undefined)
+  const [tokenOption, other] = (["searchAfter", "searchBefore"] as const).filter(
+    (name) => stage.text(name) !== undefined,
+  );
+  if (other !== undefined)
     throw stage.error(undefined, 'specify either "searchAfter" or "searchBefore", not both');
-  return { keys, after: after ?? before, isReversed: before !== undefined };
+  return { keys, tokenOption, isReversed: tokenOption === "searchBefore" };
 }
 
 function sortKeyOf(sort: Options, name: string): SortKey {
@@ -131,23 +144,40 @@ export function comparatorOf({ keys, isReversed }: Order): (left: Place, right: 
   };
 }
 
-/** The statistics for one run of a search, if it goes on from a token or gives tokens. */
-export function statisticsFor({ after }: Order, givesTokens: boolean): FixedStatistics | undefined {
-  if (after?.statistics !== undefined) return FixedStatistics.decode(after.statistics);
-  return givesTokens ? new FixedStatistics() : undefined;
+/** @returns `undefined` if the search neither takes nor gives tokens. @throws {KvsError} `QUERY_BAD_OPERAND`. */
+export async function openTokens(
+  stage: Options,
+  { keys, tokenOption }: Order,
+  { view, metaNames, tokenScope }: RankedContext,
+): Promise<Tokens | undefined> {
+  if (tokenOption === undefined && !metaNames.has("searchSequenceToken")) return undefined;
+  const seal = await view.catalogs.tokenSeals?.current();
+  const scope: SealScope = ["search", ...tokenScope, ...keys.map(({ path }) => path ?? null)];
+  let after: Token | undefined;
+  if (tokenOption !== undefined) {
+    const given = decodeBase64(stage.text(tokenOption)!);
+    after = tokenIn(given && seal ? seal.open(scope, given) : given, keys);
+    if (after === undefined)
+      throw stage.error(
+        tokenOption,
+        'invalid token; it must be the {$meta: "searchSequenceToken"} of a search in this collection with the same sort, ' +
+          "and not from an older version of KVS",
+      );
+  }
+  const earlier = after?.statistics && FixedStatistics.decode(after.statistics);
+  const statistics = earlier ?? new FixedStatistics();
+  let used: Uint8Array | undefined;
+  const tokenOf = ({ score, id, values }: Place): string => {
+    used ??= statistics.encode(keys.some(({ path }) => path === undefined));
+    const bytes = encodeDocument([score, id, ...values, ...(used.length > 0 ? [[used]] : [])]);
+    return encodeBase64(seal?.seal(scope, bytes) ?? bytes);
+  };
+  return { after, statistics, tokenOf };
 }
 
-/** Makes what `{$meta: "searchSequenceToken"}` gives. Call it once the search has found a match, and so has used its statistics. */
-export function tokenMaker({ keys }: Order, statistics: FixedStatistics): (place: Place) => string {
-  const bytes = statistics.encode(keys.some(({ path }) => path === undefined));
-  const last = bytes.length > 0 ? [[bytes]] : [];
-  return ({ score, id, values }) => encodeBase64(encodeDocument([score, id, ...values, ...last]));
-}
-
-function tokenIn(stage: Options, name: string, keys: readonly SortKey[]): Token | undefined {
-  const token = stage.text(name);
-  if (token === undefined) return undefined;
-  const parts = partsOf(token);
+/** @returns `undefined` if the bytes are no token of a search with these keys. */
+function tokenIn(bytes: Uint8Array | undefined, keys: readonly SortKey[]): Token | undefined {
+  const parts = partsOf(bytes);
   const last = parts.at(-1);
   const statistics: unknown = Array.isArray(last) ? last[0] : undefined;
   const [score, id, ...values] = statistics === undefined ? parts : parts.slice(0, -1);
@@ -159,15 +189,10 @@ function tokenIn(stage: Options, name: string, keys: readonly SortKey[]): Token 
     values.every((value) => value instanceof Uint8Array) &&
     (statistics === undefined ||
       (statistics instanceof Uint8Array && FixedStatistics.decode(statistics) !== undefined));
-  if (isToken) return { score, id, values, statistics };
-  throw stage.error(
-    name,
-    'invalid token; it must be the {$meta: "searchSequenceToken"} of a search with the same sort',
-  );
+  return isToken ? { score, id, values, statistics } : undefined;
 }
 
-function partsOf(token: string): readonly DocumentValue[] {
-  const bytes = decodeBase64(token);
+function partsOf(bytes: Uint8Array | undefined): readonly DocumentValue[] {
   try {
     const parts = bytes && decodeDocument(bytes, { maxBytes: 1 << 20 });
     return Array.isArray(parts) ? parts : [];

@@ -8,6 +8,8 @@ import { VALUE, valueTypeOf } from "./search-document.ts";
 
 export interface RankingOptions {
   readonly order: Order;
+  /** Only matches behind this place are given. */
+  readonly after: Place | undefined;
   readonly nearness: readonly Nearness[];
   readonly wanted: number;
   readonly turns: Turns;
@@ -39,7 +41,7 @@ export class Ranking {
     this.#options = options;
     this.#compare = comparatorOf(order);
     this.#limit = wanted === Infinity ? FIRST_PAGE : Math.min(Math.max(wanted, 1), PAGE_MAX);
-    this.#lastPlace = order.after;
+    this.#lastPlace = options.after;
     this.method = isByScore(order) && nearness.length === 0 ? "top" : "sort";
   }
 

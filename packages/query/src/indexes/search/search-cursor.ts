@@ -8,14 +8,7 @@
  */
 import { type AnyDocument, type DocumentValue, Long, documentOf, toHex } from "@kvs/codec";
 import { type Soon, atOnce } from "@kvs/env";
-import {
-  type AnalyzedDocument,
-  type FixedStatistics,
-  type Match,
-  type Query,
-  type Searcher,
-  matches,
-} from "@kvs/search";
+import { type AnalyzedDocument, type Match, type Query, type Searcher, matches } from "@kvs/search";
 import { type DocumentMeta, asDouble, withMeta } from "../../language/document-meta.ts";
 import { projectStored } from "../../language/projection/project-in-turns.ts";
 import { queryError } from "../../language/query-error.ts";
@@ -29,7 +22,7 @@ import { type Facet, counterOf, requireValues } from "./facets.ts";
 import { Highlighter } from "./highlights.ts";
 import { HitFilter, clausesOf, narrowIdsOf } from "./hit-filter.ts";
 import { Translation } from "./operators.ts";
-import { type Place, statisticsFor, tokenMaker } from "./order.ts";
+import { type Place, type Tokens, openTokens } from "./order.ts";
 import { Ranking } from "./ranking.ts";
 import { DocumentValues, VALUE, analyze } from "./search-document.ts";
 import { type SearchIndex, foundPathsOf, openSearcher, sharedPathsOf } from "./search-index.ts";
@@ -52,6 +45,7 @@ export async function openSearch(
   const rule = filter?.rule;
   let translation = new Translation(stage.holder, index, []);
   checkPaths(stage, translation);
+  const tokens = await openTokens(stage.options, stage.order, context);
   const packed = await openPacked(view, index, {
     turns,
     shareOwner: context.sortSpace.quota?.shareOwner,
@@ -61,8 +55,7 @@ export async function openSearch(
     filter: filter?.rowFilter,
     sizeBytes: PREDICATE_BYTES,
   });
-  const statistics = statisticsFor(stage.order, context.metaNames.has("searchSequenceToken"));
-  const whole = await openSearcher(index, packed, turns, statistics);
+  const whole = await openSearcher(index, packed, turns, tokens?.statistics);
   const searcher =
     rule === undefined ? whole : await whole.subset(rule.visibleIds(), rule.cacheKey());
   let foundPaths: readonly string[] = [];
@@ -75,7 +68,7 @@ export async function openSearch(
   const queryOfFacet = (name: string): Query =>
     narrowed(new Translation(stage.holder, index, foundPaths, name));
   const search = { stage, translation, query, queryOfFacet, packed, searcher, highlighter };
-  return new SearchCursor({ ...search, statistics, isFiltered }, context);
+  return new SearchCursor({ ...search, tokens, isFiltered }, context);
 }
 
 async function highlighterOf(
@@ -172,7 +165,7 @@ interface OpenedSearch {
   readonly searcher: Searcher;
   readonly highlighter: Highlighter | undefined;
   /** Present if the search takes or gives tokens. */
-  readonly statistics: FixedStatistics | undefined;
+  readonly tokens: Tokens | undefined;
   /** Whether the searcher finds only documents that the filter keeps. */
   readonly isFiltered: boolean;
 }
@@ -188,7 +181,6 @@ class SearchCursor implements RankedCursor {
   #page: Iterator<Place, undefined> = [].values();
   /** Of `wanted`, so many are still to be given. No more documents are read until the reader asks again. */
   #missing: number;
-  #tokenOf: ((place: Place) => string) | undefined;
 
   constructor(search: OpenedSearch, context: RankedContext) {
     const { stage, searcher, translation, query } = search;
@@ -200,6 +192,7 @@ class SearchCursor implements RankedCursor {
     this.#ranking = new Ranking(searcher, query, {
       nearness: translation.nearness,
       order: stage.order,
+      after: search.tokens?.after,
       wanted,
       turns,
     });
@@ -376,13 +369,12 @@ class SearchCursor implements RankedCursor {
 
   #metaOf(place: Place, searchHighlights: DocumentValue | undefined): DocumentMeta {
     const searchScore = place.score;
-    const { stage, statistics } = this.#search;
-    if (this.#context.metaNames.has("searchSequenceToken"))
-      this.#tokenOf ??= tokenMaker(stage.order, statistics!);
+    const { stage, tokens } = this.#search;
+    const givesToken = this.#context.metaNames.has("searchSequenceToken");
     return {
       searchScore,
       ...(searchHighlights !== undefined && { searchHighlights }),
-      ...(this.#tokenOf !== undefined && { searchSequenceToken: this.#tokenOf(place) }),
+      ...(givesToken && { searchSequenceToken: tokens!.tokenOf(place) }),
       ...(stage.hasScoreDetails && {
         searchScoreDetails: {
           value: asDouble(searchScore)!,

@@ -125,29 +125,17 @@ test("later pages keep the scores of typing errors beyond the nearest words, whi
   );
 });
 
-test("a token goes on in another store with the same hits and other statistics", async () => {
-  let first: Found[] = [];
-  await withIndex(INDEX, products(80), async ({ things }) => {
-    first = await search(things, RED, TOKEN);
-  });
+test("a token goes on behind its hit after the statistics have changed", () =>
+  withIndex(INDEX, products(80), async ({ things }) => {
+    const first = await search(things, RED, TOKEN);
+    await things.insert({ _id: 99, name: "hat" });
 
-  await withIndex(INDEX, [...products(80), { _id: 99, name: "hat" }], async ({ things }) => {
     const rest = await ranked(things, { ...RED, searchAfter: first[9]!["token"] });
 
     expect(rest).toEqual(idsOf(first.slice(10)));
-  });
-});
-
-test("a token of a release that had no statistics in it goes on behind its hit", () =>
-  withIndex(INDEX, products(12), async ({ things }) => {
-    const token = "kss/xETboAAAAMQDM4Ei";
-
-    expect(await ranked(things, RED)).toEqual([5, 1, 0, 9, 11, 7, 8, 3, 4]);
-    expect(await ranked(things, { ...RED, searchAfter: token })).toEqual([11, 7, 8, 3, 4]);
-    expect(await ranked(things, { ...RED, searchBefore: token })).toEqual([0, 1, 5]);
   }));
 
-test("a token with a flipped bit is refused or gives hits with finite scores", () =>
+test("a token with a flipped bit is refused", () =>
   withIndex(INDEX, products(12), async ({ things }) => {
     const stage = { text: { query: "rad", path: "name", fuzzy: { maxExpansions: 1 } } };
     const bytes = Buffer.from(
@@ -160,13 +148,12 @@ test("a token with a flipped bit is refused or gives hits with finite scores", (
       const flipped = Buffer.from(bytes);
       flipped[at >> 1]! ^= at % 2 === 0 ? 0x40 : 0x80;
       const searchAfter = flipped.toString("base64");
-      const scored = { $project: { score: { $meta: "searchScore" } } };
-      const outcome = await search(things, { ...stage, searchAfter }, scored).then(
-        (found) => found.every(({ score }) => Number.isFinite(score)),
+      const outcome = await search(things, { ...stage, searchAfter }).then(
+        () => "accepted",
         ({ code }: { code: string }) => code,
       );
       outcomes.add(outcome);
     }
 
-    expect(outcomes).toEqual(new Set([true, "QUERY_BAD_OPERAND"]));
+    expect(outcomes).toEqual(new Set(["QUERY_BAD_OPERAND"]));
   }));
