@@ -4,7 +4,9 @@ import { expect, test } from "vitest";
 import { ReplicatedNode } from "../../../src/nodes/replicated-node.ts";
 import { recoverCluster } from "../../../src/replication/membership/recover-cluster.ts";
 import { Server } from "../../../src/server/server.ts";
-import { type ClusterWorld, withNodes } from "../cluster-world.ts";
+import { type NetworkTls } from "../../../src/tls/network-tls.ts";
+import { tlsOf } from "../../standby/sites-world.ts";
+import { type ClusterWorld, type ClusterWorldOptions, withNodes } from "../cluster-world.ts";
 import { grow } from "../growth.ts";
 
 const MEMBERS = ["n2", "n3"];
@@ -18,18 +20,23 @@ interface Impostor {
   readonly close: () => Promise<void>;
 }
 
-function openAlone(environment: Environment, failures: unknown[] = []): Promise<ReplicatedNode> {
+function openAlone(
+  environment: Environment,
+  failures: unknown[] = [],
+  tls?: NetworkTls,
+): Promise<ReplicatedNode> {
   return ReplicatedNode.open(environment, {
+    tls,
     cluster: { nodeName: "n1", nodes: [{ name: "n1", host: "n1", port: 5000 }] },
     store: STORE,
     onFailure: (error) => failures.push(error),
   });
 }
 
-async function startAlone(environment: Environment): Promise<Impostor> {
+async function startAlone(environment: Environment, tls?: NetworkTls): Promise<Impostor> {
   const failures: unknown[] = [];
-  const node = await openAlone(environment, failures);
-  const parts = { databases: node, clusterControl: node, peers: node };
+  const node = await openAlone(environment, failures, tls);
+  const parts = { databases: node, clusterControl: node, peers: node, tls };
   const server = await Server.start(environment, { ...parts, host: "n1", insecure: true });
   node.waitForMembers();
   return { node, failures, close: () => server.close().then(() => node.close()) };
@@ -38,12 +45,13 @@ async function startAlone(environment: Environment): Promise<Impostor> {
 /** Grows n1 to three nodes, and then runs the body in the place of n1's program. */
 async function withLostFirstNode(
   body: (environment: Environment, world: ClusterWorld, errors: string[]) => Promise<void>,
+  options: ClusterWorldOptions = {},
 ): Promise<void> {
   const errors: string[] = [];
   const onTrace = ({ message }: { message: string }): void => {
     if (message.includes("lists it as a member (n1,")) errors.push(message);
   };
-  await withNodes({ names: ["n1"], spares: MEMBERS, onTrace }, async (world) => {
+  await withNodes({ names: ["n1"], spares: MEMBERS, onTrace, ...options }, async (world) => {
     await grow(world, ...MEMBERS);
     const hasJoined = (name: string): boolean => {
       const { members } = world.node(name).status();
@@ -106,6 +114,21 @@ test("an unauthenticated claim does not stop a single server that has data", () 
 
     expect([await kv.get("a"), failures, errors.length]).toEqual([1, [], 1]);
   }));
+
+test("a claim with a node certificate stops an emptied first node that has taken writes", () =>
+  withLostFirstNode(
+    async (environment, world) => {
+      isolate(world);
+      const { node, failures } = await startAlone(environment, tlsOf(environment, "n1"));
+      await (await node.open("app")).kv.put("a", 1);
+
+      world.simulation.network.heal();
+      await world.until(() => failures.length > 0);
+
+      expect(failures).toMatchObject([LOST]);
+    },
+    { tls: (host, environment) => tlsOf(environment, host) },
+  ));
 
 /** Fills the new directory, as a restore does. */
 async function restore(environment: Environment): Promise<void> {
