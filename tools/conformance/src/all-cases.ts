@@ -3,6 +3,7 @@ import { CATALOG_CASES } from "./cases/catalog-cases.ts";
 import { CHANGE_CASES } from "./cases/change-cases.ts";
 import { COLLECTION_CASES } from "./cases/collection-cases.ts";
 import { DATABASE_CASES } from "./cases/database-cases.ts";
+import { DECLARATION_CASES } from "./cases/declaration-cases.ts";
 import { DEFINITION_CASES } from "./cases/definition-cases.ts";
 import { FIND_CASES } from "./cases/find-cases.ts";
 import { FIRST_CALL_CASES } from "./cases/first-call-cases.ts";
@@ -50,6 +51,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...INDEX_CASES,
   ...SCHEMA_CASES,
   ...DEFINITION_CASES,
+  ...DECLARATION_CASES,
   ...CATALOG_CASES,
   ...PLAN_CASES,
   ...AGGREGATE_CASES,
@@ -81,6 +83,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
 export const APPLICATION_CASES: readonly ConformanceCase[] = [
   ...AT_COMMIT_CASES,
   ...DEFINITION_CASES,
+  ...DECLARATION_CASES,
   ...PAGING_CASES,
   ...LEASE_CASES,
   ...MIGRATION_CASES,

@@ -17,6 +17,7 @@ import {
 } from "@kvs/env";
 import { endable } from "@kvs/env/internal";
 import { badArgument, describeGiven } from "../base/arguments.ts";
+import type { LiveReaders } from "./live/live-query.ts";
 import { withCallerStack } from "./caller-stack.ts";
 import {
   CHANGES_WAIT_MS,
@@ -132,6 +133,7 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
   readonly #watched: Watched | undefined;
   readonly #query: Encoded | undefined;
   readonly #signal: CancelSignal | undefined;
+  readonly #longsOf: LiveReaders["longsOf"] | undefined;
   readonly #closing = new CancelSource();
   #needsSnapshot: boolean;
   #token: string | undefined;
@@ -141,7 +143,7 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
     executor: Executor,
     options: WatchOptions | undefined,
     watched?: Watched,
-    loginEnd?: CancelSignal,
+    readers: Partial<Pick<LiveReaders, "loginEnd" | "longsOf">> = {},
   ) {
     const { from, snapshot = false, signal } = WATCH_OPTIONS.read(options);
     checkFlag("snapshot", snapshot);
@@ -160,7 +162,8 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
     this.#query = filter === undefined ? filter : encodeWatch({ pipeline: [{ $match: filter }] });
     this.#executor = executor;
     this.#watched = watched;
-    this.#signal = loginEnd ? eitherSignal(loginEnd, signal) : signal;
+    this.#longsOf = readers.longsOf;
+    this.#signal = withLoginEnd(signal, readers);
     this.#needsSnapshot = snapshot;
     this.#token = from;
   }
@@ -208,7 +211,7 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
       for (const raw of answer.changes) {
         const { token, version } = raw;
         if (open.at(-1)?.token !== token) open.push({ token, version, changes: [] });
-        open.at(-1)!.changes.push(changeOf(raw));
+        open.at(-1)!.changes.push(changeOf(raw, this.#longsOf));
       }
       from = answer.token;
       const goesOn = answer.isPartial && open.at(-1)?.version === answer.version;
@@ -225,7 +228,8 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
     const end = (await this.#ask(undefined, 0)).token;
     while (answer.token < end || answer.isPartial) {
       answer = await this.#ask(answer.token, 0);
-      for (const change of answer.changes.map(changeOf) as DocumentChange<object, unknown>[]) {
+      for (const raw of answer.changes) {
+        const change = changeOf(raw, this.#longsOf) as DocumentChange<object, unknown>;
         if (!("id" in change)) return this.#snapshot(watched); // it was dropped or renamed
         if (change.type === "delete") values.delete(nameOf(change.id));
         else values.set(nameOf(change.id), change.value);
@@ -267,14 +271,27 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
   }
 }
 
+function withLoginEnd(
+  signal: CancelSignal | undefined,
+  { loginEnd }: Pick<LiveReaders, "loginEnd">,
+): CancelSignal | undefined {
+  return loginEnd ? eitherSignal(loginEnd(), signal) : signal;
+}
+
 /** @throws {KvsError} `CODEC_…`. */
 export function encodeWatch(query: WatchQuery): Encoded {
   return new Encoded(encodeDocument(query as never, QUERY_LIMITS));
 }
 
-function changeOf({ type, collection, to, key, value, previous }: RawChange): object {
-  const decode = (data: Uint8Array): DocumentValue =>
-    key === undefined ? objectOf({ data }) : decodeDocument(data);
+function changeOf(
+  { type, collection, to, key, value, previous }: RawChange,
+  longsOf: LiveReaders["longsOf"] | undefined,
+): object {
+  const decode = (data: Uint8Array): DocumentValue => {
+    if (key !== undefined) return decodeDocument(data);
+    const document = objectOf({ data });
+    return longsOf?.(collection!)?.(document) ?? document;
+  };
   const values = {
     ...(value && { value: decode(value) }),
     ...(previous && { previous: decode(previous) }),

@@ -22,7 +22,7 @@ import {
   type ChangeRetention,
   checkedRetention,
 } from "../requests/change-requests.ts";
-import { openCollection } from "./collections/collection-setup.ts";
+import { Declarations } from "./collections/declarations.ts";
 import type { Collection } from "./collections/collection.ts";
 import {
   COMPACT_OPTIONS,
@@ -35,7 +35,12 @@ import { type Lease, type LeaseOptions, Leases } from "./leases/lease.ts";
 import { GroupLoop, type LiveCursors, type LiveLoop } from "./live/live-loop.ts";
 import type { LiveOptions, LiveReaders } from "./live/live-query.ts";
 import type { HasCollections } from "./typed/typed-collection.ts";
-import { type DatabaseExecutor, type Executor, PLAIN } from "../executors/executor.ts";
+import {
+  type DatabaseExecutor,
+  type Executor,
+  PLAIN,
+  type TransactionExecutor,
+} from "../executors/executor.ts";
 import type { HostedDatabase } from "./hosted-database.ts";
 import { ExecutorKeyValue, type KeyValue } from "./key-value.ts";
 import { CURSOR_BATCH_BYTES } from "../base/limits.ts";
@@ -97,8 +102,9 @@ export interface Database extends AsyncDisposable, HasCollections {
    * Returns a typed handle for the same database. The handle has the definition's names and types,
    * and parses new documents and jobs with its schemas. See docs/typescript.md.
    *
-   * This call does not contact the database: use `migrate` to store the definition. Closing either
-   * handle closes both.
+   * This call does not contact the database: use `migrate` to store the definition. No write of
+   * either handle runs without the definition's schemas and unique indexes. Closing either handle
+   * closes both.
    *
    * @throws {KvsError} `BAD_OPTION` or `QUERY_BAD_NAME` for a malformed definition.
    *
@@ -388,6 +394,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   readonly #slotWaiters = new SlotWaiters();
   readonly #deps: ExecutorDatabaseDependencies;
   readonly #readers: LiveReaders;
+  readonly #declarations: Declarations;
   readonly #calls: Executor;
   #holders: HolderContext | undefined;
   #leases: Leases | undefined;
@@ -402,14 +409,16 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
     this.kv = new ExecutorKeyValue(deps.executor);
     this.#deps = deps;
     this.runningCommits = deps.commits ?? new Set();
+    const declarations = (this.#declarations = new Declarations(deps.executor));
     this.#readers = {
       clock: deps.clock,
       polls: new Map(),
       executor: deps.executor,
       groups: new Set(),
       loginEnd: deps.loginEnd,
+      longsOf: (collection) => declarations.longsOf(collection),
     };
-    this.#calls = new CallerStackExecutor(deps.executor);
+    this.#calls = new CallerStackExecutor(declarations);
   }
 
   /** For calls that span several databases, and so are no methods. */
@@ -419,14 +428,16 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
 
   /** The overloads of `HasCollections` differ only in their types. */
   collection<T extends object, Id = string>(name: string, options?: object): Collection<T, Id> {
-    return openCollection(this.executor, name, options, this.#readers);
+    return this.#declarations.open(name, options, this.#readers);
   }
 
   with<App extends DatabaseDefinition, Handle>(
     this: Handle,
     definition: App,
   ): TypedDatabase<App, Handle> {
-    return withDefinition(this as Database, definition) as unknown as TypedDatabase<App, Handle>;
+    const database = this as ExecutorDatabase;
+    const typed = withDefinition(database, definition, database.#declarations.root);
+    return typed as unknown as TypedDatabase<App, Handle>;
   }
 
   async createCollection(collection: string, given?: CreateCollectionOptions): Promise<boolean> {
@@ -472,11 +483,18 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   }
 
   at(moment: Date | number): PastDatabase {
-    return handleOver(this, executorAt(this.executor, versionOfMoment(moment)));
+    return this.#derive(executorAt(this.#declarations, versionOfMoment(moment)));
   }
 
   as(claims: object): RuledDatabase {
-    return handleOver(this, executorAs(this.executor, checkedClaims(claims)));
+    return this.#derive(executorAs(this.#declarations, checkedClaims(claims)));
+  }
+
+  /** A handle that shares what this one has declared. */
+  #derive(executor: DatabaseExecutor): ExecutorDatabase {
+    const handle = handleOver(this, executor);
+    handle.#declarations.root = this.#declarations.root;
+    return handle;
   }
 
   live<Documents>(cursors: LiveCursors<Documents>, options?: LiveOptions): LiveLoop<Documents> {
@@ -488,7 +506,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   }
 
   watch(options?: WatchOptions): ChangeFeed<DatabaseChange> {
-    return new ExecutorFeed(this.executor, options, undefined, this.#deps.loginEnd?.());
+    return new ExecutorFeed(this.executor, options, undefined, this.#readers);
   }
 
   async changeRetention(): Promise<ChangeLogStatus> {
@@ -502,10 +520,10 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
 
   async begin(options?: Isolation | TransactionOptions): Promise<ExecutorTransaction> {
     try {
-      return new ExecutorTransaction(
-        await this.executor.begin(checkTransactionOptions(options)),
-        this.runningCommits,
-      );
+      const checked = checkTransactionOptions(options);
+      const preparing = checked.readOnly === true ? undefined : this.#declarations.prepare();
+      if (preparing !== undefined) await preparing;
+      return this.#transactionOver(await this.executor.begin(checked), checked);
     } catch (error) {
       throw withCallerStack(error);
     }
@@ -535,10 +553,19 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
         retryOf,
         isAhead: retryOf === undefined,
       };
-      return new ExecutorTransaction(await this.executor.begin(options), this.runningCommits);
+      return this.#transactionOver(await this.executor.begin(options), options);
     } catch (error) {
       throw withCallerStack(error);
     }
+  }
+
+  #transactionOver(begun: TransactionExecutor, options: BeginOptions): ExecutorTransaction {
+    const declarations = this.#declarations;
+    return new ExecutorTransaction(
+      declarations.within(begun, options),
+      this.runningCommits,
+      declarations,
+    );
   }
 
   lease(name: string, options?: LeaseOptions): Promise<Lease> {

@@ -64,6 +64,8 @@ export interface ModifyAnswer {
   readonly matched?: number | undefined;
   readonly modified?: number | undefined;
   readonly deleted?: number | undefined;
+  /** `document` as a whole, if it was decoded on the way. The wire lacks it. */
+  readonly whole?: DocumentObject;
   /** The index of each operation that inserted a document, with that document's `_id`. */
   readonly inserted?: readonly PlacedId[] | undefined;
   readonly upserted?: readonly PlacedId[] | undefined;

@@ -45,21 +45,19 @@ export const DEFINITION_CASES: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "a typed handle keeps a given _id, parses no replacement, and stores no schema or index",
+    name: "a typed handle keeps a given _id, and parses no replacement",
     async run(database) {
       const orders = database.with(app).collection("orders");
 
       assert.equal(await orders.insert({ _id: "a", n: 1 }), "a");
       await orders.update("a", (await orders.get("a"))!);
       await orders.bulkWrite([{ replaceOne: { filter: { _id: "a" }, replacement: PARSED } }]);
-      await database.collection("orders").insert({ _id: "b", n: 1 });
+      await database.collection("orders").insert({ _id: "b", n: 1, state: "plain" });
 
       assert.deepEqual(await orders.find().toArray(), [
         { _id: "a", ...PARSED },
-        { _id: "b", n: 1 },
+        { _id: "b", n: 1, state: "plain" },
       ]);
-      assert.equal(await orders.schema(), undefined);
-      assert.equal((await orders.indexes()).length, 1);
     },
   },
   {

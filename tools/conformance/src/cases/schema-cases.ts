@@ -168,7 +168,7 @@ export const SCHEMA_CASES: readonly ConformanceCase[] = [
       assert.equal((await plain.indexes()).length, 2);
 
       await expectError("QUERY_BAD_OPERAND", () =>
-        database.collection("things", { schema: { requires: ["n"] } }).count(),
+        database.collection("things", { schema: { requires: ["n"] } }).insert({}),
       );
       for (const options of [
         { schema: "n" },
@@ -190,7 +190,7 @@ export const SCHEMA_CASES: readonly ConformanceCase[] = [
       await things.insert({ n: 1 });
       assert.equal(await plain.drop(), true);
       assert.equal(await plain.schema(), undefined);
-      await plain.insert({});
+      await plain.insert({ n: 1 });
 
       const dropped = things.drop();
       await expectError("SCHEMA_VIOLATION", () => things.insert({}));

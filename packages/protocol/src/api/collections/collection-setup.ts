@@ -1,60 +1,234 @@
-/** The options of `collection()`: what they ask for, and the executor that sees to it before the first call. */
-import { compareBytes, encodeDocument, toExact } from "@kvs/codec";
+/** The options of `collection()`: what they ask for, and how a collection gets it. declarations.ts decides when. */
+import {
+  type DocumentValue,
+  compareBytes,
+  decodeDocument,
+  encodeDocument,
+  toExact,
+} from "@kvs/codec";
+import { ignoreFailure, isKvsError } from "@kvs/env";
 import { badArgument, describeGiven } from "../../base/arguments.ts";
 import { type Collection, type CollectionOptions, ExecutorCollection } from "./collection.ts";
-import { Encoded } from "../../data/encoded.ts";
+import { Encoded, keyBytes } from "../../data/encoded.ts";
 import { withEncodedQuery } from "./collection-writes.ts";
-import { type Executor, PLAIN, type RequestContext } from "../../executors/executor.ts";
+import { type RestoreLongs, longsOf } from "./declared-longs.ts";
+import { type Executor, PLAIN } from "../../executors/executor.ts";
 import {
   type IndexDefinition,
   type IndexDescription,
   indexDefinition,
 } from "../../requests/index-options.ts";
-import { COLLECTION_OPTIONS } from "../call-options.ts";
-import type { LiveReaders } from "../live/live-query.ts";
-import { checkCollectionName } from "../../base/names.ts";
-import type { AnswerTo, DataRequest } from "../../requests/requests.ts";
+import type { BatchOperation } from "../../requests/key-requests.ts";
+import type { DataRequest, RequestOf } from "../../requests/requests.ts";
 import { checkAgainst, encodeRules, withOutcome } from "../../requests/schema-rules.ts";
-import { checkFlag } from "./write-options.ts";
 
-/** A handle of a collection in a database. @throws {KvsError} `BAD_OPTION`, `QUERY_BAD_NAME`, `CODEC_…`. */
-export function openCollection<T extends object, Id>(
+/** How much of a setup a request needs. Each level includes the lower ones. */
+export const Need = {
+  /** The indexes. */
+  READ: 1,
+  /** Also the schema, if the collection has none. For a transaction that may write later. */
+  PREPARE: 2,
+  /** Everything. */
+  WRITE: 3,
+} as const;
+export type Need = (typeof Need)[keyof typeof Need];
+
+interface DeclaredSchema {
+  readonly rules: Encoded;
+  readonly onChange?: CollectionOptions<object>["onSchemaChange"];
+  /** Whether it replaces a stored schema. */
+  readonly replaces: boolean;
+}
+
+/** What a typed handle declares. */
+export interface DefinedCollection {
+  /** The definition that it belongs to. */
+  readonly source: object;
+  readonly schema: object | undefined;
+  readonly setUp: (executor: Executor) => Promise<void>;
+}
+
+/**
+ * All that one database handle has declared about one collection. The latest schema counts, and
+ * indexes add up. If a setup fails, the requests that waited for it fail without an effect, and the
+ * next request tries again.
+ */
+export class CollectionSetup {
+  readonly #executor: Executor;
+  readonly #name: string;
+  #schema: DeclaredSchema | undefined;
+  readonly #indexes = new Map<string, IndexDefinition>();
+  #defined: DefinedCollection | undefined;
+  /** False while only transactions have declared something. */
+  #isRequired = false;
+  #reached = 0;
+  #isPrepared = true;
+  #isReportDue = false;
+  /** The latest setup, while it is under way. */
+  #running: { readonly need: Need; readonly done: Promise<void> } | undefined;
+  /** Settles when the earlier setups, drops and renames are over. */
+  #earlier: Promise<unknown> | undefined;
+  /** The schema that reads follow, and its conversion, which the first read derives. */
+  #reads: { readonly schema?: object | undefined; longs?: RestoreLongs | undefined } = {};
+
+  constructor(executor: Executor, name: string) {
+    this.#executor = executor;
+    this.#name = name;
+  }
+
+  get longs(): RestoreLongs | undefined {
+    const { schema } = this.#reads;
+    if (schema !== undefined) this.#reads = { longs: longsOf(schema) };
+    return this.#reads.longs;
+  }
+
+  /** Takes the options of `Database.collection`. Even unchanged ones are compared with the database again. */
+  declare(options: CollectionOptions<object>): void {
+    const rules = rulesOf(options);
+    const indexes = indexesOf(options);
+    const before = this.#schema;
+    this.#isRequired = true;
+    this.#reached = 0;
+    this.#addIndexes(indexes);
+    if (rules === undefined) return;
+    this.#schema = { rules, onChange: options.onSchemaChange, replaces: true };
+    if (before?.replaces !== true || compareBytes(before.rules.bytes, rules.bytes) !== 0)
+      this.#noteSchema(rules);
+  }
+
+  /** Takes the options of `Transaction.collection`. They add what is missing, and replace nothing. */
+  supplement(options: CollectionOptions<object>): void {
+    if (this.#defined !== undefined) return;
+    this.#addIndexes(indexesOf(options).filter((index) => !this.#indexes.has(indexNameOf(index))));
+    const rules = this.#schema === undefined ? rulesOf(options) : undefined;
+    if (rules === undefined) return;
+    this.#schema = { rules, replaces: false };
+    this.#noteSchema(rules);
+  }
+
+  define(defined: DefinedCollection): void {
+    if (this.#defined?.source === defined.source) return;
+    this.#defined = defined;
+    if (defined.schema !== undefined) this.#reads = { schema: defined.schema };
+    this.#reached = Math.min(this.#reached, Need.PREPARE);
+    this.#running = undefined;
+  }
+
+  /** Has the next request set the collection up again, after `change` has settled. */
+  repeat(change?: unknown): void {
+    this.#reached = 0;
+    this.#isPrepared = this.#schema === undefined && this.#indexes.size === 0;
+    this.#running = undefined;
+    if (change !== undefined)
+      this.#earlier = Promise.allSettled([this.#earlier, Promise.resolve(change)]);
+  }
+
+  /** Forgets the schema or the index that a request changes explicitly, once that has succeeded. */
+  withdraw(request: RequestOf<"setSchema" | "dropIndex">, answer: unknown): void {
+    const schema = this.#schema;
+    const forget = (): void => {
+      if (request.type === "dropIndex") this.#indexes.delete(request.name);
+      else if (this.#schema === schema) {
+        this.#schema = undefined;
+        this.#reads = request.rules === undefined ? {} : readsOf(request.rules);
+      }
+    };
+    this.#earlier = Promise.allSettled([this.#earlier, Promise.resolve(answer).then(forget)]);
+  }
+
+  /** Sets the collection up for a request. Returns `undefined` if there is nothing to wait for. */
+  until(need: Need): Promise<void> | undefined {
+    if (this.#reached >= need) return undefined;
+    if (this.#running !== undefined && this.#running.need >= need) return this.#running.done;
+    const end = (reached: number): void => {
+      if (this.#running !== running) return;
+      this.#running = undefined;
+      this.#reached = reached;
+      this.#isPrepared ||= need > Need.READ;
+    };
+    const done = Promise.resolve(this.#earlier)
+      .then(() => this.#setUp(need))
+      .then(
+        () => end(need),
+        (error: unknown) => {
+          end(this.#reached);
+          throw withOutcome(error, "none", "could not set up the collection");
+        },
+      );
+    const running = (this.#running = { need, done });
+    this.#earlier = done.catch(ignoreFailure);
+    return done;
+  }
+
+  /** Tries once to reach `Need.PREPARE`. A failure is left for the first write to report. */
+  prepare(): Promise<void> | undefined {
+    return this.#isPrepared ? undefined : this.until(Need.PREPARE)?.catch(ignoreFailure);
+  }
+
+  #addIndexes(indexes: readonly IndexDefinition[]): void {
+    for (const index of indexes) {
+      const before = this.#indexes.get(indexNameOf(index));
+      this.#indexes.set(indexNameOf(index), index);
+      if (!before || compareBytes(comparableOptions(before), comparableOptions(index)) !== 0)
+        this.repeat();
+    }
+  }
+
+  #noteSchema(rules: Encoded): void {
+    this.#reads = readsOf(rules);
+    this.repeat();
+  }
+
+  async #setUp(need: Need): Promise<void> {
+    const executor = this.#executor;
+    const collection = new ExecutorCollection(executor, this.#name);
+    const schema = need === Need.READ ? undefined : this.#schema;
+    const indexes = [...this.#indexes.values()];
+    if (need === Need.WRITE) await this.#defined?.setUp(executor);
+    if (schema === undefined && indexes.length === 0) return;
+    if (!this.#isRequired && (await indexesIfPermitted(collection)) === undefined) return;
+    if (schema !== undefined) await this.#setSchema(schema, need);
+    await createMissingIndexes(collection, indexes);
+  }
+
+  async #setSchema({ rules, onChange, replaces }: DeclaredSchema, need: Need): Promise<void> {
+    if (await storeSchema(this.#executor, this.#name, rules, replaces && need === Need.WRITE))
+      this.#isReportDue = true;
+    if (!this.#isReportDue) return;
+    const report = onChange && (await checkAgainst<string>(this.#executor, this.#name, rules));
+    this.#isReportDue = false;
+    onChange?.(report!); // not awaited: it may call the handle, which waits for the setup
+  }
+}
+
+function readsOf({ bytes }: Encoded): { readonly schema: object } {
+  return decodeDocument(bytes) as { readonly schema: object };
+}
+
+/** Stores a schema unless the collection has it. @returns Whether the collection's schema has changed. */
+export async function storeSchema(
   executor: Executor,
   collection: string,
-  options: CollectionOptions<T, Id> | undefined,
-  readers?: LiveReaders,
-): Collection<T, Id> {
-  const given = COLLECTION_OPTIONS.read(options as CollectionOptions<object> | undefined);
-  checkCollectionName(collection);
-  checkFlag("strictTypes", given.strictTypes);
-  const plain = new ExecutorCollection<T, Id>(executor, collection, false, readers);
-  const [rules, indexes] = [rulesOf(given), indexesOf(given)];
-  if (rules === undefined && indexes.length === 0) return plain;
-  const { onSchemaChange } = given;
-  let isReportDue = false;
-  const setUp = async (): Promise<void> => {
-    const stored = rules && (await executor.execute({ type: "schema", collection }, PLAIN));
-    if (
-      rules !== undefined &&
-      (stored === undefined || compareBytes(stored.data, rules.bytes) !== 0)
-    ) {
-      const hasChanged = await executor.execute({ type: "setSchema", collection, rules }, PLAIN);
-      isReportDue = hasChanged && onSchemaChange !== undefined;
-    }
-    if (isReportDue) {
-      const report = await checkAgainst<string>(executor, collection, rules!);
-      isReportDue = false;
-      onSchemaChange!(report); // not awaited: it may call this handle, which waits for the setup
-    }
-    await createMissingIndexes(plain, indexes);
-  };
-  const holding = new SetupExecutor(executor, setUp);
-  return new ExecutorCollection<T, Id>(
-    holding,
-    collection,
-    false,
-    readers && { ...readers, setUp: () => holding.untilSetUp() },
-  );
+  rules: Encoded,
+  replaces: boolean,
+): Promise<boolean> {
+  const stored = await executor.execute({ type: "schema", collection }, PLAIN);
+  if (stored && (!replaces || compareBytes(stored.data, rules.bytes) === 0)) return false;
+  return executor.execute({ type: "setSchema", collection, rules }, PLAIN);
+}
+
+/** Returns `undefined` for a caller under rules, which may neither see nor change indexes and schemas. */
+export function indexesIfPermitted(
+  collection: Pick<Collection<object>, "indexes">,
+): Promise<IndexDescription[] | undefined> {
+  return collection.indexes().catch((error: unknown) => {
+    if (!isKvsError(error, "FORBIDDEN")) throw error;
+    return undefined;
+  });
+}
+
+export function indexNameOf({ name, key }: IndexDefinition): string {
+  return name ?? key.flat().join("_");
 }
 
 export function rulesOf(options: CollectionOptions<object>): Encoded | undefined {
@@ -96,7 +270,7 @@ export async function createMissingIndexes(
 
 /** Where this cannot tell, as with a collation that the database has completed, `createIndex` finds that nothing differs. */
 function isSameIndex({ state, ...stored }: IndexDescription, wanted: IndexDefinition): boolean {
-  const name = wanted.name ?? wanted.key.flat().join("_");
+  const name = indexNameOf(wanted);
   const given = { ...stored, key: Object.entries(stored.key) };
   return (
     state === "ready" &&
@@ -111,86 +285,10 @@ export function comparableOptions(given: object): Uint8Array {
   return encodeDocument(options.toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-interface Waiting {
-  /** `undefined` if the caller waits only for the setup. */
-  readonly request: DataRequest | undefined;
-  readonly context: RequestContext;
-  readonly resolve: (answer: unknown) => void;
-  readonly reject: (error: unknown) => void;
-}
-
-/**
- * Holds requests back until the collection is set up, and then passes them on in their order, within one turn.
- *
- * 1. If the setup fails, the requests that waited fail with its error and without an effect, and the next one tries again.
- * 2. `drop` needs no setup, and undoes it.
- */
-class SetupExecutor implements Executor {
-  readonly #inner: Executor;
-  readonly #setUp: () => Promise<void>;
-  /** Not empty while `#run` runs. */
-  readonly #waiting: Waiting[] = [];
-  #isSetUp = false;
-
-  constructor(inner: Executor, setUp: () => Promise<void>) {
-    this.#inner = inner;
-    this.#setUp = setUp;
-  }
-
-  execute<R extends DataRequest>(
-    request: R,
-    context: RequestContext,
-  ): AnswerTo<R> | Promise<AnswerTo<R>> {
-    if (this.#isSetUp && this.#waiting.length === 0 && request.type !== "drop") {
-      return this.#inner.execute(request, context);
-    }
-    return this.#hold(detached(request), context) as Promise<AnswerTo<R>>;
-  }
-
-  async untilSetUp(): Promise<void> {
-    if (!this.#isSetUp) await this.#hold(undefined, PLAIN);
-  }
-
-  #hold(request: DataRequest | undefined, context: RequestContext): Promise<unknown> {
-    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
-    if (this.#waiting.push({ request, context, resolve, reject }) === 1) void this.#run();
-    return promise;
-  }
-
-  async #run(): Promise<void> {
-    const waiting = this.#waiting;
-    while (waiting.length > 0) {
-      if (waiting[0]!.request?.type === "drop") {
-        this.#isSetUp = false;
-        await this.#pass(waiting[0]!);
-        waiting.shift();
-        continue;
-      }
-      let failure: { readonly error: unknown } | undefined;
-      await this.#setUp().catch(
-        (error: unknown) =>
-          (failure = { error: withOutcome(error, "none", "could not set up the collection") }),
-      );
-      this.#isSetUp = failure === undefined;
-      const drop = waiting.findIndex(({ request }) => request?.type === "drop");
-      for (const each of waiting.splice(0, drop < 0 ? waiting.length : drop)) {
-        if (failure === undefined) void this.#pass(each);
-        else each.reject(failure.error);
-      }
-    }
-  }
-
-  async #pass({ request, context, resolve, reject }: Waiting): Promise<void> {
-    try {
-      resolve(request && (await this.#inner.execute(request, context)));
-    } catch (error) {
-      reject(error);
-    }
-  }
-}
-
 /** The request without the caller's objects, which may change while it waits. */
 export function detached(request: DataRequest): DataRequest {
+  if (request.type === "put" || request.type === "delete") return encoded(request);
+  if (request.type === "batch") return { ...request, operations: request.operations.map(encoded) };
   if (request.type === "insert") return { ...request, documents: request.documents.map(copyOf) };
   if (request.type === "update") return { ...request, replacement: copyOf(request.replacement) };
   if (request.type === "modify")
@@ -200,4 +298,14 @@ export function detached(request: DataRequest): DataRequest {
 
 function copyOf(document: object): object {
   return document instanceof Encoded ? document : (toExact(document) as object);
+}
+
+function encoded<T extends BatchOperation>(operation: T): T {
+  const key = new Encoded(keyBytes(operation.key));
+  if (operation.type === "delete") return { ...operation, key };
+  return {
+    ...operation,
+    key,
+    value: new Encoded(encodeDocument(operation.value as DocumentValue)),
+  };
 }

@@ -89,9 +89,12 @@ export class CollectionWrites<T extends object, Id> {
     [filter, change, options]: WriteCall,
   ): Promise<Stored<T, Id> | undefined> {
     const returns = options?.returnDocument ?? "before";
-    const { document: data } = await this.write(method, [filter, change, options], returns);
+    const { document: data, whole } = await this.write(method, [filter, change, options], returns);
     return (
-      data && (objectOf(options?.exact === true ? exact({ data }) : { data }) as Stored<T, Id>)
+      data &&
+      (objectOf(
+        options?.exact === true ? exact({ data }) : { data, ...(whole && { whole }) },
+      ) as Stored<T, Id>)
     );
   }
 

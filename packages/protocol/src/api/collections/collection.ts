@@ -122,8 +122,9 @@ export interface DocumentEnvelope<T, Id = string> {
 }
 
 /**
- * Options for `db.collection`. The handle applies its schema and indexes once, before its first
- * call. If that fails, the call throws the error, and the next call tries again.
+ * Options for `db.collection`. The schema and the indexes are stored before the next write of `db`
+ * to the collection, also in a transaction. A read through the new handle creates only the indexes.
+ * If that fails, the call throws the error, and the next call tries again.
  */
 export interface CollectionOptions<_T extends object, Id = string> extends ValidationOptions {
   /**
@@ -750,7 +751,7 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     this.#refuseTransaction("cannot watch changes");
     const find = (): Cursor<Stored<T, Id>> => this.find(filter === undefined ? {} : { filter });
     const watched = { name: this.name, filter, find };
-    return new ExecutorFeed(this.#executor, options, watched, this.#readers?.loginEnd?.());
+    return new ExecutorFeed(this.#executor, options, watched, this.#readers);
   }
 
   async updateOne(

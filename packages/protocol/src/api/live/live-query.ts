@@ -13,6 +13,7 @@ import {
   type LiveStep,
 } from "../../requests/live-requests.ts";
 import type { QueryFields } from "../../requests/query-requests.ts";
+import type { RestoreLongs } from "../collections/declared-longs.ts";
 import { withEncodedQuery } from "../collections/collection-writes.ts";
 import { KnownOptions } from "../../base/known-options.ts";
 import { type Difference, differenceOf, resultOf } from "./live-difference.ts";
@@ -75,6 +76,8 @@ export interface LiveReaders {
   readonly groups: Set<LiveGroup>;
   /** As in `ExecutorDatabaseDependencies`. */
   readonly loginEnd?: (() => CancelSignal) | undefined;
+  /** Gives the conversion for a collection whose schema declares longs. */
+  readonly longsOf: (collection: string) => RestoreLongs | undefined;
   /** Present for a collection with a schema or indexes in its options, which have to be there before a group reads it. */
   readonly setUp?: () => Promise<unknown>;
 }
@@ -215,8 +218,14 @@ class LiveReader {
 }
 
 /** Each reader decodes for itself, so that none sees what another does to a document. */
-export function decoded(added: readonly Uint8Array[], { context }: LiveSource): DocumentObject[] {
-  return added.map((data) => objectOf(context.decodes === true ? { data } : exact({ data })));
+export function decoded(
+  added: readonly Uint8Array[],
+  { context, readers, fields }: LiveSource,
+): DocumentObject[] {
+  if (context.decodes !== true) return added.map((data) => objectOf(exact({ data })));
+  const documents = added.map((data) => objectOf({ data }));
+  const longs = readers?.longsOf(fields.collection);
+  return longs === undefined ? documents : documents.map(longs);
 }
 
 export function merged(steps: readonly LiveStep[]): LiveStep {

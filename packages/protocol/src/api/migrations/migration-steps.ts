@@ -40,6 +40,7 @@ import { type Database, type ExecutorDatabase, handleOver } from "../database.ts
 import { isUpdate } from "../collections/document-input.ts";
 import { type RecordWriter, type RecordedMigration, mismatch } from "./migration-record.ts";
 import type { DocumentRewrite, Migration, MigrationStep, WalkOptions } from "./migration.ts";
+import { undeclared } from "../collections/declarations.ts";
 import { ExecutorTransaction } from "../transactions/transaction.ts";
 import { WRITE_METHODS, checkFlag, insertion } from "../collections/write-options.ts";
 
@@ -200,7 +201,7 @@ export class MigrationSteps {
     return writer.commit(async (tx) => {
       const written = new Set(writer.record.written);
       const view = new ExecutorTransaction(
-        new Unvalidated((tx as ExecutorTransaction).executor, written),
+        new Unvalidated(undeclared((tx as ExecutorTransaction).executor), written),
         new Set(),
       );
       const changes = await body(view);

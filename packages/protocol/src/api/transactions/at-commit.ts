@@ -6,19 +6,17 @@
  *    succeeded before it, so a write that is refused anywhere on its way stops the rest. Other executors get them one by one.
  * 3. Calls that follow the commit wait for it, so none comes between the writes. So does the `close` of the database.
  */
-import { type DocumentValue, type Key, encodeDocument } from "@kvs/codec";
+import type { Key } from "@kvs/codec";
 import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
 import { badArgument, batchTooLarge } from "../../base/arguments.ts";
 import { BATCH_OPERATIONS_MAX } from "../../base/limits.ts";
 import { checkCollectionName } from "../../base/names.ts";
-import { Encoded, keyBytes } from "../../data/encoded.ts";
 import {
   type Executor,
   PLAIN,
   type RequestContext,
   type TransactionExecutor,
 } from "../../executors/executor.ts";
-import type { BatchOperation } from "../../requests/key-requests.ts";
 import { type AnswerTo, type DataRequest, REQUEST_FORMATS } from "../../requests/requests.ts";
 import { detached } from "../collections/collection-setup.ts";
 import { type Collection, ExecutorCollection } from "../collections/collection.ts";
@@ -305,19 +303,7 @@ class NotedWrite implements Executor {
 
 /** The request without its caller's objects. A list fails as a whole, since nobody would see the errors in its answer. */
 function kept(request: DataRequest): DataRequest {
-  if (request.type === "put" || request.type === "delete") return encoded(request);
-  if (request.type === "batch") return { ...request, operations: request.operations.map(encoded) };
   return detached(request.type === "modify" ? { ...request, onError: "undo" } : request);
-}
-
-function encoded<T extends BatchOperation>(operation: T): T {
-  const key = new Encoded(keyBytes(operation.key));
-  if (operation.type === "delete") return { ...operation, key };
-  return {
-    ...operation,
-    key,
-    value: new Encoded(encodeDocument(operation.value as DocumentValue)),
-  };
 }
 
 /** Turns an error that is thrown at once into a rejection. */

@@ -383,7 +383,11 @@ class Attempt {
 }
 
 /** A commit by the body would decide the whole transaction, or leave a part of it out. */
-function withoutCommit({ executor, constructor }: ExecutorTransaction): ExecutorTransaction {
+function withoutCommit({
+  executor,
+  constructor,
+  declarations,
+}: ExecutorTransaction): ExecutorTransaction {
   const execute: Executor["execute"] = (request, context) => {
     if (request.type !== "commit" && request.type !== "prepare")
       return executor.execute(request, context);
@@ -394,6 +398,7 @@ function withoutCommit({ executor, constructor }: ExecutorTransaction): Executor
   return new (constructor as typeof ExecutorTransaction)(
     new PassedTransaction(executor, execute),
     new Set(),
+    declarations,
   );
 }
 

@@ -3,6 +3,7 @@ import { KvsError } from "@kvs/env";
 import { describeGiven, badArgument } from "../../base/arguments.ts";
 import { type AtCommit, NotedWrites, NotingWrites, type RunningCommits } from "./at-commit.ts";
 import { CallerStackExecutor } from "../caller-stack.ts";
+import type { Declarations } from "../collections/declarations.ts";
 import { type Collection, ExecutorCollection } from "../collections/collection.ts";
 import type { HasCollections } from "../typed/typed-collection.ts";
 import { type Executor, PLAIN, type TransactionExecutor } from "../../executors/executor.ts";
@@ -141,6 +142,8 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   /** `executor` with the writes of `atCommit`. A commit that goes past it loses them. */
   readonly notedWrites: NotedWrites;
   readonly #kv: ExecutorKeyValue;
+  /** Those of the database handle. Absent in a migration. */
+  readonly declarations: Declarations | undefined;
   readonly #calls: Executor;
 
   static {
@@ -151,8 +154,13 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
    * @param commits Without it, `atCommit` refuses writes. The `transactionAcross` of older releases makes such a handle, and
    *   commits through another without calling `finishWrites`.
    */
-  constructor(executor: TransactionExecutor, commits?: RunningCommits) {
+  constructor(
+    executor: TransactionExecutor,
+    commits?: RunningCommits,
+    declarations?: Declarations,
+  ) {
     super(executor);
+    this.declarations = declarations;
     this.notedWrites = new NotedWrites(executor, commits);
     this.#kv = new ExecutorKeyValue(this.notedWrites);
     this.#calls = new CallerStackExecutor(this.notedWrites);
@@ -225,9 +233,9 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
     await this.#kv.batch(operations, callback);
   }
 
-  /** The options only give types: a transaction changes no schema and no index. */
-  collection<T extends object, Id = string>(name: string): Collection<T, Id> {
+  collection<T extends object, Id = string>(name: string, options?: object): Collection<T, Id> {
     checkCollectionName(name);
+    if (options !== undefined) this.declarations?.declareInTransaction(name, options);
     return new ExecutorCollection<T, Id>(this.notedWrites, name, true);
   }
 

@@ -115,25 +115,28 @@ export function declarationsOf(definition: DatabaseDefinition): CollectionDeclar
   checkDefinition(definition);
   return Object.keys(definition.collections)
     .toSorted()
-    .map((name) =>
-      within(`collection ${quote(name)}`, () => {
-        const given = definition.collections[name]!;
-        const { schema, rules, indexes: _indexes, ...options } = given;
-        const { validationLevel: _level, validationAction: _action, ...layout } = options;
-        const hasValidator = options.validator !== undefined;
-        // A time series cannot store a schema. Its Standard Schema still types and parses the inserts.
-        const isOnlyParsed = options.timeseries !== undefined && isStandardSchema(schema);
-        const lacksRules = isOnlyParsed || (schema === undefined && hasValidator);
-        return {
-          name,
-          schema,
-          rules: lacksRules ? undefined : rulesOf(given),
-          documentRules: rules === undefined ? undefined : encodeDocumentRules(rules),
-          indexes: indexesOf(given),
-          options: hasValidator ? options : layout,
-        };
-      }),
-    );
+    .map((name) => declarationOf(definition, name));
+}
+
+/** One collection of a definition that `checkDefinition` has accepted. @throws {KvsError} `BAD_OPTION`, `CODEC_…`. */
+export function declarationOf(definition: DatabaseDefinition, name: string): CollectionDeclaration {
+  return within(`collection ${quote(name)}`, () => {
+    const given = definition.collections[name]!;
+    const { schema, rules, indexes: _indexes, ...options } = given;
+    const { validationLevel: _level, validationAction: _action, ...layout } = options;
+    const hasValidator = options.validator !== undefined;
+    // A time series cannot store a schema. Its Standard Schema still types and parses the inserts.
+    const isOnlyParsed = options.timeseries !== undefined && isStandardSchema(schema);
+    const lacksRules = isOnlyParsed || (schema === undefined && hasValidator);
+    return {
+      name,
+      schema,
+      rules: lacksRules ? undefined : rulesOf(given),
+      documentRules: rules === undefined ? undefined : encodeDocumentRules(rules),
+      indexes: indexesOf(given),
+      options: hasValidator ? options : layout,
+    };
+  });
 }
 
 const DEFINITION: KnownOptions<DatabaseDefinition> = new KnownOptions("a definition", {

@@ -1,6 +1,7 @@
 import { KvsError } from "@kvs/env";
 import { badArgument } from "../../base/arguments.ts";
 import { type StandardSchema, deriveSchema } from "../../data/standard-schema.ts";
+import { type RestoreLongs, longsOf } from "../collections/declared-longs.ts";
 import { checkDocumentInput } from "../collections/document-input.ts";
 
 /** Runs a Standard Schema in the client, which turns what a program gives into what is stored. */
@@ -8,11 +9,17 @@ export class SchemaParser {
   readonly #schema: StandardSchema;
   readonly #owner: string;
   #namesId: boolean | undefined;
+  #reads: { readonly longs: RestoreLongs | undefined } | undefined;
 
   /** @param owner Names the collection or the queue in messages. */
   constructor(schema: StandardSchema, owner: string) {
     this.#schema = schema;
     this.#owner = owner;
+  }
+
+  /** Present if the schema declares longs. */
+  get longs(): RestoreLongs | undefined {
+    return (this.#reads ??= { longs: longsOf(this.#schema) }).longs;
   }
 
   /** @throws {KvsError} `SCHEMA_VIOLATION`; `BAD_OPTION` for an asynchronous schema. */

@@ -1,7 +1,7 @@
 /**
  * What `db.with(definition)` does at run time: it lays the parsing of new documents and jobs over a handle.
  *
- * 1. The handle itself is unchanged, and nothing is sent. Only `migrate` stores a definition.
+ * 1. Nothing is sent. The handle learns the collections, and checks each before its first write (defined-setup.ts).
  * 2. A value is parsed once. An overlay calls the plain object under it, whose methods never see the overlay. Replacements
  *    are not parsed, since a document that was read has been transformed already.
  * 3. Parsing is synchronous, so writes keep the order of their calls.
@@ -11,6 +11,9 @@ import { isStandardSchema } from "../../data/standard-schema.ts";
 import type { NotingWrites } from "../transactions/at-commit.ts";
 import type { ChangeFeed, DatabaseChange } from "../change-feed.ts";
 import type { Collection } from "../collections/collection.ts";
+import type { Declarations } from "../collections/declarations.ts";
+import type { Executor } from "../../executors/executor.ts";
+import { setUpDefined } from "./defined-setup.ts";
 import type { Database } from "../database.ts";
 import { type DatabaseDefinition, checkDefinition } from "./definition.ts";
 import { listOf } from "../collections/document-input.ts";
@@ -23,8 +26,16 @@ import type { HasCollections } from "./typed-collection.ts";
 import type { BulkOperation, BypassOptions } from "../collections/write-options.ts";
 
 /** Implements `Database.with`, whose signature has the types. */
-export function withDefinition(database: Database, definition: DatabaseDefinition): Database {
+export function withDefinition(
+  database: Database,
+  definition: DatabaseDefinition,
+  declarations: Declarations,
+): Database {
   checkDefinition(definition);
+  for (const [name, { schema }] of Object.entries(definition.collections)) {
+    const setUp = (executor: Executor): Promise<void> => setUpDefined(executor, definition, name);
+    declarations.setupOf(name).define({ source: definition, schema, setUp });
+  }
   return withOverlays(database, new Overlays(definition));
 }
 
@@ -105,10 +116,17 @@ class Overlays {
   }
 
   queue<Data>(queue: Queue<Data>): Queue<Data> {
+    const parser = this.#jobParsers.get(queue.name);
+    const dataOf = ({ data }: { readonly data: Data }): Data => parser?.longs?.(data) ?? data;
     const typedJob = (job: Job<Data>): Job<Data> =>
-      overlay(job, { finish: (body, options) => job.finish(this.body(body), options) });
+      overlay(job, {
+        data: dataOf(job),
+        finish: (body, options) => job.finish(this.body(body), options),
+      });
     return overlay(queue, {
-      ...parsingAdds(queue, this.#jobParsers.get(queue.name)),
+      ...parsingAdds(queue, parser),
+      jobs: async (...given) =>
+        (await queue.jobs(...given)).map((job) => ({ ...job, data: dataOf(job) })),
       work(...given: unknown[]) {
         // The handler comes first or after the options.
         const changed = given.map((each) => withArgument(each as JobHandler<Data>, typedJob));

@@ -1,9 +1,14 @@
 import { KvsError } from "@kvs/env";
 import { expect, test } from "vitest";
-import { openCollection } from "../../../src/api/collections/collection-setup.ts";
-import { type Executor } from "../../../src/executors/executor.ts";
+import { type Collection } from "../../../src/api/collections/collection.ts";
+import { Declarations } from "../../../src/api/collections/declarations.ts";
+import { type DatabaseExecutor, type Executor } from "../../../src/executors/executor.ts";
 
 const CHECKED = { checkedCount: 1, invalidCount: 0, violations: [], next: undefined };
+
+function openCollection(executor: Executor, name: string, options?: object): Collection<object> {
+  return new Declarations(executor as DatabaseExecutor).open(name, options);
+}
 
 /** An executor that loses its connection at the first request of one type, and keeps the rules that it is given. */
 function failingOnce(
@@ -39,7 +44,7 @@ test("a call whose setup has an unknown outcome has none itself", async () => {
 });
 
 test("setSchema says that the schema is set if only its report fails", async () => {
-  const things = openCollection(failingOnce("checkSchema", "none"), "things", undefined);
+  const things = openCollection(failingOnce("checkSchema", "none"), "things");
 
   await expect(things.setSchema({})).rejects.toMatchObject({ outcome: "applied" });
 });
@@ -51,9 +56,9 @@ test("a report that failed is made with the next call, and its receiver may use 
     schema: {},
     onSchemaChange,
   });
-  await expect(things.count()).rejects.toThrow("it broke");
+  await expect(things.delete("a")).rejects.toThrow("it broke");
 
-  await things.count();
+  await things.delete("a");
 
   expect(await Promise.all(counts)).toEqual([1]);
 });
