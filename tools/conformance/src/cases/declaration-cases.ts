@@ -216,7 +216,7 @@ export const DECLARATION_CASES: readonly ConformanceCase[] = [
       assert.deepEqual(await accounts.get("a"), ACCOUNT);
 
       await accounts.dropSchema();
-      assert.equal((await accounts.get("a"))!["cents"], 500);
+      assert.deepEqual(await accounts.distinct("cents"), [500]);
     },
   },
   {
