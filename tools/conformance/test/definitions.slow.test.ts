@@ -185,7 +185,9 @@ test("transactionAcross parses for the typed handles among its databases", async
     [plain.with(app), plain, await opened(app)],
     async ([one, same, other]) => {
       await one.collection("things").insert({ _id: "a" });
-      await same.collection("things").insert({ _id: "b" });
+      const unparsed = same.collection("things").insert({ _id: "b" });
+      await expect(unparsed).rejects.toThrow("n is missing");
+      await same.collection("things").insert({ _id: "b", n: 2 });
       await other.collection("things").insert({});
       expect(await other.collection("things").count({ n: 1 })).toBe(1);
     },
@@ -193,7 +195,7 @@ test("transactionAcross parses for the typed handles among its databases", async
 
   expect(await plain.collection("things").find().toArray()).toEqual([
     { _id: "a", n: 1 },
-    { _id: "b" },
+    { _id: "b", n: 2 },
   ]);
 });
 
