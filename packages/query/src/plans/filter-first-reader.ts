@@ -11,12 +11,13 @@
  * 3. The reader begins in order, and scans only if it expects to save that much work soon. So small
  *    limits and the first results of a cursor do not wait for a scan of a large collection.
  */
-import { type Entry, type EntryBatch, RowBytes } from "@kvs/txn";
-import { numberOfEntry, numberOfKey, orderKey } from "../indexes/natural/order-index.ts";
+import { type Entry } from "@kvs/txn";
+import { numberOfEntry } from "../indexes/natural/order-index.ts";
 import { rowRange } from "../rows/rows.ts";
 import { type IndexPlan } from "./index-plan.ts";
+import { MarkedEntries, Marks } from "./marked-entries.ts";
 import type { PlanReader, PlanReaderDependencies, Sink } from "./plan-reader.ts";
-import { type RowReader, type Rows, behindKey, parted } from "./range-reader.ts";
+import { type RowReader, type Rows } from "./range-reader.ts";
 
 /** The documents that are read in order before their share of rejections counts. */
 const SAMPLE_DOCUMENTS = 64;
@@ -26,18 +27,11 @@ const LOOKUP_COST = 4;
 const LOOKAHEAD = 16;
 /** The matches that a sample without any is taken to have. */
 const PRIOR_MATCHES = 0.25;
-/** At most one rejected document in 32 shares the mark of a match, until `BITS_MAX` is reached. */
-const BITS_PER_DOCUMENT = 32;
-const BITS_MAX: number = 1 << 23;
 
 type State =
   | { readonly type: "in order" }
   | { readonly type: "marking"; readonly marks: Marks; readonly scan: PlanReader }
-  | {
-      readonly type: "marked";
-      readonly marks: Marks;
-      readonly batches: AsyncGenerator<EntryBatch, void, undefined> | undefined;
-    };
+  | { readonly type: "marked"; readonly marks: Marks; readonly entries: RowReader };
 
 export class FilterFirstReader implements RowReader {
   readonly #plan: IndexPlan;
@@ -89,7 +83,7 @@ export class FilterFirstReader implements RowReader {
   /** Call it only after handling all entries of the previous call. */
   next(): Rows | Promise<Rows> {
     const state = this.#state;
-    if (state.type === "marked") return markedEntries(state);
+    if (state.type === "marked") return state.entries.next();
     if (state.type === "marking") return this.#mark(state);
     const mayPay =
       this.#readCount >= SAMPLE_DOCUMENTS && this.#rejectedCount * LOOKUP_COST > this.#readCount;
@@ -98,7 +92,7 @@ export class FilterFirstReader implements RowReader {
 
   close(): Promise<unknown> | undefined {
     const state = this.#state;
-    if (state.type === "marked") return state.batches?.return();
+    if (state.type === "marked") return state.entries.close();
     return state.type === "marking" ? state.scan.close() : this.#inOrder.close();
   }
 
@@ -154,66 +148,8 @@ export class FilterFirstReader implements RowReader {
     for (const { position } of step?.documents ?? []) marks.add(position!);
     if (step !== undefined) return [];
     await scan.close();
-    this.#state = { type: "marked", marks, batches: this.#scanRest(marks) };
+    const entries = new MarkedEntries(this.#deps.view.rows, this.#plan, marks, this.#last!.key);
+    this.#state = { type: "marked", marks, entries };
     return [];
-  }
-
-  /** Scans the entries that were not read yet, from the first mark to the last. */
-  #scanRest({ min, max }: Marks): AsyncGenerator<EntryBatch, void, undefined> | undefined {
-    if (min > max) return undefined;
-    const { index, isReverse } = this.#plan;
-    const { key } = this.#last!;
-    const marked = { gte: orderKey(index, min), lt: orderKey(index, max + 1) };
-    const rest = isReverse ? parted(marked, key)[0] : parted(marked, behindKey(key))[1];
-    return rest && this.#deps.view.rows.scan({ ...rest, reverse: isReverse });
-  }
-}
-
-/** Returns the marked entries of the next batch. */
-async function markedEntries({
-  marks,
-  batches,
-}: State & { readonly type: "marked" }): Promise<Rows> {
-  const step = await batches?.next();
-  if (step === undefined || step.done === true) return undefined;
-  const batch = step.value;
-  const row = new RowBytes();
-  const entries: Entry[] = [];
-  for (let at = 0; at < batch.count; at++) {
-    batch.point(at, row);
-    if (marks.has(numberOfKey(row.key, row.keyFrom)))
-      entries.push({ key: batch.key(at), value: batch.value(at), version: 0 });
-  }
-  return entries;
-}
-
-/** A set of positions that may also contain some that were not added. */
-class Marks {
-  min: number = Infinity;
-  max: number = -Infinity;
-  readonly #words: Int32Array;
-  readonly #mask: number;
-
-  constructor(documentCount: number) {
-    const wanted = 2 ** Math.ceil(Math.log2(BITS_PER_DOCUMENT * (documentCount + 1)));
-    const bits = Math.min(wanted, BITS_MAX);
-    this.#words = new Int32Array(bits >>> 5);
-    this.#mask = bits - 1;
-  }
-
-  get sizeBytes(): number {
-    return this.#words.byteLength;
-  }
-
-  add(position: number): void {
-    const bit = position & this.#mask;
-    this.#words[bit >>> 5]! |= 1 << bit;
-    if (position < this.min) this.min = position;
-    if (position > this.max) this.max = position;
-  }
-
-  has(position: number): boolean {
-    const bit = position & this.#mask;
-    return (this.#words[bit >>> 5]! & (1 << bit)) !== 0;
   }
 }

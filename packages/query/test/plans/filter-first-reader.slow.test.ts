@@ -106,6 +106,14 @@ describe.each([
         );
         await check(find(things, { filter: { n: 2500 }, limit: 1 }), [2500], "filter-first");
         await check(find(things, { filter: { n: -1 } }), [], "filter-first");
+        const rare = [0, 700, 701, 765, 830, 2000, 2999];
+        const isRare = { n: { $in: rare } };
+        await check(find(things, { filter: isRare }), rare, "filter-first");
+        await check(
+          find(things, { filter: isRare, sort: { $natural: -1 } }),
+          rare.toReversed(),
+          "filter-first",
+        );
         await check(
           find(things, { filter: { _id: { $mod: [1, 0] }, kind: 3 }, hint: { $natural: 1 } }),
           numbersOf(all.filter(({ _id, kind }) => typeof _id === "number" && kind === 3)),
