@@ -332,13 +332,19 @@ export class BackupJobs extends ManyFields {
   }
 
   async #applyRetention(): Promise<void> {
-    const { environment, shipper, report, signal } = this.#deps;
+    const { environment, fullSchedule, shipper, report, signal } = this.#deps;
+    const nextDueMs = (lastMs: number): number => dueMs(fullSchedule, lastMs, Infinity);
     const head = await this.#confirmOwnership();
     const idleWriters = [...shipper.earlierWriters, shipper.writerId];
     try {
       const isStored = this.#retained!.newName === undefined;
       const retained = isStored ? this.#retained! : await this.#findRetention(head.timeline);
-      const rule = { retainMs: retained.retainMs, idleWriters, abandoned: this.#abandoned };
+      const rule = {
+        retainMs: retained.retainMs,
+        nextDueMs,
+        idleWriters,
+        abandoned: this.#abandoned,
+      };
       // A full target can take the new value only after the deletions.
       await storeRetention(this.#target, head, retained).finally(() =>
         applyRetention(environment, this.#target, rule),

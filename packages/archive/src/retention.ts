@@ -10,6 +10,8 @@ const DELETES_MAX = 16;
 export interface RetentionRule {
   /** Every moment of this time before now stays restorable. */
   readonly retainMs: number;
+  /** When the full backup after the one completed at `lastMs` is due. Without it, rule 5 does not apply. */
+  readonly nextDueMs?: (lastMs: number) => number;
   /** Writers that upload no full backup at present. The parts that they left without a manifest are removed. */
   readonly idleWriters: readonly string[];
   /**
@@ -29,15 +31,18 @@ export interface RetentionRule {
  *    end of the log, and a stale writer finds its own newest segment gone before the next name is free.
  * 4. An immutable container keeps objects for a time of its own. A full backup whose manifest it keeps stays whole, with the log
  *    behind it. That is no failure, and a later run removes them.
+ * 5. A full backup that is overdue by more than the retention time may mean that the clock has jumped ahead. The window before
+ *    that pause then stays until a backup from after the pause is older than the retention time.
  */
 export async function applyRetention(
   environment: Environment,
   target: TargetClient,
-  { retainMs, idleWriters, abandoned }: RetentionRule,
+  rule: RetentionRule,
 ): Promise<void> {
+  const { idleWriters, abandoned } = rule;
   const survey = await Survey.of(target);
-  const cutMs = environment.clock.wallMs() - retainMs;
   const usable = await survey.usable();
+  const cutMs = cutOf(usable, rule, environment.clock.wallMs());
   const oldest = usable.findLast(({ completedMs }) => completedMs <= cutMs);
   const retained = oldest === undefined ? survey.backups : backupsFrom(survey.backups, oldest);
   const manifests = new Set<string>();
@@ -81,6 +86,17 @@ export async function applyRetention(
     (name) => numberOf(name) < Math.min(cutMs, survey.lastProofMs ?? 0),
   );
   await remove(target, "timelines", (name) => timelineOf(name) < timeline);
+}
+
+/** The earliest moment that must stay restorable. */
+function cutOf(usable: readonly FoundBackup[], rule: RetentionRule, nowMs: number): number {
+  const { retainMs, nextDueMs } = rule;
+  const cutMs = nowMs - retainMs;
+  const at = usable.findLastIndex(({ completedMs }) => completedMs <= cutMs);
+  if (at < 0 || nextDueMs === undefined) return cutMs;
+  const lastMs = usable[at]!.completedMs;
+  const overdueMs = (usable[at + 1]?.completedMs ?? nowMs) - nextDueMs(lastMs);
+  return overdueMs > retainMs ? lastMs - retainMs : cutMs;
 }
 
 function backupsFrom(backups: readonly FoundBackup[], oldest: FoundBackup): readonly FoundBackup[] {

@@ -4,7 +4,12 @@ import { HOUR_MS, type Scene, withScene } from "./fixture.ts";
 import { testProvider } from "./test-keys.ts";
 
 const DAY_MS = 24 * HOUR_MS;
-const LONG_RUN = { limitMs: 1000 * DAY_MS };
+
+/** Moves only the wall clock, because simulating an idle store's timers for days takes seconds. */
+function skipDays({ environment: { clock } }: Scene, days: number): void {
+  const wallMs = clock.wallMs.bind(clock);
+  clock.wallMs = () => wallMs() + days * DAY_MS;
+}
 
 /** Every ten days, a writer starts, takes a full backup and closes. Returns the window's length in days. */
 async function backUp(
@@ -13,7 +18,7 @@ async function backUp(
   options: Partial<BackupWriterOptions> = {},
 ): Promise<number> {
   for (let run = 0; run < runs; run++) {
-    await scene.pause(10 * DAY_MS);
+    skipDays(scene, 10);
     const writer = scene.start({ fullSchedule: 1000 * DAY_MS, ...options });
     for (let segment = 0; segment < 3; segment++) {
       await scene.work(1);
@@ -23,8 +28,8 @@ async function backUp(
       await writer.takeFullBackup();
     await writer.close();
   }
-  const { ranges } = await scene.window();
-  return Math.round((ranges.at(-1)!.toMs - ranges[0]!.fromMs) / DAY_MS);
+  const { fullBackups } = await scene.window();
+  return Math.round((fullBackups.at(-1)!.completedMs - fullBackups[0]!.completedMs) / DAY_MS);
 }
 
 /** Leaves the target as release 0.2.0 writes it. */
@@ -43,12 +48,12 @@ test("a writer without retainMs applies the stored time, and an explicit time re
     expect([omitted, shortened]).toEqual([40, 20]);
     expect(scene.names("retention/")).toHaveLength(1);
     expect(scene.errors).toEqual([]);
-  }, LONG_RUN));
+  }));
 
 test("a new target keeps seven days by default", () =>
   withScene(async (scene) => {
     expect(await backUp(scene, 4)).toBe(10);
-  }, LONG_RUN));
+  }));
 
 test("a longer time is stored by a writer that takes no full backup", () =>
   withScene(async (scene) => {
@@ -57,7 +62,7 @@ test("a longer time is stored by a writer that takes no full backup", () =>
     await writer.close();
 
     expect(await backUp(scene, 3)).toBe(40);
-  }, LONG_RUN));
+  }));
 
 test("the stored time outlasts turning encryption on", () =>
   withScene(async (scene) => {
@@ -70,7 +75,7 @@ test("the stored time outlasts turning encryption on", () =>
 
     expect(scene.names("retention/")).toEqual(stored);
     expect(scene.errors).toEqual([]);
-  }, LONG_RUN));
+  }));
 
 test("a target without a stored time keeps every backup if it has never deleted one", () =>
   withScene(async (scene) => {
@@ -79,7 +84,7 @@ test("a target without a stored time keeps every backup if it has never deleted 
 
     expect(await backUp(scene, 4)).toBe(60);
     expect(await backUp(scene, 1, { retainMs: 15 * DAY_MS })).toBe(20);
-  }, LONG_RUN));
+  }));
 
 test("a target without a stored time keeps at least its window if it has deleted backups", () =>
   withScene(async (scene) => {
@@ -90,4 +95,15 @@ test("a target without a stored time keeps at least its window if it has deleted
 
     expect(lengths[0]).toBe(40);
     expect([40, 50]).toContain(lengths[1]);
-  }, LONG_RUN));
+  }));
+
+test("after the clock has jumped ahead, the earlier window stays for one more retention time", () =>
+  withScene(async (scene) => {
+    const options = { retainMs: 25 * DAY_MS, fullSchedule: 10 * DAY_MS };
+    await backUp(scene, 3, options);
+    skipDays(scene, 290);
+
+    const lengths = [await backUp(scene, 1, options), await backUp(scene, 3, options)];
+
+    expect(lengths).toEqual([320, 30]);
+  }));
