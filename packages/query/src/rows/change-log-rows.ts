@@ -175,7 +175,7 @@ export async function readState(rows: Pick<Rows, "read">): Promise<LogState | un
   return row && (decodeDocument(row.value) as unknown as LogState);
 }
 
-export async function readRetention(rows: Rows): Promise<Required<ChangeRetention>> {
+export async function readRetention(rows: Pick<Rows, "read">): Promise<Required<ChangeRetention>> {
   const row = await rows.read(RETENTION_KEY);
   return checkedRetention(row && (decodeDocument(row.value) as ChangeRetention));
 }

@@ -122,7 +122,8 @@ export class LogRetention {
   async set(given: ChangeRetention, number: NumberedWrite | undefined): Promise<boolean> {
     if (checkedRetention(given).mode === "on") await this.#rows.enable(CHANGES);
     const merge = async (): Promise<Mutation[]> => {
-      const retention = checkedRetention(given, await readRetention(this.#rows));
+      const current = await readRetention({ read: (key) => this.#rows.readForWrite(key) });
+      const retention = checkedRetention(given, current);
       return [{ type: "put", key: RETENTION_KEY, value: encodeDocument(retention) }];
     };
     await this.#rows.write([RETENTION_KEY], merge, number);
