@@ -119,6 +119,13 @@ export function encodeDocumentRules(rules: DocumentRules): Encoded {
       `"$$user.sub" } }, but got ${describeGiven(rules)}`;
     throw badArgument("rules", message);
   }
-  for (const [name, member] of members) if (member !== undefined) checkMember(name, member);
+  for (const [name, member] of members) {
+    if (member !== undefined) checkMember(name, member);
+    else if (RESTRICTING_MEMBERS.has(name))
+      throw badArgument(name, `the rule "${name}" must not be undefined; set it, or omit it`);
+  }
   return new Encoded(encodeDocument(rules as DocumentObject));
 }
+
+/** Omitting one of these members can allow more writes, so an unset variable must not stand for that. */
+const RESTRICTING_MEMBERS: ReadonlySet<string> = new Set(["insert", "update", "delete", "fixed"]);

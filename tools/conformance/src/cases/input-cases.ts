@@ -190,6 +190,15 @@ export const INPUT_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "a restricting rule that is undefined is refused",
+    async run(database) {
+      for (const name of ["insert", "update", "delete", "fixed"]) {
+        const rules = { write: {}, [name]: undefined };
+        await expectError("BAD_OPTION", () => database.collection("notes").setRules(rules));
+      }
+    },
+  },
+  {
     name: "a condition or a prefix that is undefined is refused, and nothing changes",
     async run(database) {
       await inBoth(database, async (notes, kv) => {
