@@ -28,8 +28,8 @@ export const mutants = [
     id: "txn.floor-of-earlier-process",
     breaks: "the header counts although a later process has pruned",
     file: "packages/txn/src/history.ts",
-    find: "stored.logEpoch + 1 === logEpoch",
-    replace: "stored.logEpoch < logEpoch",
+    find: "history?.logEpoch === logEpoch - 1",
+    replace: "history!.logEpoch < logEpoch",
     tests: { "packages/txn/test/history.slow.test.ts": "a program without history that prunes" },
   },
   {

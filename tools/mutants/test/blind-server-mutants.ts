@@ -17,8 +17,8 @@ export const mutants: readonly Mutant[] = [
     id: "blind.sharing-history-on-or-off",
     breaks: "a process joins a shared folder with a shorter history, which its takeover would cut",
     file: "packages/sharing/src/owner.ts",
-    find: "history: store.historyMs ?? 0,",
-    replace: "history: Math.sign(store.historyMs ?? 0),",
+    find: "{ history: store.historyMs }",
+    replace: "{ history: Math.sign(store.historyMs) }",
     tests: {
       "packages/sharing/test/shared-folder.slow.test.ts": "a process joins only with the owner's",
     },
