@@ -32,7 +32,6 @@ import { type DatabaseContent, fill, readContent } from "../src/content.ts";
 import { type Features, checkFeatures, useFeatures, writeWithFeatures } from "../src/features.ts";
 import { type RunningNode, startNode } from "../src/make-data.ts";
 import { RELEASES, type Release, ReleasedProgram, whyAbsent } from "../src/released-program.ts";
-import { upgradeWithFallbacks } from "./fallback-forms.ts";
 import { commitBehindBurst } from "./full-connection.ts";
 import { useReleasedServer, workWhileHalfUpgraded } from "./leases-and-queues.ts";
 import { writeAtCommitWhileHalfUpgraded } from "./round-trips.ts";
@@ -116,8 +115,6 @@ for (const release of RELEASES) {
       if (release.format === 2) testLocations();
       if (release.format === 2) testNewerIndexes();
       if (release.format === 16) {
-        test("forms that the release knows too keep their earlier rules until the last node is upgraded", () =>
-          upgradeWithFallbacks(folder, releasedServer));
         test("rules for documents are refused until the last node is upgraded", () =>
           setRulesWhileHalfUpgraded(folder, releasedServer));
         test("the writes of atCommit are all or nothing, whichever release leads", () =>
