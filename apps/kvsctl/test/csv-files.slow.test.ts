@@ -150,7 +150,8 @@ test("a text formula in another program's file is stored as it is, with a hint",
   expect(await values("find", "foreign", WITHOUT_ID)).toEqual([{ code: '="007"' }]);
 });
 
-test.skipIf(process.platform === "win32" /* it has no file modes */)(
+// Windows has no file modes.
+test.skipIf(process.platform === "win32")(
   "only its owner can read a new export",
   async () => {
     await lines("import", "private", write("private.jsonl", '{"_id":"a"}'));
