@@ -30,7 +30,7 @@ export interface LoadedBackup {
  */
 export async function loadBackup(config: ServerConfig): Promise<LoadedBackup | undefined> {
   const { backupTo = "" } = config;
-  if (backupTo === "") return undefined;
+  if (backupTo === "" || backupTo === "off") return undefined;
   const { openTarget, parseSchedule } = await import("@kvs/archive");
   const { clusterBackup } = await import("@kvs/server/backup");
   try {

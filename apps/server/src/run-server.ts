@@ -132,7 +132,7 @@ export async function runServer(
         mongodbPort: served.mongodbPort ?? ("off" as const),
       };
       served = await serveNode(environment, { ...config, ...ports, version }, secrets, node);
-      if (backup === undefined && node instanceof ReplicatedNode)
+      if (!config.backupTo && node instanceof ReplicatedNode)
         warnOfMissingTarget(environment, node);
       return served.server;
     };

@@ -55,7 +55,7 @@ export async function nodeOptionsOf(
     ...(await locationOf(config, files)),
     foundsWithNewestFormat: true,
     tls,
-    backup,
+    backup: config.backupTo === "off" ? "off" : backup,
     compression: compressionOf(config),
     store: {
       path: config.dataDir,

@@ -108,11 +108,15 @@ test("a target that fails stops neither the start nor writes, and a later start 
   await expect.poll(checkOf, PATIENTLY).toBe("ok");
   await server.stop();
   const plain = await start("data");
+  const withoutTarget = await healthOf(plain);
+  await expect.poll(() => JSON.stringify(plain.log), PATIENTLY).toContain("without --backup-to");
+  await plain.stop();
+  const ended = await start("data", "--backup-to", "off");
 
   expect(statuses).toEqual([200, 200]);
   expect(server.log).toContainEqual(expect.objectContaining({ message: "the backup has failed" }));
-  await expect.poll(() => JSON.stringify(plain.log), PATIENTLY).toContain("without --backup-to");
-  expect(await healthOf(plain)).not.toHaveProperty("backup");
+  expect(withoutTarget).toMatchObject({ checks: { backup: "warn" }, backup: { state: "failing" } });
+  expect(await healthOf(ended)).not.toHaveProperty("backup");
 });
 
 test("a wrong URL ends the start as a mistake of the configuration", async () => {

@@ -37,7 +37,7 @@ export const BACKUP_SETTINGS: BackupSettings = {
     variable: "KVS_BACKUP_TO",
     flag: "--backup-to <url>",
     description:
-      "back up continuously to a folder, s3://bucket/prefix or azblob://container/prefix",
+      "back up continuously to a folder, s3://bucket/prefix or azblob://container/prefix; off: end a backup",
     schema: text(0, 4096),
     fallback: "",
   },

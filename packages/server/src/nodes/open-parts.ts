@@ -24,7 +24,8 @@ import {
 } from "@kvs/raft";
 import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
 import { BATCH_BYTES_MAX, type StoreOptions, storePaths } from "@kvs/txn";
-import type { NodeBackup, StartBackup } from "../backup/node-backup.ts";
+import { MissingTarget } from "../backup/missing-target.ts";
+import type { NodeBackup, NodeBackupDependencies, StartBackup } from "../backup/node-backup.ts";
 import { type StreamHold } from "../follow/stream-hold.ts";
 import { openHold } from "../follow/member-origin.ts";
 import { type ClusterOptions } from "../replication/cluster-options.ts";
@@ -100,8 +101,11 @@ export interface ReplicatedNodeOptions {
       "electionTicksMin" | "electionTicksMax" | "heartbeatTicks" | "lease" | "uncommittedMaxBytes"
     >
   >;
-  /** Backs the cluster up continuously while this node leads: see `clusterBackup` of `@kvs/server/backup`. Default: it does not. */
-  readonly backup?: StartBackup | undefined;
+  /**
+   * Backs the cluster up continuously while this node leads: see `clusterBackup` of `@kvs/server/backup`. Without it, a node
+   * of a cluster that has been backed up keeps its log for the next upload, unless this is `"off"`.
+   */
+  readonly backup?: StartBackup | "off" | undefined;
   /** The most log that a node keeps for followers. Default: 1 GiB. */
   readonly followerHoldBytes?: number | undefined;
   /** The nodes of other clusters that the leader asks about transactions across stores, such as `NodeSource`s. Default: none. */
@@ -140,6 +144,7 @@ export interface NodeDependencies {
   readonly isWitness: boolean;
   readonly tls: NetworkTls | undefined;
   readonly backup: NodeBackup | undefined;
+  readonly missingTarget: MissingTarget | undefined;
 }
 
 export interface Closable {
@@ -189,10 +194,10 @@ export async function openParts(
   const entries = entryLimits(environment.memory, diskSpace);
   const raft = new MultiRaft(environment, { self, transport: gate, onRole, ...entries });
   opened.push(raft);
-  let backup: NodeBackup | undefined;
+  let backups: BackupParts | undefined;
   let hold: StreamHold | undefined;
   node = await raft.open({
-    ...groupOptions(options, () => ({ backup, hold })),
+    ...groupOptions(options, () => ({ backups, hold })),
     log: groupLog,
     ...(!isWitness && { machine, checksOwnState: true }),
     snapshots: new DiskSnapshotStore(environment, file.snapshotPath),
@@ -210,11 +215,11 @@ export async function openParts(
   if (node.core.state.isSoleVoter && !node.isWithdrawn) await replica.leadership.untilReady();
   members = openMembers({ ...deps, replica, file, options, transport });
   const logs = { ...deps, logBytesMax: options.logBytesMax };
-  backup = options.backup?.({ ...logs, path, clusterId: roster.clusterId, replica, diskSpace });
-  const compactor = new NodeCompactor({ ...logs, ...members, backup });
+  backups = await openBackup(options, roster, { ...logs, path, replica, diskSpace });
+  const compactor = new NodeCompactor({ ...logs, ...members, backup: logReaderOf(backups) });
   const ends = { founded: () => gate.open(), failed: onFailure };
   const founding = new Founding({ environment, file, roster, path, ...ends });
-  const base = { ...logs, diskSpace, raft, transport, backup, tls, monitor };
+  const base = { ...logs, ...backups, diskSpace, raft, transport, tls, monitor };
   return { ...base, file, compactor, replica, members, founding, accounts, isWitness };
 }
 
@@ -344,10 +349,31 @@ function entryLimits(
   };
 }
 
+type BackupParts = Pick<NodeDependencies, "backup" | "missingTarget">;
+
+async function openBackup(
+  { backup: start }: ReplicatedNodeOptions,
+  { clusterId }: Roster,
+  parts: Omit<NodeBackupDependencies, "clusterId">,
+): Promise<BackupParts> {
+  const deps = { ...parts, clusterId };
+  return {
+    backup: typeof start === "function" ? start(deps) : undefined,
+    missingTarget: start === undefined ? await MissingTarget.open(deps) : undefined,
+  };
+}
+
+function logReaderOf(parts: BackupParts): NodeBackup | MissingTarget | undefined {
+  return parts.backup ?? parts.missingTarget;
+}
+
 /** What a node's options say about its group. */
 function groupOptions(
-  { timing, location, raft, onFailure, store, backup: startBackup }: ReplicatedNodeOptions,
-  readers: () => { readonly backup: NodeBackup | undefined; readonly hold: StreamHold | undefined },
+  { timing, location, raft, onFailure, store }: ReplicatedNodeOptions,
+  readers: () => {
+    readonly backups: BackupParts | undefined;
+    readonly hold: StreamHold | undefined;
+  },
 ): Omit<GroupOptions, "log" | "machine" | "snapshots"> {
   return {
     group: DATA_GROUP,
@@ -364,9 +390,10 @@ function groupOptions(
         onFailure(isKvsError(error, "RAFT_LOG_DIFFERS") ? dataDiffer(store.path, error) : error),
     }),
     truncationLimit: () => {
-      const { backup, hold } = readers();
+      const { backups, hold } = readers();
       // The node applies entries, and could truncate them, before its backup has started.
-      const ofBackup = startBackup === undefined ? Infinity : (backup?.truncationLimit() ?? 0);
+      const ofBackup =
+        backups === undefined ? 0 : (logReaderOf(backups)?.truncationLimit() ?? Infinity);
       return Math.min(ofBackup, hold?.truncationLimit() ?? 0);
     },
     ...raft,

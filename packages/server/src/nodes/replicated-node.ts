@@ -187,7 +187,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
 
   /** What this node knows of the continuous backup; `undefined` if it takes no part in one. */
   backupStatus(): NodeBackupStatus | undefined {
-    return this.#deps.backup?.status();
+    return (this.#deps.backup ?? this.#deps.missingTarget)?.status();
   }
 
   /** The answer to the request `backups`; `undefined` if this node takes no part in a continuous backup. */
@@ -390,6 +390,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     const { backup, hold } = this.#deps;
     this.feed.close();
     hold.close();
+    this.#deps.missingTarget?.close();
     void this.#origin.close();
     await this.verifier.close();
     if (backup !== undefined) await backup.close();

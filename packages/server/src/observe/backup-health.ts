@@ -32,10 +32,7 @@ export interface BackupReport {
 export function backupService(role: NodeRole, clock: Clock): Service {
   return {
     ...IDLE_SERVICE,
-    addMetrics: (registry) => {
-      if (role.backupStatus() === undefined) return;
-      addBackupMetrics(registry, clock, () => role.backupStatus()!);
-    },
+    addMetrics: (registry) => addBackupMetrics(registry, clock, role),
     health: () => {
       const status = role.backupStatus();
       if (status === undefined) return undefined;
@@ -67,17 +64,16 @@ export function reportBackup(status: NodeBackupStatus, nowMs: number): BackupRep
   };
 }
 
-function addBackupMetrics(registry: Metrics, clock: Clock, status: () => NodeBackupStatus): void {
+function addBackupMetrics(registry: Metrics, clock: Clock, role: NodeRole): void {
   const gauge = (
     name: string,
     help: string,
     read: (report: BackupReport) => number | undefined,
   ): void =>
-    registry.gauge(
-      `kvs_backup_${name}`,
-      help,
-      () => read(reportBackup(status(), clock.wallMs())) ?? NaN,
-    );
+    registry.gauges(`kvs_backup_${name}`, help, () => {
+      const status = role.backupStatus();
+      return status === undefined ? [] : [[{}, read(reportBackup(status, clock.wallMs())) ?? NaN]];
+    });
   gauge("failing", "Whether the backup is failing, is lagging or has a gap: 1 or 0.", ({ check }) =>
     Number(check !== "ok"),
   );

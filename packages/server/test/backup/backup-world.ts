@@ -26,11 +26,13 @@ export interface BackupWorldOptions extends ClusterWorldOptions {
   readonly writer?: Partial<ClusterBackupOptions>;
   /** Gets the level and the message of each line that a node logs about its backup. */
   readonly log?: string[];
+  /** The hosts that start without the target. A test may change the set. */
+  readonly withoutTarget?: ReadonlySet<string>;
 }
 
 /** A cluster whose logs are truncated every few writes, and whose nodes all back up into one target in memory. */
 export async function withBackups(
-  { objects = new Map(), writer, log, ...options }: BackupWorldOptions,
+  { objects = new Map(), writer, log, withoutTarget, ...options }: BackupWorldOptions,
   body: (backups: Backups, world: ClusterWorld) => Promise<void>,
 ): Promise<void> {
   const targets = new Targets(objects);
@@ -39,6 +41,7 @@ export async function withBackups(
       raft: { snapshotEntries: 10, keptEntries: 2 },
       store: { ...SMALL, checkpointIntervalMs: 1000 },
       backup: (host, environment) => {
+        if (withoutTarget?.has(host) === true) return undefined;
         const start = clusterBackup({
           target: targets.open(host, environment),
           holdBytes: 200_000,

@@ -329,6 +329,46 @@ test("a restored folder starts as a cluster of one, and gets the target only by 
   });
 });
 
+test("a node that restarts without its target reports a failing backup, and leaves no gap", async () => {
+  const withoutTarget = new Set<string>();
+  await withBackups({ ...ALONE, withoutTarget }, async (backups, { node, kill, restart }) => {
+    await backups.untilArchived();
+    withoutTarget.add("n1");
+    kill("n1");
+    await restart("n1");
+    await backups.write(100);
+    const status = await backups.status();
+    await node("n1").close();
+    withoutTarget.clear();
+    kill("n1");
+    await restart("n1");
+
+    await backups.untilArchived();
+
+    expect(status).toMatchObject({ state: "failing", error: { code: "ARCHIVE_STOPPED" } });
+    expect(await backups.checkedRanges()).toMatchObject([{ timeline: 1, isNewest: true }]);
+  });
+});
+
+test("a node without a target reports a failing backup once it becomes the leader", async () => {
+  const withoutTarget = new Set(["n2", "n3"]);
+  await withBackups({ withoutTarget }, async (backups, { node, kill, restart, leader, until }) => {
+    for (let name = await leader(); name !== "n1"; name = await leader()) {
+      kill(name);
+      await leader();
+      await restart(name);
+    }
+    await backups.untilArchived();
+    const before = ["n2", "n3"].map((name) => node(name).backupStatus());
+
+    kill("n1");
+    await until(async () => (await backups.status()) !== undefined);
+
+    expect(before).toEqual([undefined, undefined]);
+    expect(await backups.status()).toMatchObject({ state: "failing" });
+  });
+});
+
 test("a node that closes uploads its last commits, and gives up on a target that hangs", async () => {
   await withBackups(ALONE, async (backups, { node, kill, restart, environment }) => {
     await backups.untilArchived();
