@@ -3,6 +3,7 @@ import { toJson } from "@kvs/codec";
 import { durationMsOf } from "@kvs/env";
 import type {
   ChangeLogStatus,
+  ChangeRetention,
   CollectionChanges,
   CreateCollectionOptions,
   TimeSeriesOptions,
@@ -198,7 +199,6 @@ export function showChangeLog(invocation: Invocation): Promise<void> {
   );
 }
 
-/** The library returns what is left out to its default, so the present settings are sent along. */
 export function setChangeLog(invocation: Invocation, flags: RetentionFlags): Promise<void> {
   const maxAgeMs = flags.maxAge === undefined ? undefined : durationMsOf(flags.maxAge);
   if (flags.maxAge !== undefined && maxAgeMs === undefined)
@@ -208,12 +208,8 @@ export function setChangeLog(invocation: Invocation, flags: RetentionFlags): Pro
   if ((flags.mode ?? maxAgeMs ?? flags.maxBytes) === undefined)
     throw new CommandFailure("nothing to change; pass --mode, --max-age or --max-bytes");
   return withDatabase(invocation, async (database) => {
-    const present = await database.changeRetention();
-    await database.setChangeRetention({
-      mode: flags.mode ?? present.mode,
-      maxAgeMs: maxAgeMs ?? present.maxAgeMs,
-      maxBytes: flags.maxBytes ?? present.maxBytes,
-    });
+    const { mode, maxBytes } = flags;
+    await database.setChangeRetention({ mode, maxAgeMs, maxBytes } as ChangeRetention);
     await printChangeLog(invocation.output, await database.changeRetention());
   });
 }

@@ -61,7 +61,7 @@ export const CHANGE_ROUTES: readonly Route[] = [
   {
     name: "setChangeRetention",
     at: "PUT /changeRetention",
-    summary: "Sets the retention of the change log. Omitted settings are reset to their defaults.",
+    summary: "Sets the retention of the change log. Omitted settings keep their values.",
     requests: ["setChangeRetention"],
     body: input({}, RETENTION),
     answers: { 204: undefined },

@@ -17,11 +17,8 @@ import {
   ExecutorFeed,
   type WatchOptions,
 } from "./change-feed.ts";
-import {
-  type ChangeLogStatus,
-  type ChangeRetention,
-  checkedRetention,
-} from "../requests/change-requests.ts";
+import { setChangeRetention } from "./change-retention.ts";
+import type { ChangeLogStatus, ChangeRetention } from "../requests/change-requests.ts";
 import { Declarations } from "./collections/declarations.ts";
 import type { Collection } from "./collections/collection.ts";
 import {
@@ -218,7 +215,7 @@ export interface Database extends AsyncDisposable, HasCollections {
   /** Returns the settings and the size of the change log, which all databases of a store share. */
   changeRetention(): Promise<ChangeLogStatus>;
   /**
-   * Configures the change log of the whole store. Omitted options return to their defaults.
+   * Configures the change log of the whole store. Omitted options keep their values.
    *
    * @throws {KvsError} `BAD_OPTION`, `CLUSTER_VERSION`.
    */
@@ -514,8 +511,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   }
 
   async setChangeRetention(given: ChangeRetention): Promise<void> {
-    const retention = checkedRetention(given);
-    await this.#calls.execute({ type: "setChangeRetention", retention }, PLAIN);
+    await setChangeRetention(this.#calls, given);
   }
 
   async begin(options?: Isolation | TransactionOptions): Promise<ExecutorTransaction> {

@@ -367,6 +367,18 @@ test("for a reader that is only expected, the log is on for ten minutes, unless 
     },
   ));
 
+test("setChangeRetention keeps the settings that a call omits, also if calls overlap", () =>
+  withStore(async (database) => {
+    const wanted = { mode: "on", maxAgeMs: 7 * 86_400_000, maxBytes: 2 ** 30 } as const;
+
+    await Promise.all(
+      Object.entries(wanted).map(([name, value]) => database.setChangeRetention({ [name]: value })),
+    );
+    await database.setChangeRetention({});
+
+    expect(await database.changeRetention()).toMatchObject(wanted);
+  }));
+
 test("a token does not lead over a time in which the log was off", () =>
   withStore(async (database) => {
     const feed = await started(database.watch());
