@@ -458,6 +458,12 @@ export class Store implements CommitPipe, AsyncDisposable {
     return this.#deps.history.kept;
   }
 
+  /** Internal to KVS. The options that give another store this history's window and limit. */
+  get historyOptions(): Pick<StoreOptions, "historyMs" | "historyBytes"> {
+    const { isOn, windowMs, maxBytes } = this.#deps.history;
+    return isOn ? { historyMs: windowMs, historyBytes: maxBytes } : {};
+  }
+
   /**
    * Opens a snapshot of the store as it was at a timestamp. The latest state can always be read,
    * however long ago it was written.

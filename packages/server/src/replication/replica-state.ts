@@ -198,8 +198,9 @@ export class ReplicaState {
     await this.removeUnfinished();
     await restoreCopy(environment, this.#counted(snapshot), file.pathOf(name));
     if (timelinesNote) await writeTimelinesFile(environment, file.pathOf(name), timelinesNote);
+    // The snapshot has its sender's history settings, which must not replace this node's.
     const { store, useCopy, retire } = await openStore(
-      this.#deps,
+      { ...this.#deps, options: { ...this.#deps.options, ...oldStore.historyOptions } },
       file.pathOf(name),
       this.condition,
     ).catch((error: unknown) => waitForKeys(environment, error));

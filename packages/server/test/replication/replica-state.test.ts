@@ -143,3 +143,17 @@ test("nor a store that was installed since it read node.json", async () => {
     expect((await open(environment, "data")).store.publishedTs).toBe(10_000);
   });
 });
+
+test("a node that started without history settings keeps its stored ones when it installs a snapshot", () =>
+  inProcess(new SimStorage({ random: createRandom(1) }), async (environment) => {
+    const history = { historyMs: 3_600_000, historyBytes: 1 << 30 };
+    const file = await NodeFile.open(environment, "data");
+    const options = { ...OPTIONS, ...history };
+    await (await ReplicaState.open({ environment, options, file })).close();
+    const [source, state] = [await open(environment, "source"), await open(environment, "data")];
+    await apply(source, 10_000);
+
+    await state.replace(source.snapshot());
+
+    expect(state.store.stats().history).toMatchObject({ windowMs: 3_600_000, maxBytes: 1 << 30 });
+  }));
