@@ -151,16 +151,13 @@ test("a text formula in another program's file is stored as it is, with a hint",
 });
 
 // Windows has no file modes.
-test.skipIf(process.platform === "win32")(
-  "only its owner can read a new export",
-  async () => {
-    await lines("import", "private", write("private.jsonl", '{"_id":"a"}'));
+test.skipIf(process.platform === "win32")("only its owner can read a new export", async () => {
+  await lines("import", "private", write("private.jsonl", '{"_id":"a"}'));
 
-    await lines("export", "private", "private.json");
+  await lines("export", "private", "private.json");
 
-    expect(statSync(join(folder, "private.json")).mode & 0o777).toBe(0o600);
-  },
-);
+  expect(statSync(join(folder, "private.json")).mode & 0o777).toBe(0o600);
+});
 
 test("the name of a member that an export leaves out does not act on the terminal", async () => {
   const document = JSON.stringify({ "\u001B[2J.a": 1, "\u001B[2J": { a: 2 } });
