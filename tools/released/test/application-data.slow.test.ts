@@ -50,7 +50,10 @@ describe.each(releases)("the collections of an application of $name", ({ name })
     await expect(orders.insert({ ...NEW_ORDER, number: 1 })).rejects.toThrow("DUPLICATE_KEY");
     await expect(own.insert({ ...NEW_ORDER, owner: "bob" })).rejects.toThrow("FORBIDDEN");
     await expect(own.update("a", { $set: { number: 9 } })).rejects.toThrow("FORBIDDEN");
-    await own.insert(NEW_ORDER);
+    // The stored rules fix the number without testing it, so only the server may set it.
+    await expect(own.insert(NEW_ORDER)).rejects.toThrow('the field "number" is fixed');
+    await expect(own.delete("a")).rejects.toThrow('the field "number" is fixed');
+    await orders.insert(NEW_ORDER);
 
     expect(await own.find({ sort: "_id" }).toArray()).toMatchObject([{ _id: "a" }, NEW_ORDER]);
   });
