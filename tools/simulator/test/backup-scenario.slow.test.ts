@@ -57,7 +57,7 @@ test(
   TIMEOUT,
   async () => {
     const { violations, probes } = await runBackup(
-      1,
+      2,
       {},
       {
         cluster: {

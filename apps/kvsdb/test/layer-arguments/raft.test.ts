@@ -143,6 +143,7 @@ test("a replica refuses wrong arguments, and keeps committing", async () => {
       "describe",
       "close",
       "hibernate",
+      "saveCommitIndex",
       "turn",
       "wake",
       "makeSnapshot",
@@ -258,7 +259,7 @@ test("the stores of logs and snapshots refuse wrong arguments", async () => {
   await draft.discard();
   expect(logs.extent.end).toBe(end);
   expectEveryMethodTried({ logs }, rows, {
-    withoutArguments: ["groups", "prune", "stats", "close"],
+    withoutArguments: ["groups", "prune", "rewrite", "stats", "close"],
   });
   expectEveryMethodTried({ snapshots }, rows, { withoutArguments: ["load", "clear"] });
 });

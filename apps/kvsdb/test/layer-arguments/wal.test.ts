@@ -125,6 +125,7 @@ test("the log refuses wrong arguments", async () => {
     ["keptBytes", NOT_SIZES, (x) => wal.dropSpares(x)],
     ["bytes", NOT_SIZES, (x) => wal.preferSegments(x)],
     ["pad", NOT_FUNCTIONS, (x) => wal.shortenSegments(x)],
+    ["pad", NOT_FUNCTIONS, (x) => wal.startFreshSegment(x)],
     ["position", NOT_COUNTS, (x) => wal.segmentEndOf(x)],
     ["base", NOT_COUNTS, (x) => wal.pathOf(x)],
     ["name", [undefined, 7, "taken"], (x) => wal.retain(x)],
