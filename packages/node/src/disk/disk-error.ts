@@ -33,6 +33,7 @@ const ADVICE: Readonly<Record<DiskErrorCode, string>> = {
   DISK_LOCK_LOST:
     "the lock file was removed or replaced, or another process took the lock: " +
     "close the store, check for such a process, and reopen the store",
+  DISK_LOCK_UNRELIABLE: "file locks do not keep other processes out: use a local disk",
   DISK_NOT_EMPTY: "the directory is not empty: remove its contents first",
   DISK_CLOSED: "the file has already been closed: open it again",
 };
