@@ -2044,9 +2044,6 @@ importers:
       arktype:
         specifier: 'catalog:'
         version: 2.2.10
-      mongodb:
-        specifier: 'catalog:'
-        version: 7.10.1(socks@2.8.11)
       msgpackr:
         specifier: 'catalog:'
         version: 2.1.4

@@ -40,7 +40,12 @@ export const LONG_VALUES: ReadonlyMap<string, string> = new Map(
 /** The value that the fixture `half-encrypted` has in plain text. */
 export const PLAIN_SECRET = "written before encryption was turned on";
 /** An index of a format below 19 has this point at [5, 12]. */
-export const MISPLACED_POINT = { accuracy: 5, speed: 12, type: "Point", coordinates: [40, 40] };
+export const MISPLACED_POINT: object = {
+  accuracy: 5,
+  speed: 12,
+  type: "Point",
+  coordinates: [40, 40],
+};
 
 const OWNED = { owner: "$$user.sub" };
 
