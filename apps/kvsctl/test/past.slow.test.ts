@@ -28,7 +28,7 @@ test("kvsctl and HTTP read the past of a server", async () => {
   expect((await get("yesterday")).status).toBe(400);
 });
 
-test("kvsctl reads the past of a folder, and an open without the option discards it", async () => {
+test("kvsctl reads the past of a folder, and an open without the option keeps it", async () => {
   const path = join(folder, "embedded");
   let db = await open(path, { history: "1h" });
   const { version } = await db.kv.put("status", "open");
@@ -37,14 +37,11 @@ test("kvsctl reads the past of a folder, and an open without the option discards
 
   const found = await lines("get", "status", "--data-dir", path, "--at", `${version}`);
   db = await open(path);
-  const off = await db
-    .at(version)
-    .kv.get("status")
-    .catch((error: unknown) => error);
+  const kept = await db.at(version).kv.get("status");
   await db.close();
 
   expect(found.join()).toContain("open");
-  expect(off).toMatchObject({ code: "HISTORY_OFF" });
+  expect(kept).toBe("open");
   await expect(open(path, { history: "1 year" })).rejects.toMatchObject({ code: "BAD_OPTION" });
   await expect(open(path, { historyBytes: 0 })).rejects.toMatchObject({ code: "BAD_OPTION" });
 });
