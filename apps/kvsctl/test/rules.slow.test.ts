@@ -29,7 +29,7 @@ test.for(["utf8", "utf16le"] as const)(
   "a file in %s with a byte order mark keeps its values",
   async (encoding) => {
     const text =
-      '{"read":{"größe":{"$oid":"65a000000000000000000001"}},"write":{"owner":"$$user.sub"}}';
+      '{"read":{"größe":{"$oid":"65a000000000000000000001"}},"write":{"owner":{"$exists":true}},"fixed":["owner"]}';
     writeFileSync(join(folder, "rules.json"), `\uFEFF${text}\r\n`, encoding);
 
     const printed = await lines("rules", "set", encoding, "rules.json");
