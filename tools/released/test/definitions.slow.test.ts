@@ -118,7 +118,7 @@ describe.skipIf(missingCommit !== undefined)(
       const path = await migratedBy(released);
       const next = { ...definitionOf(FIELDS), migrations: [{ name: "first" }, { name: "second" }] };
       const insert = (database: Database): Promise<unknown> =>
-        database.with(next).collection("events").insert(EVENT);
+        database.with(definitionOf(FIELDS)).collection("events").insert(EVENT);
       await expect(withOpen(CURRENT, path, insert)).rejects.toThrow("SCHEMA_VIOLATION");
 
       await start(CURRENT, path, next);
