@@ -9,7 +9,7 @@ import {
 import { quote } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
 import type { CatalogEntry } from "../indexes/catalog.ts";
-import type { DocumentPath, ValueQuestion } from "../language/document-path.ts";
+import { type DocumentPath, type ValueQuestion, compilePath } from "../language/document-path.ts";
 import { compileFilter } from "../language/filter/compile-filter.ts";
 import type { FilterNode } from "../language/filter/filter-node.ts";
 import { SlicedFilter } from "../language/filter/sliced-filter.ts";
@@ -25,7 +25,6 @@ import { storedDocument } from "../rows/rows.ts";
 import type { DocumentChange } from "../rows/write-parts.ts";
 import { hasImpliedStringIds } from "./declared-ids.ts";
 import type { LookupQuery } from "./lookup-reader.ts";
-import { elementsAt } from "./distinct.ts";
 import type { QueryBinding, RuleBindings } from "./rule-bindings.ts";
 
 /** A write compares the old and the new values of these fields within one turn. */
@@ -259,11 +258,11 @@ function foreignValueTest(
     if (added.length < 2) return false;
     // Equality with a whole array allows the elements of that array.
     const listed = test.type === "compare" && isArray(test.value) ? test.value : [];
-    const values = [...valuesAt(old, path), ...listed];
+    const values = [...valuesAt(old, path), ...listed].filter((value) => value !== undefined);
     const known = { type: "in", values, expressions: [] } as const;
     const filters = [test, known].map((each) => ({ type: "element", test: each }) as const);
     const isAllowed = compileFilter({ type: "or", filters }) as ValueQuestion;
-    return !added.every((value) => isAllowed(value));
+    return !added.every((value) => value === undefined || isAllowed(value));
   };
 }
 
@@ -271,8 +270,18 @@ function adviceToTest(path: string): string {
   return `add a condition such as {${quote(path)}:{"$exists":true}} to the "insert" rule`;
 }
 
-function valuesAt(members: AnyDocument | undefined, path: string): readonly DocumentValue[] {
-  return elementsAt(members, path.split("."), 0);
+/** The elements that a filter finds at a path. `undefined` stands for a missing field or an empty array, which can match too. */
+function valuesAt(members: AnyDocument | undefined, path: string): (DocumentValue | undefined)[] {
+  const found: (DocumentValue | undefined)[] = [];
+  const collect: ValueQuestion = (value) => {
+    if (!isArray(value)) found.push(value);
+    else if (value.length === 0) found.push(undefined);
+    else for (const element of value) found.push(element);
+    return false;
+  };
+  if (members !== undefined)
+    compilePath({ text: path, names: path.split(".") }, collect, "whole")(members);
+  return found;
 }
 
 /** The value at a path, or the first array on the way there, with its depth. It is empty if there is neither. */

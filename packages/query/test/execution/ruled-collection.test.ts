@@ -19,6 +19,13 @@ test.each<[object, object, boolean]>([
   [{ owner: { $elemMatch: { $eq: "$$user.sub" } } }, { owner: ["ada", "bob"] }, true],
   [{ teams: "$$user.teams" }, { teams: ["red", "blue"] }, true],
   [{ teams: "$$user.teams" }, { teams: [["red", "blue"], "green"] }, false],
+  [{ "owners.0": "$$user.sub" }, { owners: ["ada", "bob"] }, true],
+  [{ "owners.0": "$$user.sub" }, { owners: ["bob", { 0: "ada" }] }, false],
+  [{ "owners.0": "$$user.sub" }, { owners: ["ada", { 0: "bob" }] }, false],
+  [{ "owners.0.id": "$$user.sub" }, { owners: [{ id: "ada" }, { id: "bob" }] }, true],
+  [{ "job.role": { $in: [null, "viewer"] } }, { job: [{ role: "viewer" }, {}] }, true],
+  [{ "job.role": { $in: [null, "viewer"] } }, { job: [{ role: "admin" }, {}] }, false],
+  [{ "job.roles": [] }, { job: [{ roles: ["admin"] }, { roles: [] }] }, false],
   [{ roles: ["a", "b"] }, { roles: ["a", "b"] }, true],
   [{ roles: ["a", "b"] }, { roles: [["a", "b"], "admin"] }, false],
 ])("under the write rule %j, whether Ada may insert %j is %j", (write, document, isAllowed) =>
