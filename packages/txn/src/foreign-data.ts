@@ -45,7 +45,8 @@ export async function refuseForeignData({ disk }: Environment, path: string): Pr
   const message =
     `${quote(path)} contains a ${found.name} database, which KVS cannot read; ` +
     `KVS must have a folder of its own, so choose another one, and ${found.advice}`;
-  throw new KvsError("DISK_EXISTS", message, { outcome: "none", details: { path } });
+  const details = { path, foreignDatabase: found.name };
+  throw new KvsError("DISK_EXISTS", message, { outcome: "none", details });
 }
 
 /**

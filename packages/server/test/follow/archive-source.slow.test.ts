@@ -105,7 +105,8 @@ test("an embedded database is followed from its first moment, and past a gap", (
     await expectEqual(world, follower, primary.store);
     await Promise.all([primary.close(), follower.close()]);
 
-    const unwatched = await openEngine(world.environment, { ...SMALL, path: "app" });
+    const options = { ...SMALL, path: "app", commitStream: false } as const;
+    const unwatched = await openEngine(world.environment, options);
     await unwatched.engine.database("app").kv.put("in the gap", 2);
     await unwatched.close();
     primary = await openEmbedded(world, "app", objects);
