@@ -307,12 +307,19 @@ export function explainStart(
     return `the folder ${config.dataDir} is on a read-only file system; choose another --data-dir, or mount a volume there`;
   }
   if (isKvsError(error, "DISK_DENIED")) return explainDenied(error, config);
-  if (isKvsError(error, "DISK_NOT_FOUND", "DISK_EXISTS")) {
+  if (isPathBlocked(error)) {
     return `cannot create the folder ${config.dataDir} because part of its path is a file; choose another --data-dir`;
   }
   if (isKvsError(error, "BAD_JOIN_TOKEN")) return explainToken(error, config);
   if (isKvsError(error)) return withoutCode(error);
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
+}
+
+/** Another database's folder is also refused with `DISK_EXISTS`, and that message has its own advice. */
+function isPathBlocked(error: unknown): boolean {
+  return (
+    isKvsError(error, "DISK_NOT_FOUND", "DISK_EXISTS") && !("foreignDatabase" in error.details)
+  );
 }
 
 function explainToken(error: KvsError, { joinSecretFile, joinToken }: ServerConfig): string {
