@@ -552,3 +552,23 @@ test("a move that cannot work says why, and one that was made can be taken back"
   expect(await run("tenant move twice --take-back")).toContain("is active here again");
   await (await open("old", "twice", login)).kv.put("k", 1);
 });
+
+test("a version that was read before a move matches no document after it", async () => {
+  const login = await createTenant("versions");
+  const before = (await open("old", "versions", login)).collection<{ by: string }>("bookings");
+  await before.insertMany(["updated", "deleted"].map((_id) => ({ _id, by: "ada" })));
+  await before.update("updated", { by: "bob" });
+  await before.delete("deleted");
+
+  await move("versions");
+
+  const after = (await open("new", "versions", login)).collection<{ by: string }>("bookings");
+  await after.insert({ _id: "deleted", by: "bob" });
+  for (const id of ["updated", "deleted"]) {
+    const stale = after.update(id, { by: "ada" }, { ifVersion: 1 });
+    expect(await codeOf(stale)).toBe("VERSION_MISMATCH");
+    const { _version } = (await after.getDocument(id))!;
+    expect(_version).toBeGreaterThan(2);
+    expect(await after.update(id, { by: "cy" }, { ifVersion: _version })).toBe(true);
+  }
+});

@@ -32,6 +32,7 @@ import { FilterMemory } from "../language/filter-memory.ts";
 import { SlowQueryTable } from "../rows/slow-query-table.ts";
 import { type EngineParts, commitLogOfEngine } from "./engine-pipe.ts";
 import type { FolderVerifier } from "./inspect/folder-verifier.ts";
+import { CollectionService } from "./catalog/collection-service.ts";
 import { IndexService } from "./catalog/index-service.ts";
 import { BackgroundTask } from "../rows/background-task.ts";
 import { Expiry } from "../rows/expiry.ts";
@@ -314,6 +315,11 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       database,
       answerOwner,
     );
+  }
+
+  /** Internal to KVS. Reads and raises the document versions of a database that moves between stores. */
+  versionsOf(database: string): Pick<CollectionService, "highestVersion" | "raiseVersions"> {
+    return new CollectionService(database, this.#rows, this.#spaces, this.#indexes);
   }
 
   /** A counter of the bytes that commits have written, in all databases. */

@@ -18,6 +18,7 @@
  * 4. Every step can be repeated.
  * 5. Only the first `receive` of an attempt makes the tenant. If somebody drops the copy, the move must not go on with an
  *    empty one.
+ * 6. The copy counts versions anew. So `activate` first raises them above those of the old cluster, where clients have read them.
  *
  * A restore fills a tenant as a move does, within one cluster. `beginRestore` suspends it, and makes the user who writes.
  * `endRestore` gives it its state back. Rule 2 holds for it too, and nobody can resume a tenant that has a part of its data.
@@ -62,6 +63,8 @@ const PARCEL = z.object({
   keys: z.array(KEY),
   /** The definitions of the roles that those hold. */
   roles: z.array(z.object({ name: z.string(), grants: GRANTS })),
+  /** Once the tenant has left: an upper bound of its documents' versions. Release 0.2.0 neither sends nor reads it. */
+  highestVersion: z.optional(z.int()),
 });
 
 type Parcel = z.infer<typeof PARCEL>;
@@ -99,6 +102,7 @@ export function evaluateMove(
 export function progressOf(
   rows: Rows,
   { action, name }: MoveStep,
+  highestVersion: number | undefined,
 ): Omit<MoveProgress, "isEnforced"> {
   const tenant = rows.tenants.get(name);
   if (action === "takeBack" || action === "unpause" || action === "endRestore")
@@ -108,7 +112,11 @@ export function progressOf(
   const { attempt } = move;
   if (action === "receive" || action === "activate" || action === "beginRestore")
     return { attempt, user: copyingUser(name) };
-  return { attempt, parcel: parcelOf(rows, tenant), ...(movedTo !== undefined && { movedTo }) };
+  return {
+    attempt,
+    parcel: parcelOf(rows, tenant, highestVersion),
+    ...(movedTo !== undefined && { movedTo }),
+  };
 }
 
 /** The version of the store is the number of the attempt: it is higher after each `begin`, whatever else the record has lost. */
@@ -328,13 +336,30 @@ export function bringsRuled(step: MoveStep): boolean {
   );
 }
 
-function parcelOf(rows: Rows, { name, move, quotas }: TenantRecord): Uint8Array {
+/** The version above which the documents of a tenant must start when this step activates it. */
+export function highestVersionOf(step: MoveStep): number | undefined {
+  return step.action === "activate" ? readParcel(step).highestVersion : undefined;
+}
+
+function parcelOf(
+  rows: Rows,
+  { name, move, quotas }: TenantRecord,
+  highestVersion: number | undefined,
+): Uint8Array {
   const users = [...rows.users.values()].filter(({ tenant }) => tenant === name);
   const keys = [...rows.keys.values()].filter(({ tenant }) => tenant === name);
   const held = [...users, ...keys].flatMap(({ roles }) => roles);
   const names = new Set(held.map((each) => splitHeldRole(each).role));
   const roles = Array.from(names, (role) => ({ name: role, grants: grantsOfRole(rows, role) }));
-  return encodeDocument({ name, move, quotas, users, keys, roles } as unknown as DocumentValue);
+  return encodeDocument({
+    name,
+    move,
+    quotas,
+    users,
+    keys,
+    roles,
+    highestVersion,
+  } as unknown as DocumentValue);
 }
 
 /** A row that a node cannot read would stop it, and an account that is not bound would reach other databases. */

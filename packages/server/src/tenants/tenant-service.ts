@@ -56,7 +56,7 @@ import {
 import { Meters } from "./meters.ts";
 import { StorageSurvey } from "./storage-survey.ts";
 import { TenantGuard } from "./tenant-guard.ts";
-import { bringsRuled, evaluateMove, progressOf } from "./tenant-moves.ts";
+import { bringsRuled, evaluateMove, highestVersionOf, progressOf } from "./tenant-moves.ts";
 import { TurnSharing } from "./turn-sharing.ts";
 import { UsageReports, type UsageReportsDependencies } from "./usage-reports.ts";
 
@@ -252,9 +252,17 @@ export class TenantService implements Service {
       if (bringsRuled(step)) await accounts.leaderEngine().enable(DOCUMENT_RULES);
       const found = await this.#prepare(name, step.action === "receive");
       access.require(caller, request);
-      return evaluateMove(this.#environment, accounts, step, found);
+      const operations = evaluateMove(this.#environment, accounts, step, found);
+      const highest = operations.length > 0 ? highestVersionOf(step) : undefined;
+      if (highest !== undefined)
+        await accounts.leaderEngine().versionsOf(name).raiseVersions(highest);
+      return operations;
     }, write);
-    const progress = progressOf(accounts, step);
+    const hasLeft = accounts.tenants.get(name)?.move?.phase === "left";
+    const highest = hasLeft
+      ? await accounts.leaderEngine().versionsOf(name).highestVersion()
+      : undefined;
+    const progress = progressOf(accounts, step, highest);
     this.#killHalted();
     if (step.action === "activate" || step.action === "endRestore") this.#survey.noteWrite(name);
     const forbidsWrites = ["pause", "receive", "beginRestore"].includes(step.action);

@@ -315,13 +315,42 @@ export class CollectionService {
     return whileMoved(() => this.#rewrite([collection, to], decide, origin));
   }
 
+  /** An upper bound of all versions that documents have had under the names of the present collections. */
+  async highestVersion(): Promise<number> {
+    const [database, list] = [this.#database, this.#spaces];
+    let highest = 0;
+    for (const name of await list.collections(database)) {
+      await this.#rows.budget.wait();
+      const listed = await list.listedFor(this.#rows, database, name);
+      highest = Math.max(highest, await list.catalogs.versions.highestUnder(listed, true));
+    }
+    return highest;
+  }
+
+  /** Lifts the versions of all collections above `highestVersion`, in one commit. A repetition changes nothing. */
+  async raiseVersions(highestVersion: number): Promise<void> {
+    const names = await this.#spaces.collections(this.#database);
+    const decide = async (found: readonly Found[]): Promise<Outcome[]> => {
+      const outcomes: Outcome[] = [];
+      for (const { listed } of found) {
+        const versions = await this.#versionsAbove({ highestVersion }, listed);
+        outcomes.push({ listed: { ...listed, ...versions } });
+      }
+      return outcomes;
+    };
+    if (names.length > 0) await whileMoved(() => this.#rewrite(names, decide, {}));
+  }
+
   /**
    * Lifts the versions of a space that takes over a name above all versions that the name has had, without rewriting its
    * documents. A node of release 0.2.0 would ignore that, so in a cluster that has one, only later inserts start higher.
    *
    * @param incoming The entry that the space had under its previous name.
    */
-  async #versionsAbove({ highestVersion }: Found, incoming: Listed): Promise<Listed> {
+  async #versionsAbove(
+    { highestVersion }: Pick<Found, "highestVersion">,
+    incoming: Listed,
+  ): Promise<Listed> {
     const { versionFloor, versionBase } = incoming;
     const shift = highestVersion - (versionFloor ?? 0);
     if (shift <= 0) return { versionFloor, versionBase };
