@@ -363,6 +363,8 @@ export class BackupJobs extends ManyFields {
     const { environment, options, signal, report } = this.#deps;
     const { target, keyProvider } = options;
     const head = await this.#confirmOwnership();
+    // A gap may have begun a timeline during that wait, which has no full backup to verify yet.
+    if (head.timelineId !== this.#timeline?.timelineId) return;
     try {
       await recordHash(this.#uploading, head);
       const proof = await verifyBackup(environment, {
