@@ -93,18 +93,19 @@ export class VersionFloors {
   }
 
   /**
-   * An upper bound of all versions that the documents under a name have had. The caller must hold
-   * the lock of the space's `ceilingKey` until it has taken the space from the name.
+   * An upper bound of all versions that the documents under a name have had so far. From the second
+   * call on, the result is no promise.
    *
    * @param exists Whether the collection exists. Otherwise only deleted documents count.
    */
-  async highestUnder(listed: Listed, exists: boolean): Promise<number> {
+  highestUnder(listed: Listed, exists: boolean): Soon<number> {
     const { space, versionFloor = 0, versionBase = 0 } = listed;
     if (space === undefined) return versionFloor;
-    const { ceiling = ASSUMED_CEILING, hasDeletes } = await this.#read(space);
-    const floor = this.#bySpace.get(space)?.floor ?? 0;
-    const highest = Math.max(floor, exists || hasDeletes ? ceiling : 0);
-    return Math.max(versionFloor, versionBase + highest);
+    return andThen(this.boundsOf(space), ({ floor, stored }) => {
+      const { ceiling = ASSUMED_CEILING, hasDeletes } = stored;
+      const highest = Math.max(floor, exists || hasDeletes ? ceiling : 0);
+      return Math.max(versionFloor, versionBase + highest);
+    });
   }
 
   /** The rows for the commit that makes a space. */
@@ -155,7 +156,7 @@ export class VersionFloors {
   }
 }
 
-export function ceilingKey(space: number): Uint8Array {
+function ceilingKey(space: number): Uint8Array {
   return keyOf(space, CEILING);
 }
 

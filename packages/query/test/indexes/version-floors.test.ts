@@ -7,6 +7,8 @@ import {
   aggregateRequest,
   hostedExecutor,
 } from "@kvs/protocol";
+import { UNORDERED } from "@kvs/txn";
+import { catalogKey } from "../../src/indexes/catalog.ts";
 import { versionRowRemovals } from "../../src/indexes/version-floors.ts";
 import { rowKeyOfId } from "../../src/rows/document-id.ts";
 import { RowStore } from "../../src/rows/row-store.ts";
@@ -123,6 +125,50 @@ test("an update past the ceiling raises it, so that a drop remembers that versio
     expect(await insertedVersion(opened)).toBeGreaterThan(1_000_001);
   });
 });
+
+test("a drop remembers a ceiling that rises while it waits for a prepared transaction", () =>
+  withThings(newStorage(), async (opened) => {
+    const { things, database, engine, environment } = opened;
+    await database.createCollection("things", { validationLevel: "strict" });
+    const row = { version: 1_000_000, data: encodeDocument({}), hasId: false };
+    const value = encodeDocumentRow(row, new ByteSlabs());
+    const key = rowKeyOfId(FIRST_SPACE, "a")!;
+    await engine.transactions.write([], () => [{ type: "put", key, value }]);
+    const tx = await database.begin();
+    await tx.collection("things").insert({ _id: "b" });
+    await tx.prepare("g");
+    const dropping = things.drop();
+    await sleep(environment.clock, 100);
+
+    await things.update("a", { n: 1 });
+    expect(await versionOf(things)).toBe(1_000_001);
+    await database.commitPrepared("g");
+    await dropping;
+
+    expect(await insertedVersion(opened)).toBeGreaterThan(1_000_001);
+  }));
+
+test("the holder of a catalog's lock can make the first delete while a drop waits for that lock", () =>
+  withThings(newStorage(), async ({ things, database, engine, environment }) => {
+    await database.createCollection("things", { validationLevel: "strict" });
+    await things.insert({ _id: "a" });
+    let dropping: Promise<unknown> | undefined;
+
+    await engine.transactions.write(
+      [{ key: catalogKey(FIRST_SPACE) }],
+      async () => {
+        dropping = things.drop();
+        await sleep(environment.clock, 100);
+        expect(await things.delete("a")).toBe(true);
+        return [];
+      },
+      undefined,
+      UNORDERED,
+    );
+
+    await dropping;
+    expect(await database.collections()).toEqual([]);
+  }));
 
 test("the first delete works on a full disk, and its floor survives a crash", async () => {
   const storage = newStorage();

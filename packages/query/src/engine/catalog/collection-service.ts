@@ -70,7 +70,6 @@ import {
   listKey,
   readListed,
 } from "../../indexes/space-list.ts";
-import { ceilingKey } from "../../indexes/version-floors.ts";
 import { requireOpen, type DocumentChange } from "../../rows/write-parts.ts";
 import { tryEnable } from "../../rows/try-enable.ts";
 
@@ -554,13 +553,17 @@ export class CollectionService {
       }
       if (rows.length > 0) rows.push(...marks);
       const proposing = (decided: Promise<void>): void => {
+        // A write may have raised a ceiling meanwhile. It is not locked, because writes wait for its rise while they hold locks.
+        for (const [at, { listed, exists, highestVersion }] of found.entries()) {
+          if (list.catalogs.versions.highestUnder(listed, exists) !== highestVersion)
+            throw collectionMoved(names[at]!);
+        }
         list.forget(database, renamed, decided);
         if (incoming !== undefined) list.catalogs.release(incoming);
       };
       return { entries, rows, proposing };
     };
-    const changing = [...spaces, incoming].filter((space) => space !== undefined);
-    const locked = { spaces: changing, keys: [...keys, ...changing.map(ceilingKey)] };
+    const locked = { spaces: [...spaces, incoming].filter((space) => space !== undefined), keys };
     return list.catalogs.changeAll(locked, evaluate, write, onCommit);
   }
 
