@@ -46,7 +46,8 @@ export async function keepEvidence(
 
 /**
  * Encrypts the evidence of a repair from before the node had a key. Evidence that is too damaged to
- * be encrypted, or that a crash has left incomplete, is removed. Call it with the node's store open.
+ * be encrypted, that a crash has left incomplete, or whose master key is gone, is removed. Call it
+ * with the node's store open.
  *
  * @throws {KvsError} errors of the disk and of the key provider.
  */
@@ -71,7 +72,7 @@ export async function encryptEvidence(
   }
 }
 
-/** Returns false if the store is incomplete or damaged. */
+/** Returns false if the store is incomplete or damaged, or needs a master key that is gone. */
 async function tryToEncrypt(environment: Environment, options: StoreOptions): Promise<boolean> {
   const { path } = options;
   if ((await environment.disk.stat(storePaths(path).pages)) === undefined) return false;
@@ -80,6 +81,8 @@ async function tryToEncrypt(environment: Environment, options: StoreOptions): Pr
     await (await Store.open(environment, { ...options, isReplicated: true })).close();
     return true;
   } catch (error) {
+    // Rewrapping a node's keys skips its evidence, which therefore still needs the earlier master key.
+    if (isKvsError(error, "KEY_UNKNOWN_MASTER", "KEY_REFUSED")) return false;
     if (!isKvsError(error) || error.retryable || /^(?:DISK|KEY)_/.test(error.code)) throw error;
     return false;
   }

@@ -1,4 +1,4 @@
-import { type Environment, type KeyProvider, createRandom } from "@kvs/env";
+import { type Environment, type KeyProvider, KvsError, createRandom } from "@kvs/env";
 import { openEngine } from "@kvs/query/engine";
 import { type DiskCall, InstantWorld, SimStorage } from "@kvs/sim";
 import { Store, type StoreOptions, listKeys } from "@kvs/txn";
@@ -164,6 +164,39 @@ test("a start with a key encrypts the evidence of a repair, and removes evidence
   });
   expect(storage.files().filter((path) => path.includes("evidence-2"))).toEqual([]);
 });
+
+test.each(["KEY_UNKNOWN_MASTER", "KEY_REFUSED"])(
+  "a node starts although the master key of its partly encrypted evidence is gone (%s)",
+  async (code) => {
+    const storage = await serverData("stop", { encryption });
+    const path = "data/evidence-1";
+    const retired: KeyProvider = {
+      ...provider,
+      wrap: async (dataKey) => ({ masterKeyName: "retired", bytes: dataKey.slice() }),
+    };
+    await live(storage, async (environment) => {
+      const store = await Store.open(environment, {
+        ...STORE,
+        path,
+        encryption: { provider: retired },
+      });
+      await store.rotateKeys();
+      await store.close();
+    });
+    storage.removeFile(`${path}/log/encrypted`); // as release 0.2.0 leaves a rotated store
+    const unwrap: KeyProvider["unwrap"] = async ({ masterKeyName, bytes }) => {
+      if (masterKeyName === "retired") throw new KvsError(code, "no key", { outcome: "none" });
+      return bytes.slice();
+    };
+
+    await live(storage, async (environment) => {
+      const options = { encryption: { provider: { ...provider, unwrap } } };
+      await expectRows(await (await openNode(environment, options)).open("app"));
+    });
+
+    expect(storage.files().filter((each) => each.startsWith(path))).toEqual([]);
+  },
+);
 
 /** Restarts a node with a key. Its power fails at a later disk call of each start, until a start succeeds. */
 async function restartThroughCrashes(
