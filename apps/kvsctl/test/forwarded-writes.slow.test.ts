@@ -65,6 +65,7 @@ test("a follower passes $out to the leader under its caller's name, which only a
     const body = encodeDocument({ id: "a", order });
     const request = {
       method: "POST",
+      headers: new Map([["connection", "close, kvs-direct"]]),
       body,
       tls: { authority, ...certificate },
       timeoutMs: 120_000,

@@ -260,6 +260,7 @@ test("a transaction refuses wrong arguments, and stays open", async () => {
       "checkBases",
     ],
     internal: [
+      "hasWritten",
       "noteFilter",
       "readByPredicate",
       "claim",

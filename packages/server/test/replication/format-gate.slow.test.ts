@@ -159,9 +159,9 @@ test("a server keeps its first format while it is alone, and takes the newest wh
 });
 
 test.each([
-  ["that this program founded takes", true, 24],
+  ["that this program founded takes", true, 25],
   ["of an earlier release does not take", false, 1],
-])("a single server %s format 24 with its first long value", async (_, isNew, format) => {
+])("a single server %s the newest format with its first long value", async (_, isNew, format) => {
   await withNodes({ names: ["n1"], foundsWithNewestFormat: isNew }, async (world) => {
     const database = await world.app(await world.leader());
 
