@@ -54,7 +54,7 @@ export async function withSites(
     for (const { name, place } of [...site.members, ...(site.replicas ?? [])]) {
       nodeCount++;
       if (place !== undefined) simulation.network.place(place, [name]);
-      const status = (): ClusterStatus => ({ ...statusOf(site, name), ...states[at] });
+      const status = (): ClusterStatus => Object.assign(statusOf(site, name), states[at]);
       simulation.addHost(name, {
         main: async (environment) => {
           const databases = counted(await data.promise, (level) => {

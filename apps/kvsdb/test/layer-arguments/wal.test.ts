@@ -215,7 +215,7 @@ test("a scan from headPosition skips the rest of a truncated record", async () =
   const ends = Array.from({ length: 3 }, () => wal.append(1, new Uint8Array(3000)));
   await wal.sync();
 
-  await wal.truncateBefore(ends[1]);
+  await wal.truncateBefore(ends[1]!);
 
   expect(await wal.scan(wal.headPosition).next()).toMatchObject({ lsn: ends[2] });
 });

@@ -48,7 +48,10 @@ function gateOf(
     metrics,
     cluster,
     nodeId: "own",
-    audit: { note: (noted) => void audited.push(noted) },
+    audit: {
+      note: (noted) => void audited.push(noted),
+      noteAndWait: async (noted) => void audited.push(noted),
+    },
     ...parts,
   });
   const setNodes = (others: Record<string, string>): void => {
