@@ -33,8 +33,7 @@ export class Writer {
 export async function grow(world: ClusterWorld, ...names: readonly string[]): Promise<void> {
   for (const name of names) {
     await join(world, name);
-    const isOver = (): boolean => world.node("n1").raft.configuration.outgoing.length === 0;
-    await world.until(() => roleOf(world, "n1", name) === "voter" && isOver());
+    await world.until(() => roleOf(world, "n1", name) === "voter");
   }
 }
 

@@ -159,13 +159,14 @@ export class Roster {
   status({ core, leader }: RaftNode): ClusterStatus {
     const { configuration, term, commitIndex, appliedIndex } = core;
     const ids = new Set([...membersOf(configuration), ...this.#members.map(({ id }) => id)]);
+    const pending = pendingVoters(core);
     const members = [...ids].map((id): ClusterMember => {
       const node = this.node(id);
       return {
         id,
         name: this.#nameOf(id),
         address: node?.address ?? "",
-        role: roleIn(configuration, id),
+        role: roleIn(configuration, id, pending),
         isLeader: id === leader,
         hasJoined: node?.hasJoined === true,
         ...this.#progressOf(id, core),
@@ -212,8 +213,26 @@ export class Roster {
   }
 }
 
-function roleIn(configuration: Configuration, id: NodeId): ClusterMember["role"] {
+/**
+ * The nodes whose promotion is not finished. Until it is, the group needs a majority of its earlier
+ * voters, so it survives no more failures than before.
+ */
+function pendingVoters({ role, self, configuration, commitIndex, state }: RaftCore): NodeId[] {
+  // Only the leader can have a configuration that no other node has.
+  const known = role === "leader" ? state.membership.at(commitIndex) : configuration;
+  const earlier = known.outgoing.length > 0 ? known.outgoing : known.incoming;
+  if (earlier.length === 0) return [];
+  const promoted = configuration.incoming.filter((id) => !earlier.includes(id));
+  return role === "leader" ? promoted.filter((id) => id !== self) : promoted;
+}
+
+function roleIn(
+  configuration: Configuration,
+  id: NodeId,
+  pending: readonly NodeId[],
+): ClusterMember["role"] {
   const { incoming, outgoing, learners, witnesses } = configuration;
+  if (pending.includes(id)) return witnesses.includes(id) ? "joining" : "learner";
   if (witnesses.includes(id)) return "witness";
   if (incoming.includes(id) || outgoing.includes(id)) return "voter";
   return learners.includes(id) ? "learner" : "joining";

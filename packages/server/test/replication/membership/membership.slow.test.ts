@@ -30,6 +30,22 @@ test("a server alone grows to three nodes while it takes writes, and loses none"
   }
 });
 
+test("a cluster survives the loss of its leader as soon as the status shows three voters", async () => {
+  for (const seed of seeds(4)) {
+    await withNodes({ ...ALONE, seed }, async (world) => {
+      await grow(world, "n2");
+      const joining = join(world, "n3");
+      while (roleOf(world, "n1", "n3") !== "voter") await world.sleep(1);
+      world.kill("n1");
+      await joining;
+
+      const database = await world.app(await world.leader("n1"));
+      await database.kv.put("elected", true);
+      expect(await database.kv.get("elected")).toBe(true);
+    });
+  }
+});
+
 test("a node that listens elsewhere says so from then on, whatever the cluster knew", async () => {
   await withNodes(ALONE, async ({ leader, node, sleep }) => {
     await leader();
