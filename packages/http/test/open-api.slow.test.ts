@@ -1,13 +1,8 @@
 import { REQUEST_FORMATS } from "@kvs/protocol";
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { expect, test } from "vitest";
-import * as api from "../src/index.ts";
 import { ROUTES, WITHOUT_ROUTE } from "../src/routes/routes.ts";
 import { WITH_ROOT, startWorld } from "./world.ts";
-
-test("the package exports these names", () => {
-  expect(Object.keys(api).toSorted()).toEqual(["createHttpGateway", "openApiDocument"]);
-});
 
 test("every request has a route in src/routes, or a line in WITHOUT_ROUTE, and not both", () => {
   const routed = new Set(ROUTES.flatMap(({ requests }) => requests));

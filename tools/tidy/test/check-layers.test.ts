@@ -104,7 +104,7 @@ test("a file of another project is out of reach, and so is a hidden entry", () =
 test("a package does not import its own index, its tests may", () => {
   expect(check("packages/wal/src/wal.ts", "./index.ts")).toHaveLength(1);
   expect(check("packages/wal/src/wal.ts", "@kvs/wal")).toHaveLength(1);
-  expect(check("packages/wal/test/public-api.test.ts", "../src/index.ts")).toEqual([]);
+  expect(check("packages/wal/test/wal.test.ts", "../src/index.ts")).toEqual([]);
   expect(check("packages/wal/test/readme.test.ts", "@kvs/wal")).toEqual([]);
 });
 

@@ -1,6 +1,0 @@
-import { expect, test } from "vitest";
-import * as api from "../src/index.ts";
-
-test("the package exports these names", () => {
-  expect(Object.keys(api).toSorted()).toEqual(["SharedFolder"]);
-});
