@@ -33,6 +33,7 @@ export {
 } from "./call-checks.ts";
 export { endable } from "./endable.ts";
 export type { CacheGroup } from "./fair-cache.ts";
+export { RELEASE } from "./release.ts";
 export { readFile, replaceFile } from "./small-files.ts";
 export {
   SUBJECT_SHARE,

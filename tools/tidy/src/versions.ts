@@ -16,6 +16,7 @@ const PLACES: Readonly<Record<string, RegExp>> = {
   "docs/operating/cluster.md": /│ \d+ +│ /,
   "docs/operating/kubernetes.md": /kvs(?:-operator)?:/,
   "docs/tutorial.md": /kvsctl --version\n/,
+  "packages/env/src/release.ts": /^export const RELEASE = "/,
 };
 
 /** Returns the new text of each file whose version differs from that of the packages. */

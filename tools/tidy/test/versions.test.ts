@@ -13,14 +13,16 @@ const FILES = {
   "docs/operating/cluster.md": "│ 127.0.0.1:5001 │ 8   │ 0      │ 0.3.0   │",
   "docs/operating/kubernetes.md": "image: kvs:0.2.0 on 10.2.0.7, since 0.2.0",
   "docs/tutorial.md": "$ npx kvsctl --version\n0.3.0",
+  "packages/env/src/release.ts": '/** Since 0.2.0. */\nexport const RELEASE = "0.2.0";',
 };
 
 test("updateVersions replaces outdated versions, and no address or other number", () => {
   expect(Object.fromEntries(updateVersions(treeOf(FILES)))).toEqual({
     "deploy/helm/kvs-operator/Chart.yaml": "version: 0.3.0\nappVersion: 0.3.0\n",
     "docs/operating/kubernetes.md": "image: kvs:0.3.0 on 10.2.0.7, since 0.2.0",
+    "packages/env/src/release.ts": '/** Since 0.2.0. */\nexport const RELEASE = "0.3.0";',
   });
-  expect(shown(checkVersions(treeOf(FILES)))).toHaveLength(2);
+  expect(shown(checkVersions(treeOf(FILES)))).toHaveLength(3);
 });
 
 test("updateVersions fails if a listed file no longer contains a version", () => {
