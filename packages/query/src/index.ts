@@ -77,8 +77,6 @@ export {
 } from "./engine/open/open-database.ts";
 export { type FollowedKey, KeyFollower } from "./engine/key-follower.ts";
 export { LocalDatabase } from "./engine/local-database.ts";
-export { KeyValueView, enginePartsOf } from "./engine/deprecated.ts";
-export { type EngineParts, type EnginePipe } from "./engine/engine-pipe.ts";
 export { type RowSource } from "./rows/row-store.ts";
 export {
   isStandalone,

@@ -41,19 +41,6 @@ export {
   type StreamedCommits,
 } from "./commit/commit-stream.ts";
 export { type CompactionReport } from "./maintenance/compactor.ts";
-export {
-  type BatchLink,
-  type BatchWriter,
-  type BlindWriter,
-  type CommitPipe,
-  type Evaluate,
-  type Evaluated,
-  type FurtherRows,
-  type TransactionsOptions,
-  type TwoPhaseCommitParts,
-  type WriteBasis,
-  commitLogOf,
-} from "./deprecated.ts";
 export { recordKindName } from "./recovery/engine-record.ts";
 export { HotCopy, type HotCopyOptions, writeCopy } from "./copies/hot-copy.ts";
 export { wholeCopy } from "./copies/hot-copy-format.ts";
@@ -102,12 +89,10 @@ export { UNORDERED, type WriteCall } from "./transactions/autocommit-write.ts";
 export {
   type CatalogDependency,
   type DependentWrite,
-  type DerivedWrite,
   type Evaluator,
   type Evaluation,
   type SecondaryWrites,
   type TreeKey,
-  evaluationResult,
 } from "./transactions/evaluation.ts";
 export { type Savepoint, Transaction } from "./transactions/transaction.ts";
 export { type TransactionSource } from "./transactions/transaction-context.ts";

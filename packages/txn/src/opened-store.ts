@@ -99,11 +99,7 @@ function writesThrough(
       memory.giveBack(batch);
       return { version };
     },
-    async propose(batch, _origin, writer) {
-      const version = await commitEncoded(batch);
-      writer?.onPlaced();
-      return { version };
-    },
+    propose: async (batch) => ({ version: await commitEncoded(batch) }),
     load: (entries, tree?: number) =>
       directWrites.load(tree ?? MAIN_TREE, () => plain.load(entries, tree)),
     sync: () => directWrites.idle()?.then(plain.sync) ?? plain.sync(),

@@ -178,7 +178,9 @@ export function checkTransactions(
   const open = withChecks(base, {
     requireOpen,
     throwing: { begin: { options: checkBeginOptions } },
-    rejecting: { write: { keys: requireTreeKeys, evaluate: requireFunction, via: aVia } },
+    rejecting: {
+      write: { keys: requireTreeKeys, evaluate: requireFunction, number: aWriteNumber },
+    },
   });
   const always = withChecks(open, {
     throwing: { isLocked: { key: requireBytes }, close: { reason: optional(anError) } },
@@ -187,7 +189,7 @@ export function checkTransactions(
   Object.setPrototypeOf(transactions, always);
 }
 
-const aVia = optional(requireObject);
+const aWriteNumber = optional(objectWith({ session: numberFrom(0), sequence: numberFrom(0) }));
 
 const transactionOptions = optionsOf(
   {
@@ -234,7 +236,7 @@ function transactionChecks(store: Store): CallChecks<Transaction> {
       abort: { error: satisfying("an Error", (value) => value instanceof Error) },
     },
     // `get`, `put` and their like are asynchronous functions that call the methods above.
-    rejecting: { commit: { via: aVia } },
+    rejecting: { commit: { number: aWriteNumber } },
   };
 }
 
@@ -298,7 +300,7 @@ const NO_CATALOG: CatalogDependency = { key: new Uint8Array(0), version: 0, isCu
 function checkEvaluation(result: Evaluation, listed: ReadonlySet<string> | undefined): Evaluation {
   const name = "the result of evaluate";
   if (typeof result === "object" && result !== null && "mutations" in result) {
-    requireObject(`${name}.catalog`, "basis" in result ? result.basis : result.catalog);
+    requireObject(`${name}.catalog`, result.catalog);
     requireMutations(`${name}.mutations`, result.mutations);
     return result;
   }

@@ -16,7 +16,6 @@ import { type StoreFinding, checkStore } from "./maintenance/check.ts";
 import { type Commit, type LocalCommitLog } from "./commit/commit-log.ts";
 import { type CommitStream } from "./commit/commit-stream.ts";
 import { type CompactionReport } from "./maintenance/compactor.ts";
-import type { BatchWriter, CommitPipe } from "./deprecated.ts";
 import { type Entry, type EntryBatch } from "./entry-batch.ts";
 import { CATALOG_TREE } from "./forest.ts";
 import { type KeptHistory } from "./history.ts";
@@ -58,7 +57,7 @@ import { closedError, notEncrypted, readOnlyStore } from "./txn-error.ts";
  *
  * A key has at most 1,056 bytes, a value 16 MiB, and a batch 64 MiB.
  */
-export class Store implements CommitPipe, AsyncDisposable {
+export class Store implements AsyncDisposable {
   /** The store's write-ahead log, as the `CommitLog` that `Transactions` needs. */
   readonly commitLog: LocalCommitLog = {
     appliesBeforeSync: true,
@@ -147,11 +146,6 @@ export class Store implements CommitPipe, AsyncDisposable {
       publishedTimestamp: store.publishedTs,
       durationMs: environment.clock.monotonicMs() - startMs,
     };
-  }
-
-  /** @deprecated Use `commitLog.appliesBeforeSync`. */
-  get tellsPlaces(): boolean {
-    return true;
   }
 
   /** Whether a failure has stopped all writes. Reopen the store to recover. */
@@ -327,20 +321,14 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   /**
-   * Applies mutations like `batch`, but takes them already encoded. The other parameters belong to
-   * the deprecated `CommitPipe`.
+   * Applies mutations like `batch`, but takes them already encoded.
    *
    * @throws {KvsError} The errors of `batch`; `TXN_DAMAGED_BATCH` if the bytes are not a valid
    *   batch.
    */
-  async propose(
-    batch: Uint8Array,
-    _origin?: object,
-    writer?: BatchWriter,
-  ): Promise<{ readonly version: Timestamp }> {
+  async propose(batch: Uint8Array): Promise<{ readonly version: Timestamp }> {
     this.#checkEncoded(batch);
-    const listener = writer && { onApplied: () => writer.onPlaced() };
-    const version = await this.#deps.queue.submit(batch, undefined, listener);
+    const version = await this.#deps.queue.submit(batch);
     this.#afterBatch(batch, version);
     return { version };
   }

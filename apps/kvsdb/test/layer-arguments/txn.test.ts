@@ -179,7 +179,11 @@ test("a store's transactions refuse wrong arguments and wrong results of evaluat
     ["evaluate", [undefined, [put]], (x) => transactions.write([{ key }], x)],
     [result, [undefined, null, put, "ab"], (x) => transactions.write([{ key }], () => x)],
     [result, [undefined, put], (x) => transactions.write([{ key }], async () => x)],
-    ["catalog", [{ mutations: [put] }], (x) => transactions.write([{ key }], () => x)],
+    [
+      "catalog",
+      [{ mutations: [put] }, { basis: {}, mutations: [put] }],
+      (x) => transactions.write([{ key }], () => x),
+    ],
     ["type", ["set"], (type) => transactions.write([{ key }], () => [{ type, key, value }])],
     ["key", NOT_BYTES, (x) => transactions.isLocked(x)],
     ["reason", ["shutdown", null], (x) => transactions.close(x)],
@@ -208,8 +212,6 @@ test("a store's transactions refuse wrong arguments and wrong results of evaluat
       "preparedIn",
       "lastPreparedIn",
       "failWaitsIn",
-      "nameKeys",
-      "favour",
     ],
   });
 });
@@ -240,7 +242,8 @@ test("a transaction refuses wrong arguments, and stays open", async () => {
     ["range", NOT_RANGES, (x) => tx.readFirst(x, 1)],
     ["savepoint", [undefined, "first"], (x) => tx.rollbackTo(x)],
     ["savepoint.mark", NOT_COUNTS, (mark) => tx.rollbackTo({ transaction: tx.id, mark })],
-    ["via", [true, null], (x) => tx.commit(x)],
+    ["number", [true, null], (x) => tx.commit(x)],
+    ["number.session", [{ propose: () => undefined }], (x) => tx.commit(x)],
     ["error", [undefined, "cancelled"], (x) => tx.abort(x)],
   ];
 
@@ -256,8 +259,6 @@ test("a transaction refuses wrong arguments, and stays open", async () => {
       "checkCatalog",
       "dependencies",
       "beginCommit",
-      "onPlaced",
-      "checkBases",
     ],
     internal: [
       "hasWritten",
@@ -269,9 +270,6 @@ test("a transaction refuses wrong arguments, and stays open", async () => {
       "endCommit",
       "onVictim",
       "handOver",
-      "prepareWith",
-      "relyOn",
-      "giveUp",
     ],
   });
 });
@@ -302,13 +300,9 @@ test("a coordinator refuses wrong arguments before a participant prepares", asyn
   };
   const { clock, random } = createNodeEnvironment();
   const place = { source: store, log: store.commitLog, tree: MAIN_TREE };
-  const coordinator = new TwoPhaseCommit({
-    clock,
-    random,
-    ...place,
-    name: "c",
-    participant: () => part,
-  });
+  const deps = { clock, random, ...place, name: "c", participant: () => part };
+  const coordinator = new TwoPhaseCommit(deps);
+  await expectRefused([["log", [undefined], (log) => new TwoPhaseCommit({ ...deps, log })]]);
   const rows: Row[] = [
     ["globalId", [undefined, 7], (x) => coordinator.run(x, [part])],
     ["participants", [undefined, part], (x) => coordinator.run("id", x)],

@@ -30,7 +30,6 @@ import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { DecodingMemory } from "../language/decoding-memory.ts";
 import { FilterMemory } from "../language/filter-memory.ts";
 import { SlowQueryTable } from "../rows/slow-query-table.ts";
-import { type EngineParts, commitLogOfEngine } from "./engine-pipe.ts";
 import type { FolderVerifier } from "./inspect/folder-verifier.ts";
 import { CollectionService } from "./catalog/collection-service.ts";
 import { IndexService } from "./catalog/index-service.ts";
@@ -182,12 +181,8 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
   }
 
   /** Begins to serve the databases of a store, to remove what expires, and to build indexes. */
-  static async open(
-    environment: Environment,
-    deps: EngineDependencies | EngineParts,
-  ): Promise<DatabaseEngine> {
-    const { rows: source, preparedTree, unloggedDatabase } = deps;
-    const log = "pipe" in deps ? commitLogOfEngine(deps, environment.clock) : deps.log;
+  static async open(environment: Environment, deps: EngineDependencies): Promise<DatabaseEngine> {
+    const { rows: source, log, preparedTree, unloggedDatabase } = deps;
     const readNewest: Transactions["readNewest"] = (key) => transactions.readNewest(key);
     const changes = new ChangeLog({
       clock: environment.clock,

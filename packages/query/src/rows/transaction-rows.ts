@@ -16,7 +16,6 @@ import {
   type VersionedValue,
   type CatalogDependency,
   type WriteCall,
-  evaluationResult,
 } from "@kvs/txn";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
@@ -160,9 +159,7 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
     const locking = this.#lockAll(keys, 0);
     if (locking !== undefined) await locking;
     const evaluating = evaluate();
-    const evaluated = evaluationResult(
-      evaluating instanceof Promise ? await evaluating : evaluating,
-    );
+    const evaluated = evaluating instanceof Promise ? await evaluating : evaluating;
     const completing = "catalog" in evaluated ? this.#complete(evaluated) : evaluated;
     const mutations = completing instanceof Promise ? await completing : completing;
     if (mutations.length > 1) return this.#writeAll(mutations);

@@ -215,16 +215,6 @@ export interface ChangeStage {
   idle(): Promise<void> | undefined;
 }
 
-/** What the caller has said about the way of one write. */
-export interface Route {
-  readonly number: WriteNumber | undefined;
-  /** Takes the place of the change stage and the commit log. Only the deprecated interface gives one. */
-  readonly log: Pick<CommitLog, "append"> | undefined;
-}
-
-/** The way of a commit that no client has asked for. */
-export const NO_ROUTE: Route = { number: undefined, log: undefined };
-
 /** The keys of a commit that locks nothing. */
 export const NO_KEYS: WrittenKeys = { lockKeys: [], lockKeySet: undefined };
 
@@ -283,7 +273,7 @@ export function simpleCommitLog(
 }
 
 /** Tells a listener how a promise of its commit settles. */
-export function reportOutcome(
+function reportOutcome(
   decided: Promise<{ readonly version: Timestamp }>,
   listener: CommitListener,
 ): void {

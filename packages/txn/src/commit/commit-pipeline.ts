@@ -60,17 +60,15 @@ import {
   type CommitListener,
   type CommitLog,
   NO_KEYS,
-  NO_ROUTE,
-  type Route,
   type WriteNumber,
 } from "./commit-log.ts";
 import { withSpans } from "./commit-spans.ts";
 import type { Timestamp } from "../timestamp.ts";
 import {
+  type AutocommitRequest,
   AutocommitWrite,
   InFlightWrites,
   UNORDERED,
-  type WriteCall,
 } from "../transactions/autocommit-write.ts";
 import { BlindWrite, BlindWrites } from "../transactions/blind-writes.ts";
 import {
@@ -85,8 +83,6 @@ import {
   type Evaluator,
   type Evaluation,
   TURN_KEYS_MAX,
-  type TreeKey,
-  evaluationResult,
   isLong,
   outdatedCatalog,
   secondaryLockKey,
@@ -100,7 +96,7 @@ import {
   lockKeySetOf,
 } from "../transactions/lock-key.ts";
 import type { LockTable } from "../transactions/lock-table.ts";
-import type { CallSite, Requester } from "../transactions/lock-wait.ts";
+import type { CallSite } from "../transactions/lock-wait.ts";
 import { encodePreparedRow, writeOne } from "../transactions/prepared-format.ts";
 import type { Preparation } from "../transactions/prepared-transactions.ts";
 import type { ProposedRows } from "../transactions/proposed-rows.ts";
@@ -139,17 +135,11 @@ export class CommitPipeline {
   // The four entries
 
   /** Commits an autocommit write: see `Transactions.write`. */
-  // oxlint-disable-next-line eslint/max-params -- an object of options would be made for each write
-  write(
-    keys: readonly TreeKey[],
-    evaluate: Evaluator,
-    route: Route,
-    call: WriteCall | undefined,
-    requester?: Requester,
-  ): Promise<Timestamp | undefined> {
+  write(request: AutocommitRequest, evaluate: Evaluator): Promise<Timestamp | undefined> {
+    const { call } = request;
     const queue = call === UNORDERED ? undefined : this.#deps.queue;
     const isOrdered = queue !== undefined;
-    const write = new AutocommitWrite(this.#deps, { keys, route, call, isOrdered, requester });
+    const write = new AutocommitWrite(this.#deps, request);
     write.isCounted = this.inFlight.begin(); // after the constructor, which throws for a bad key
     const mayHurry = this.#deps.shortcuts["commit-at-once"].isOn;
     if (mayHurry && (!isOrdered || (call === undefined && queue.isEmpty)))
@@ -196,21 +186,24 @@ export class CommitPipeline {
   }
 
   /** Commits a transaction: see `Transaction.commit`. */
-  async commit(transaction: Transaction, route: Route): Promise<{ readonly version: Timestamp }> {
+  async commit(
+    transaction: Transaction,
+    number?: WriteNumber,
+  ): Promise<{ readonly version: Timestamp }> {
     const committing = transaction.beginCommit();
     let version: Timestamp | undefined;
     try {
       version =
         committing.writes.size === 0
           ? (transaction.readTimestamp ?? this.#deps.source.publishedTs)
-          : await this.#withMemory(committing, () => this.#commitWrites(committing, route));
+          : await this.#withMemory(committing, () => this.#commitWrites(committing, number));
       return { version };
     } finally {
       transaction.endCommit(version !== undefined); // unlocks
     }
   }
 
-  async #commitWrites(committing: CommittingTransaction, route: Route): Promise<Timestamp> {
+  async #commitWrites(committing: CommittingTransaction, number?: WriteNumber): Promise<Timestamp> {
     const { owner, writes, queries } = committing;
     const { hotKeys } = this.#deps;
     const position = this.#positionFor(committing);
@@ -228,7 +221,7 @@ export class CommitPipeline {
       // A short batch is encoded within this turn, and so only if it has no conflict.
       const batch = long ?? this.#encodeNow((writer) => writes.encode(writer));
       const history: Commit["history"] = () => writes.pastWrites();
-      owner.decided = this.#propose({ batch, keys: writes.writtenKeys(), route, owner, history });
+      owner.decided = this.#propose({ batch, keys: writes.writtenKeys(), number, owner, history });
       hotKeys.release(owner);
     } finally {
       this.#leaveQueue(position);
@@ -244,7 +237,7 @@ export class CommitPipeline {
   prepare(committing: CommittingTransaction, preparation: Preparation): Promise<Timestamp> {
     const { window, clock } = this.#deps;
     const { tree, key, coordinator } = preparation;
-    return this.whenValidated(committing, async (long) => {
+    return this.#whenValidated(committing, async (long) => {
       const keys = committing.writes.writtenKeys();
       const reads = this.#guardReads(committing, keys);
       const batch = long?.slice() ?? committing.writes.toBatch(); // kept for long, so without spare bytes
@@ -257,12 +250,12 @@ export class CommitPipeline {
       const put = { type: "put", tree, key, value: encodePreparedRow(row) } as const;
       if (long === undefined) return this.commitBatch((writer) => writeOne(writer, put));
       const encoded = await encodeBatchInTurns([put], this.#turns);
-      return this.#propose({ batch: encoded, keys: NO_KEYS, route: NO_ROUTE });
+      return this.#propose({ batch: encoded, keys: NO_KEYS });
     });
   }
 
   /** Locks and validates a transaction for its prepare, without a queue position, and calls `next` in the turn of the validation. */
-  async whenValidated<T>(
+  async #whenValidated<T>(
     committing: CommittingTransaction,
     next: (long: Uint8Array | undefined) => Promise<T>,
   ): Promise<T> {
@@ -281,7 +274,7 @@ export class CommitPipeline {
     encode: (writer: ByteWriter) => void,
     keys: WrittenKeys = NO_KEYS,
   ): Promise<Timestamp> {
-    return this.#propose({ batch: this.#encodeNow(encode), keys, route: NO_ROUTE });
+    return this.#propose({ batch: this.#encodeNow(encode), keys });
   }
 
   /** Fast path A. The write has nobody before it, and joins the plain path at the first stage that makes it wait. */
@@ -453,7 +446,7 @@ export class CommitPipeline {
     write: AutocommitWrite,
     evaluating: Evaluation | Promise<Evaluation>,
   ): Promise<EncodedWrite | undefined> {
-    const result = evaluationResult(evaluating instanceof Promise ? await evaluating : evaluating);
+    const result = evaluating instanceof Promise ? await evaluating : evaluating;
     const mutations =
       this.#mutationsOf(write, result) ??
       (await this.#withSecondary(write, result as DependentWrite));
@@ -469,8 +462,7 @@ export class CommitPipeline {
   }
 
   /** All mutations of an evaluation. `undefined` if secondary writes are missing, or its catalog has changed. */
-  #mutationsOf(write: AutocommitWrite, evaluated: Evaluation): readonly Mutation[] | undefined {
-    const result = evaluationResult(evaluated);
+  #mutationsOf(write: AutocommitWrite, result: Evaluation): readonly Mutation[] | undefined {
     write.history = undefined;
     if (!("catalog" in result)) return result;
     const { catalog, mutations, secondary } = result;
@@ -608,30 +600,30 @@ export class CommitPipeline {
   // Stage: propose
 
   #proposeWrite(write: AutocommitWrite, batch: Uint8Array): Promise<Timestamp> {
-    const { written: keys, route, history } = write;
+    const { written: keys, number, history } = write;
     write.endsByItself = true;
     write.batch = batch;
-    const decided = this.#propose({ batch, keys, route, owner: write, history });
+    const decided = this.#propose({ batch, keys, number, owner: write, history });
     write.decided = decided;
     return decided;
   }
 
   /** Makes the commit, whose listener leads to the remaining stages. Resolves when the last of them is over. */
-  #propose({ batch, keys, route, owner, history }: Proposal): Promise<Timestamp> {
+  #propose({ batch, keys, number, owner, history }: Proposal): Promise<Timestamp> {
     this.lockBlindWrites(); // invariant 3: they are in the log already
     const entry = this.#deps.window.note(keys.lockKeys, keys.lockKeySet, batch);
     const write = owner instanceof AutocommitWrite ? owner : undefined;
     const outcome = new Promise<Timestamp>((onPublished, onFailed) => {
       const listener: CommitListener = {
-        onApplied: () => owner && this.applied(owner),
+        onApplied: () => owner && this.#applied(owner),
         onProposed: (version) => write && this.#replicating(write, version),
         onCommitted: answersLater,
         onPublished,
         onFailed,
       };
-      const plain = { batch, keys, number: route.number, dependency: write, history, listener };
+      const plain = { batch, keys, number, dependency: write, history, listener };
       const commit = withSpans(plain, owner?.span);
-      this.#addChanges(commit, route);
+      this.#addChanges(commit);
     });
     return outcome.then(
       (version) => {
@@ -652,17 +644,16 @@ export class CommitPipeline {
 
   // Stage: add changes
 
-  #addChanges(commit: Commit, route: Route): void {
+  #addChanges(commit: Commit): void {
     const { changes, log } = this.#deps;
-    if (route.log !== undefined) route.log.append(commit);
-    else if (changes?.takesCommits === true) changes.append(commit);
+    if (changes?.takesCommits === true) changes.append(commit);
     else log.append(commit);
   }
 
   // Stages: apply and sync, or replicate and apply. The log does the work, and its early news starts fast path B.
 
   /** A local log has applied the batch, and will sync it. Autocommit writes can read it from the store. */
-  applied(owner: AutocommitWrite | Transaction): void {
+  #applied(owner: AutocommitWrite | Transaction): void {
     if (!this.#deps.shortcuts["commit-following"].isOn) return;
     owner.canBeFollowed = true;
     this.#deps.locks.passToNextWriters(owner);
@@ -677,7 +668,7 @@ export class CommitPipeline {
     if (!write.mayLead || write.written.lockKeys.length > TURN_KEYS_MAX) return;
     if (write.after?.some(({ refusal }) => refusal !== undefined) === true) return;
     write.version = version;
-    this.applied(write);
+    this.#applied(write);
   }
 
   // Stage: publish
@@ -787,7 +778,7 @@ interface EncodedWrite {
 }
 
 interface Proposal extends Pick<Commit, "batch" | "keys"> {
-  readonly route: Route;
+  readonly number?: WriteNumber | undefined;
   /** The holder of the locks, if others may follow it. */
   readonly owner?: AutocommitWrite | Transaction;
   readonly history?: Commit["history"];

@@ -1,5 +1,5 @@
 import { type Clock, type KvsError, ManyFields, type Span, isKvsError, yieldTurn } from "@kvs/env";
-import type { Commit, CommitDependency, CommitLog, Route } from "../commit/commit-log.ts";
+import type { Commit, CommitDependency, CommitLog, WriteNumber } from "../commit/commit-log.ts";
 import type { Timestamp } from "../timestamp.ts";
 import type { TreeKey } from "./evaluation.ts";
 import { type LockKeySet, SEPARATE_LOCKS_MAX, type WrittenKeys, lockKeyIn } from "./lock-key.ts";
@@ -35,9 +35,6 @@ export interface WriteCall {
  */
 export const UNORDERED: WriteCall = { isCounted: false, place: undefined };
 
-/** The route of a write that reads nothing. It may follow an undecided write even without `readsNewest`. */
-export const BLIND_ROUTE: Route = { number: undefined, log: undefined };
-
 /** What an autocommit write uses of the `CommitPipelineDependencies`. */
 export interface AutocommitWriteDependencies {
   readonly clock: Clock;
@@ -50,13 +47,14 @@ export interface AutocommitWriteDependencies {
   readonly nextAge: () => number;
 }
 
-interface AutocommitRequest {
+/** The arguments of an autocommit write. `Transactions.write` describes them. */
+export interface AutocommitRequest {
   readonly keys: readonly TreeKey[];
-  readonly route: Route;
-  readonly call: WriteCall | undefined;
-  /** Whether it may have to wait in `WriteOrder`. */
-  readonly isOrdered: boolean;
-  readonly requester: Requester | undefined;
+  readonly number?: WriteNumber | undefined;
+  readonly call?: WriteCall | undefined;
+  readonly requester?: Requester | undefined;
+  /** Whether the write reads nothing. It may then follow an undecided write without `readsNewest`. */
+  readonly readsNothing?: boolean;
 }
 
 /**
@@ -69,7 +67,7 @@ export class AutocommitWrite
 {
   readonly isAutocommit = true;
   readonly age: number;
-  readonly route: Route;
+  readonly number: WriteNumber | undefined;
   readonly requester: Requester | undefined;
   /** See `InFlightWrites.begin`. */
   isCounted = false;
@@ -100,6 +98,7 @@ export class AutocommitWrite
   /** While it waits for locks: called when it has asked again. */
   onAsked: (() => void) | undefined = undefined;
   readonly #deps: AutocommitWriteDependencies;
+  readonly #readsNothing: boolean;
   /** `undefined` if it keeps no order. */
   readonly #order: WriteOrder | undefined;
   /** By lock key: the owner from which it has the lock, if that owner was not decided then. */
@@ -111,15 +110,16 @@ export class AutocommitWrite
     const distinct =
       call?.nameSet ?? (keys.length === 1 ? undefined : new Set(keys.map(lockKeyIn)));
     this.#deps = deps;
-    this.#order = request.isOrdered ? deps.queue : undefined;
+    this.#order = call === UNORDERED ? undefined : deps.queue;
+    this.#readsNothing = request.readsNothing === true;
     this.age = deps.nextAge();
-    this.route = request.route;
+    this.number = request.number;
     this.requester = request.requester;
     this.mayLead = call !== UNORDERED;
     this.lockKeys = distinct === undefined ? [lockKeyIn(keys[0]!)] : [...distinct];
     this.lockKeySet = this.lockKeys.length > SEPARATE_LOCKS_MAX ? distinct : undefined;
     // An ordered write may have to wait for its turn, and a set for keys that it has not looked at yet.
-    this.endsByItself = !request.isOrdered && this.lockKeySet === undefined;
+    this.endsByItself = this.#order === undefined && this.lockKeySet === undefined;
   }
 
   get id(): string {
@@ -136,7 +136,7 @@ export class AutocommitWrite
 
   /** Following takes an entry for each key. A large write waits for the disk instead. */
   get mayFollow(): boolean {
-    return (this.#deps.readsNewest || this.route === BLIND_ROUTE) && this.lockKeySet === undefined;
+    return (this.#deps.readsNewest || this.#readsNothing) && this.lockKeySet === undefined;
   }
 
   onVictim(error: KvsError): void {
@@ -163,13 +163,13 @@ export class AutocommitWrite
 
   /** Call it once the write has its locks. @throws {KvsError} as `CommitLog.admit`. */
   admit(): void {
-    const { number } = this.route;
+    const { number } = this;
     if (number !== undefined) this.#deps.log.admit?.(number, this.lockKeys);
   }
 
   /** Call it before the write gives up its locks without a commit: see `CommitLog.passOver`. */
   passOver(error: unknown): void {
-    const { number } = this.route;
+    const { number } = this;
     if (number === undefined || this.requester?.triesOtherKeys === true) return;
     // After a full disk no client tries again, and the delete that makes room must not wait for that.
     const isRefused = isKvsError(error) && error.retryable && error.code !== "DISK_FULL";

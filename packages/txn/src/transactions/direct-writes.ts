@@ -16,7 +16,6 @@ import { type CommitLog, NO_KEYS } from "../commit/commit-log.ts";
 import type { CommitPipeline } from "../commit/commit-pipeline.ts";
 import type { Timestamp } from "../timestamp.ts";
 import type { LoadResult } from "../tree-loader.ts";
-import { BLIND_ROUTE } from "./autocommit-write.ts";
 import { BlindWrite } from "./blind-writes.ts";
 import type { ConflictWindow } from "./conflict-window.ts";
 import { lockTimeoutError } from "./lock-error.ts";
@@ -110,7 +109,7 @@ export class DirectWrites {
     const { pipeline, locks, order, isUnobserved } = this.#deps;
     if (order?.isEmpty === true && locks.isEmpty && isUnobserved()) return this.#commitBlind(batch);
     const mutations = mutationsOf(batch);
-    const committed = pipeline.write(mutations, () => mutations, BLIND_ROUTE, undefined);
+    const committed = pipeline.write({ keys: mutations, readsNothing: true }, () => mutations);
     void this.#track(committed);
     return committed.then((version) => version ?? this.#deps.source.publishedTs);
   }

@@ -19,7 +19,6 @@ import {
   type Evaluation,
   type Evaluator,
   type LockHolder,
-  evaluationResult,
   outdatedCatalog,
 } from "./evaluation.ts";
 import { SLICE_KEYS, keyOfLockKey } from "./lock-key.ts";
@@ -103,8 +102,7 @@ export class DraftedWrite {
         return undefined;
       }
     };
-    const guarded = (evaluated: Evaluation): Evaluation => {
-      const result = evaluationResult(evaluated);
+    const guarded = (result: Evaluation): Evaluation => {
       if (!("catalog" in result) || result.secondary === undefined) return result;
       const { catalog, mutations, secondary } = result;
       return {

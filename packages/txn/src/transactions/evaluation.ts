@@ -13,7 +13,7 @@ export interface TreeKey {
 /** Reads what a write needs, and returns its mutations. It is called while the write's keys are locked. */
 export type Evaluator = () => Evaluation | Promise<Evaluation>;
 
-export type Evaluation = readonly Mutation[] | DependentWrite | DerivedWrite;
+export type Evaluation = readonly Mutation[] | DependentWrite;
 
 /**
  * A write that depends on a metadata row (`catalog`), such as the list of a collection's indexes.
@@ -84,23 +84,6 @@ export interface LockHolder {
    * to readers.
    */
   untilFollowed(): Promise<void>;
-}
-
-/** @deprecated Use `DependentWrite`. */
-export interface DerivedWrite {
-  readonly basis: CatalogDependency;
-  readonly mutations: readonly Mutation[];
-  readonly further?: SecondaryWrites | undefined;
-}
-
-/**
- * Internal to KVS.
- * Returns the result of an evaluation, converting a deprecated `DerivedWrite` to a
- * `DependentWrite`.
- */
-export function evaluationResult(evaluated: Evaluation): readonly Mutation[] | DependentWrite {
-  if (!("basis" in evaluated)) return evaluated;
-  return { catalog: evaluated.basis, mutations: evaluated.mutations, secondary: evaluated.further };
 }
 
 /** A write of more keys takes several turns of the event loop: some milliseconds each. */

@@ -1,4 +1,4 @@
-import type { ByteSlabs, ByteWriter } from "@kvs/codec";
+import type { ByteSlabs } from "@kvs/codec";
 import type { KvsError, TurnBudget } from "@kvs/env";
 import type { CommitPipeline } from "../commit/commit-pipeline.ts";
 import type { Snapshot } from "../snapshots.ts";
@@ -8,7 +8,6 @@ import type { ConflictWindow, FoundConflict } from "./conflict-window.ts";
 import type { CatalogDependency } from "./evaluation.ts";
 import type { FilteredReads } from "./filtered-reads.ts";
 import type { HotKeys } from "./hot-keys.ts";
-import type { LockKeySet } from "./lock-key.ts";
 import type { LockOwner } from "./lock-table.ts";
 import type { ReadSet } from "./read-set.ts";
 import type { Transaction } from "./transaction.ts";
@@ -82,18 +81,6 @@ export interface CommittingTransaction {
    */
   readonly holdsMemory: boolean;
 }
-
-/**
- * The callback of the deprecated `Transaction.prepareWith`. It receives the lock keys of the
- * writes, a function that encodes the writes, and the read set.
- */
-export type PrepareWrites = (
-  lockKeys: readonly string[],
-  encode: (writer: ByteWriter) => void,
-  reads: ReadSet | undefined,
-  /** Long writes come encoded. */
-  long?: { readonly batch: Uint8Array; readonly nameSet: LockKeySet | undefined },
-) => Promise<unknown>;
 
 /**
  * The data source that transactions read from: a store, or an object with the same read methods.

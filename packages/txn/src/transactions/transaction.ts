@@ -1,7 +1,7 @@
 import { type KvsError, ManyFields, type Span, isKvsError } from "@kvs/env";
 import { requireBytes } from "@kvs/env/internal";
 import { MAIN_TREE, checkSizes } from "../commit/batch-format.ts";
-import { type Via, routeOf } from "../deprecated.ts";
+import { type WriteNumber } from "../commit/commit-log.ts";
 import { type LockOwner } from "./lock-table.ts";
 import { type Requester } from "./lock-wait.ts";
 import { type Entry, type EntryBatch } from "../entry-batch.ts";
@@ -18,11 +18,7 @@ import {
   type RowTest,
 } from "./filtered-reads.ts";
 import { lockKeyOf, lockKeyRangeOf } from "./lock-key.ts";
-import type {
-  CommittingTransaction,
-  PrepareWrites,
-  TransactionContext,
-} from "./transaction-context.ts";
+import type { CommittingTransaction, TransactionContext } from "./transaction-context.ts";
 import { type ResolvedTransactionOptions } from "./transaction-options.ts";
 import { type Footprint, ReadSet } from "./read-set.ts";
 import type { Attempts } from "./retries.ts";
@@ -564,16 +560,16 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /**
    * Makes all writes take effect at once. The transaction ends even if the commit fails.
    *
-   * @param via A client-assigned sequence number, which ensures that a cluster applies this commit
-   *   at most once.
+   * @param number A client-assigned sequence number, which ensures that a cluster applies this
+   *   commit at most once.
    * @returns The commit's timestamp as `version`, once the writes are durable. A transaction
    *   without writes returns the timestamp at which it read.
    * @throws {KvsError} `TXN_CONFLICT`, `TXN_DEADLOCK` and `TXN_LOCK_TIMEOUT` mean that nothing was
    *   written, and that the transaction can be retried. Errors of the commit log are passed on.
    *   Their `outcome` is `"unknown"` if the commit may have taken effect.
    */
-  commit(via?: Via): Promise<{ readonly version: Timestamp }> {
-    return this.#joint === undefined ? this.#commitNow(via) : this.#commitJointly(via);
+  commit(number?: WriteNumber): Promise<{ readonly version: Timestamp }> {
+    return this.#joint === undefined ? this.#commitNow(number) : this.#commitJointly(number);
   }
 
   /**
@@ -587,15 +583,15 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.#joint.missing++;
   }
 
-  async #commitJointly(via?: Via): Promise<{ readonly version: Timestamp }> {
+  async #commitJointly(number?: WriteNumber): Promise<{ readonly version: Timestamp }> {
     this.#use();
     const joint = this.#joint!;
-    if (--joint.missing === 0) joint.resolve(this.#commitNow(via));
+    if (--joint.missing === 0) joint.resolve(this.#commitNow(number));
     return joint.promise;
   }
 
-  #commitNow(via?: Via): Promise<{ readonly version: Timestamp }> {
-    return this.#context.pipeline.commit(this, routeOf(via));
+  #commitNow(number?: WriteNumber): Promise<{ readonly version: Timestamp }> {
+    return this.#context.pipeline.commit(this, number);
   }
 
   /**
@@ -667,47 +663,6 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.#state = "ended";
     this.#letGo();
     this.#context.ended(this, true);
-  }
-
-  /** @deprecated Use `Transactions.prepared`, which does this and stores the writes. */
-  async prepareWith(propose: PrepareWrites): Promise<void> {
-    const committing = this.beginCommit();
-    const { writes, reads, queries } = committing;
-    try {
-      await this.#context.pipeline.whenValidated(committing, (batch) => {
-        queries?.addTo(reads!);
-        const long = batch && { batch, nameSet: writes.lockKeySet };
-        return propose([...writes.lockKeys()], (writer) => writes.encode(writer), reads, long);
-      });
-    } catch (error) {
-      this.endCommit(false);
-      throw error;
-    }
-  }
-
-  /** @deprecated The commit log calls `CommitListener.onApplied`. */
-  onPlaced(): void {
-    this.#context.pipeline.applied(this);
-  }
-
-  /** @deprecated Use `dependOn`. */
-  relyOn(catalog: CatalogDependency): void {
-    this.dependOn(catalog);
-  }
-
-  /** @deprecated Use `checkCatalog`. */
-  checkBases(): void {
-    this.checkCatalog();
-  }
-
-  /** @deprecated Use `abort`. */
-  giveUp(error: KvsError): void {
-    this.abort(error);
-  }
-
-  /** @deprecated Use `canBeFollowed`. */
-  get isPlaced(): boolean {
-    return this.canBeFollowed;
   }
 
   #readCommitted(

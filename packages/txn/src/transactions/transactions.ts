@@ -13,9 +13,8 @@ import {
   sleep,
 } from "@kvs/env";
 import { MAIN_TREE } from "../commit/batch-format.ts";
-import { type ChangeStage, type CommitLog } from "../commit/commit-log.ts";
+import { type ChangeStage, type CommitLog, type WriteNumber } from "../commit/commit-log.ts";
 import { CommitPipeline } from "../commit/commit-pipeline.ts";
-import { type TransactionsOptions, type Via, commitLogOf, routeOf } from "../deprecated.ts";
 import { type GuardedKeys } from "./lock-guards.ts";
 import { LockTable } from "./lock-table.ts";
 import { type CallSite, type LockWait, type Requester } from "./lock-wait.ts";
@@ -169,11 +168,10 @@ export class Transactions extends ManyFields {
   #rolledBack = 0;
   #isClosed = false;
 
-  constructor(environment: Environment, options: TransactionsConfig | TransactionsOptions) {
+  constructor(environment: Environment, options: TransactionsConfig) {
     super();
     const { clock, random, memory, hasHotKeys: isOn = true } = environment;
-    const { source, preparedTree: tree } = options;
-    const log = "pipe" in options ? commitLogOf(options.pipe, clock, source) : options.log;
+    const { source, log, preparedTree: tree } = options;
     this.#environment = environment;
     this.#options = options;
     this.#window = new ConflictWindow(options.windowKeysMax, options.keySpaces);
@@ -217,10 +215,7 @@ export class Transactions extends ManyFields {
    * Opens a store's transaction manager, and recovers the transactions that were prepared before a
    * restart. Do not begin a transaction until the call has resolved.
    */
-  static async open(
-    environment: Environment,
-    options: TransactionsConfig | TransactionsOptions,
-  ): Promise<Transactions> {
+  static async open(environment: Environment, options: TransactionsConfig): Promise<Transactions> {
     const transactions = new Transactions(environment, options);
     await transactions.#prepared?.load();
     return transactions;
@@ -311,8 +306,8 @@ export class Transactions extends ManyFields {
    * @param keys The keys that the write reads and writes. They are locked against other writers.
    * @param evaluate Reads what the write needs, and returns its mutations. If there are none,
    *   nothing is committed.
-   * @param via A client-assigned sequence number, which ensures that a cluster commits the write at
-   *   most once.
+   * @param number A client-assigned sequence number, which ensures that a cluster commits the write
+   *   at most once.
    * @param call The result of `beginCall`, if the write was requested before its keys were known.
    * @param requester The request that can cancel the write's lock waits, and that identifies the
    *   write in `lockWaits`.
@@ -325,11 +320,11 @@ export class Transactions extends ManyFields {
   write(
     keys: readonly TreeKey[],
     evaluate: Evaluator,
-    via?: Via,
+    number?: WriteNumber,
     call?: WriteCall,
     requester?: Requester,
   ): Promise<Timestamp | undefined> {
-    return this.#pipeline.write(keys, evaluate, routeOf(via), call, requester);
+    return this.#pipeline.write({ keys, number, call, requester }, evaluate);
   }
 
   /**
@@ -394,8 +389,8 @@ export class Transactions extends ManyFields {
    *
    * @param key A key in the main tree. It must stay unchanged until the promise settles.
    * @param batch Must write only that key.
-   * @param via A client-assigned sequence number, which ensures that a cluster commits the write at
-   *   most once.
+   * @param number A client-assigned sequence number, which ensures that a cluster commits the write
+   *   at most once.
    * @returns A promise of the commit timestamp, which may resolve once the write is durable but
    *   before it is applied. `undefined` means that nothing was done, so call `write` instead.
    * @throws {KvsError} Commit log errors, which reject the promise.
@@ -403,10 +398,10 @@ export class Transactions extends ManyFields {
   writeBlind(
     key: Uint8Array,
     batch: Uint8Array,
-    via: Via,
+    number: WriteNumber,
     span?: Span,
   ): Promise<Timestamp> | undefined {
-    return this.#pipeline.writeBlind(key, batch, routeOf(via).number, span);
+    return this.#pipeline.writeBlind(key, batch, number, span);
   }
 
   /**
@@ -636,21 +631,6 @@ export class Transactions extends ManyFields {
       const error = reason ?? transactionError("TXN_ENDED", message);
       if (!transaction.isCommitting && !transaction.isCommitDue) transaction.abort(error);
     }
-  }
-
-  /** @deprecated Use `inFlight`. */
-  get underWay(): InFlightWrites {
-    return this.inFlight;
-  }
-
-  /** @deprecated Use `withLockKeys`. */
-  nameKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall> {
-    return this.withLockKeys(call, keys);
-  }
-
-  /** @deprecated Use `prioritize`. */
-  favour(transaction: Transaction, ...ranges: readonly KeyRange[]): Promise<void> {
-    return this.prioritize(transaction, ...ranges);
   }
 
   #makePipeline(log: CommitLog): CommitPipeline {

@@ -1,16 +1,13 @@
 import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { type Clock, type Random, KvsError, isKvsError, sleep, withoutCode } from "@kvs/env";
 import {
-  type Clock,
-  type Random,
-  type TestHooks,
-  KvsError,
-  isKvsError,
-  sleep,
-  withoutCode,
-} from "@kvs/env";
-import { aString, objectWith, requireArray, requireFunction } from "@kvs/env/internal";
+  aString,
+  objectWith,
+  requireArray,
+  requireFunction,
+  requireObject,
+} from "@kvs/env/internal";
 import { type CommitLog, appendAndWait } from "../commit/commit-log.ts";
-import { type TwoPhaseCommitParts, commitLogOf } from "../deprecated.ts";
 import { type Mutation, encodeBatch } from "../commit/batch-format.ts";
 import { type TransactionSource } from "./transaction-context.ts";
 
@@ -52,8 +49,6 @@ const aParticipant = objectWith({
 export interface TwoPhaseCommitDependencies {
   readonly clock: Clock;
   readonly random: Random;
-  /** @deprecated The hooks are no longer called. */
-  readonly hooks?: TestHooks;
   /**
    * The coordinator's name, which tells an operator which coordinator must commit or roll back a
    * prepared transaction.
@@ -92,14 +87,13 @@ export type Decision = "committed" | "rolled-back" | "undecided";
  * Management System" (1986), presumed abort.
  */
 export class TwoPhaseCommit {
-  readonly #deps: Omit<TwoPhaseCommitDependencies, "log">;
-  readonly #log: CommitLog;
+  readonly #deps: TwoPhaseCommitDependencies;
   readonly #active = new Set<string>();
   readonly #telling = new Set<Promise<void>>();
   #isStopped = false;
 
-  constructor(deps: TwoPhaseCommitDependencies | TwoPhaseCommitParts) {
-    this.#log = "pipe" in deps ? commitLogOf(deps.pipe, deps.clock, deps.source) : deps.log;
+  constructor(deps: TwoPhaseCommitDependencies) {
+    requireObject("log", deps.log); // otherwise `run` would fail with its participants prepared
     this.#deps = deps;
   }
 
@@ -180,10 +174,10 @@ export class TwoPhaseCommit {
   }
 
   async #decide(globalId: string, participants: readonly Participant[]): Promise<void> {
-    const { tree } = this.#deps;
+    const { log, tree } = this.#deps;
     const value = encodeNames(participants.map(({ name }) => name));
     const written = appendAndWait(
-      this.#log,
+      log,
       batchOf({ type: "put", tree, key: encodeUtf8(globalId), value }),
     );
     try {
@@ -238,9 +232,9 @@ export class TwoPhaseCommit {
   ): Promise<void> {
     if (this.#isStopped) return;
     if (what === "commit") {
-      const { tree } = this.#deps;
+      const { log, tree } = this.#deps;
       await this.#repeat(() =>
-        appendAndWait(this.#log, batchOf({ type: "delete", tree, key: encodeUtf8(globalId) })),
+        appendAndWait(log, batchOf({ type: "delete", tree, key: encodeUtf8(globalId) })),
       );
     }
     if (this.#isStopped) return;

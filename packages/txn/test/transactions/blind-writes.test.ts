@@ -58,7 +58,12 @@ function withTransactions(body: (parts: Parts) => Promise<void>): Promise<void> 
       blind: (key, value) => {
         const batch = onePut(new ByteSlabs(), bytes(key), value.length);
         batch.set(bytes(value), batch.length - value.length);
-        return transactions.writeBlind(bytes(key), batch, {});
+        return transactions.writeBlind(bytes(key), batch, {
+          session: 1,
+          sequence: 1,
+          floor: 1,
+          isRepeated: false,
+        });
       },
       extend: (key) =>
         transactions.write([{ key: bytes(key) }], async () => [put(key, `${await valueOf(key)}+`)]),

@@ -1,5 +1,5 @@
 import { type Environment, KvsError, sleep } from "@kvs/env";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import {
   type Evaluation,
   type Store,
@@ -306,8 +306,8 @@ test("a write that waited for another lets a transaction with priority go first"
     expect(text((await store.get(key))!)).toBe("waited");
   }));
 
-function writeKey(transactions: Transactions, key: string, via?: object): Promise<unknown> {
-  return transactions.write([{ key: bytes(key) }], () => [put(key, "1")], via);
+function writeKey(transactions: Transactions, key: string): Promise<unknown> {
+  return transactions.write([{ key: bytes(key) }], () => [put(key, "1")]);
 }
 
 test.each(BOTH)(
@@ -345,10 +345,12 @@ test("a watch vouches for no range once the window has forgotten writes", () =>
   }));
 
 test("a watch vouches for no range while a write may still take effect", () =>
-  withTransactions(true, async ({ transactions }) => {
+  withTransactions(true, async ({ store, transactions }) => {
     const lost = new KvsError("TXN_POISONED", "nobody knows", { outcome: "unknown" });
-    const ownLog = { propose: () => Promise.reject(lost) };
-    await expect(writeKey(transactions, "a1", ownLog)).rejects.toBe(lost);
+    vi.spyOn(store.commitLog, "append").mockImplementationOnce(({ listener }) =>
+      listener.onFailed(lost),
+    );
+    await expect(writeKey(transactions, "a1")).rejects.toBe(lost);
 
     expect(await transactions.watching(async (isUnwritten) => isUnwritten(RANGE))).toBe(false);
   }));

@@ -106,9 +106,8 @@ export const mutants = [
     id: "txn.timestamp-before-visibility",
     breaks: "a write counts as older than it is",
     file: "packages/txn/src/commit/commit-pipeline.ts",
-    find: "this.#addChanges(commit, route);",
-    replace:
-      "this.#addChanges(commit, route);\n      entry.timestamp = this.#deps.source.publishedTs;",
+    find: "this.#addChanges(commit);",
+    replace: "this.#addChanges(commit);\n      entry.timestamp = this.#deps.source.publishedTs;",
     seeds: { transactions: 1 },
     shows: /wrong-value|shows|first-committer|bank|ring/,
   },
@@ -116,9 +115,9 @@ export const mutants = [
     id: "txn.unlock-before-publish",
     breaks: "locks are released before what was written can be read",
     file: "packages/txn/src/commit/commit-pipeline.ts",
-    find: "this.#addChanges(commit, route);",
+    find: "this.#addChanges(commit);",
     replace:
-      "this.#addChanges(commit, route);\n      if (owner !== undefined) this.#deps.locks.releaseAll(owner);",
+      "this.#addChanges(commit);\n      if (owner !== undefined) this.#deps.locks.releaseAll(owner);",
     seeds: { transactions: 1 },
     shows: /counter|first-committer|wrong-value|bank|shows/,
   },

@@ -79,7 +79,7 @@ export class TransactionsLife {
   }
 
   #coordinator(): TwoPhaseCommit {
-    const { clock, random, hooks } = this.#deps.environment;
+    const { clock, random } = this.#deps.environment;
     const [first] = this.#live;
     const { farMs } = this.#deps.knobs;
     const chance = this.#deps.random.split("coordinator");
@@ -89,7 +89,6 @@ export class TransactionsLife {
     return new TwoPhaseCommit({
       clock,
       random,
-      hooks,
       name: "coordinator",
       source: first!.store,
       log: simpleCommitLog(clock, first!.store, async ({ batch }) => {
