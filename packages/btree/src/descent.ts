@@ -57,11 +57,6 @@ export class Descent {
     this.#structure = -1;
   }
 
-  /** @deprecated Use `restart`, which has the same effect. */
-  skipTo(_leaf: PageId, _rootLevel: number): void {
-    this.restart();
-  }
-
   /**
    * Descends to the page at `level` that the probe belongs to, and points `view` at that page.
    *

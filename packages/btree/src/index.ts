@@ -14,7 +14,6 @@ export { copyBytes, copyWords, wordsOf } from "@kvs/codec";
 export { Cursor } from "./cursor.ts";
 export { type DrawnKey, RandomDescent } from "./random-descent.ts";
 export { type RangeEstimate, RangeEstimator } from "./range-estimate.ts";
-export { LOOKAHEAD_ROWS, LeafLookahead } from "./leaf-lookahead.ts";
 export { Descent } from "./descent.ts";
 export { type LoadRowsOptions, type MapEntry, loadRows } from "./load-rows.ts";
 export { type ValuePacking } from "./overflow-packing.ts";

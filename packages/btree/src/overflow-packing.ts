@@ -16,8 +16,6 @@ import { TREE_VALUE_BYTES_MAX, overflowPages } from "./overflow-value.ts";
  */
 export interface ValuePacking {
   readonly compressor: Compressor;
-  /** @deprecated Has no effect. */
-  readonly trustsPlainLength?: boolean;
 }
 
 /** Plain bytes of a block: half a millisecond to compress. */

@@ -2,7 +2,6 @@ import { ManyFields, assert } from "@kvs/env";
 import { type PageId, type Extent } from "@kvs/pager";
 import { BulkInsert } from "./bulk-insert.ts";
 import { Descent } from "./descent.ts";
-import { type LeafLookahead } from "./leaf-lookahead.ts";
 import { setPiecePlace } from "./overflow-value.ts";
 import { type PageReader, type PageWriter } from "./page-writer.ts";
 import { type Probe } from "./probe.ts";
@@ -29,8 +28,6 @@ import { type TreeState } from "./tree-state.ts";
 import { type IsSeen, hasSameKey, prunableSlots, replaceableSlot } from "./vacuum.ts";
 
 export interface TreeWriterOptions {
-  /** @deprecated Has no effect. */
-  readonly prunesTombstonesEarly?: boolean;
   /** Returns whether any reader may read at a version in [from, below). Default: always true. */
   readonly isSeen?: IsSeen;
 }
@@ -116,9 +113,6 @@ export class TreeWriter extends ManyFields {
     this.#detour = "none";
     this.#hasVacuumed = false;
   }
-
-  /** @deprecated It has no effect: each insert finds its own leaf. */
-  follow(_lookahead: LeafLookahead): void {}
 
   /**
    * Inserts a row with the probe's key and version. The same mini-transaction removes the older

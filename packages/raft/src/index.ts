@@ -95,17 +95,4 @@ export {
   type StoredSnapshot,
 } from "./driver/snapshot-store.ts";
 export { InProcessHub, type RaftTransport, type TransportHandlers } from "./driver/transport.ts";
-export {
-  DRIVER_MUTANTS,
-  type DriverMutant,
-  gatherImage,
-  type ImageDraft,
-  type ImageStream,
-  type LogImage,
-  type Mutant,
-  MUTANTS,
-  piecesOf,
-  type StoredImage,
-  type TermRun,
-} from "./deprecated.ts";
 export { type PeerCompression } from "./driver/peer-compression.ts";

@@ -1,4 +1,3 @@
-export { SEAL_RUN_BYTES_MAX, SEAL_RUN_BYTES_MIN } from "./deprecated.ts";
 export { type CheckOptions, type SegmentCheck, type WalCheck, checkWal } from "./check.ts";
 export { type DumpOptions, dumpWal } from "./inspect.ts";
 export { type Lsn, toLsn } from "./geometry.ts";

@@ -125,8 +125,6 @@ export interface WalOptions {
    * became durable together always end at the end of a block.
    */
   readonly sealBlockBytes?: number;
-  /** @deprecated Use `sealBlockBytes`. */
-  readonly sealRunBytes?: number;
   /**
    * Requires every record from this position on to be encrypted. Reading an unencrypted one throws
    * `WAL_NOT_AUTHENTIC`. Without this option, anybody who can write to the disk can replace an
@@ -229,9 +227,7 @@ export function resolveWalOptions(options: WalOptions): ResolvedWalOptions {
   return { path, ...sizes, ...sealing, archive, compression: resolveCompression(options) };
 }
 
-function resolveBlockBytes(options: WalOptions): number {
-  // oxlint-disable-next-line typescript/no-deprecated -- programs that were written with it go on
-  const { keys, sealRunBytes = 0, sealBlockBytes = sealRunBytes } = options;
+function resolveBlockBytes({ keys, sealBlockBytes = 0 }: WalOptions): number {
   if (sealBlockBytes === 0) return 0;
   requireInteger("sealBlockBytes", sealBlockBytes, SEAL_BLOCK_BYTES_MIN, SEAL_BLOCK_BYTES_MAX);
   return keys === undefined ? 0 : sealBlockBytes;

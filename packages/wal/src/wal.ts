@@ -328,13 +328,6 @@ export class Wal implements AsyncDisposable {
     this.#commit.turnOver(mayBlock);
   }
 
-  /** @deprecated Call `willSync`, and then call `turnOver` at the end of the event loop's turn. */
-  syncEarly(isTurnOver: boolean = false, mayBlock: boolean = false): void {
-    aBoolean("isTurnOver", isTurnOver);
-    if (isTurnOver) this.turnOver(mayBlock);
-    else this.willSync(mayBlock);
-  }
-
   /**
    * Registers a listener that receives the new `durableLsn` after each group commit, before the
    * promises from `sync` resolve. The listener must not throw.

@@ -3,7 +3,6 @@ import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
 import { checkWal, dumpWal, type WalOptions } from "../src/index.ts";
-import { resolveWalOptions } from "../src/wal-options.ts";
 import {
   PATH,
   environmentOn,
@@ -259,10 +258,4 @@ test("blocks are shown and checked, with keys and without", async () => {
   const torn = await dump({ keys });
   expect(torn.at(-1)).toMatch(/end of the log \(checksum/);
   expect(torn).toHaveLength(6);
-});
-
-test("the length of a block may be given by the option's former name", () => {
-  const options = { path: "log", keys: new TestKeys() };
-  expect(resolveWalOptions({ ...options, sealRunBytes: 4096 }).sealBlockBytes).toBe(4096);
-  expect(resolveWalOptions(options).sealBlockBytes).toBe(0);
 });

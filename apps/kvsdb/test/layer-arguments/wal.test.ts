@@ -114,8 +114,6 @@ test("the log refuses wrong arguments", async () => {
     ["spareSegments", NOT_COUNTS, (x) => wal.truncateBefore(end, x)],
     ["mayBlock", NOT_BOOLEANS, (x) => wal.willSync(x)],
     ["mayBlock", NOT_BOOLEANS, (x) => wal.turnOver(x)],
-    // oxlint-disable-next-line typescript/no-deprecated -- it is still public
-    ["isTurnOver", NOT_BOOLEANS, (x) => wal.syncEarly(x)],
     ["bytes", [...NOT_SIZES, Infinity], (x) => wal.ensureSpace(x)],
     ["request", NOT_OBJECTS, (x) => wal.ensureSpace(1, x)],
     ["request.urgent", NOT_BOOLEANS, (urgent) => wal.ensureSpace(1, { urgent })],

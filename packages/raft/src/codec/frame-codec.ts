@@ -44,8 +44,6 @@ export function encodeFrame(cluster: number, messages: readonly Message[]): Uint
 
 export interface DecodeOptions {
   readonly cluster: number;
-  /** @deprecated Has no effect. */
-  readonly isUnchecked?: boolean;
 }
 
 export interface DecodedFrame {

@@ -269,11 +269,6 @@ export class RaftCore {
     this.#state.hibernate();
   }
 
-  /** @deprecated Use `hibernate`. */
-  rest(): void {
-    this.hibernate();
-  }
-
   /**
    * Reports that the event loop was blocked for more than a tick or two. Until the waiting messages
    * have been read, the leader's silence does not cause an election, and no lease is valid.
@@ -357,11 +352,6 @@ export class RaftCore {
 
   /** Whether the group is idle and its timers are paused, so that ticks have no effect. */
   get isHibernating(): boolean {
-    return this.#state.isHibernating;
-  }
-
-  /** @deprecated Use `isHibernating`. */
-  get isQuiet(): boolean {
     return this.#state.isHibernating;
   }
 

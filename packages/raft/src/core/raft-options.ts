@@ -147,8 +147,6 @@ export interface RaftOptions {
    */
   readonly shouldPromote?: (learner: NodeId) => boolean;
   readonly observer?: RaftObserver;
-  /** @deprecated Has no effect. */
-  readonly sabotage?: object;
 }
 
 /**

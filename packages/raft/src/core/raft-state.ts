@@ -374,29 +374,4 @@ export class RaftState extends ManyFields {
     this.#drops ??= {};
     this.#drops[reason] = (this.#drops[reason] ?? 0) + 1;
   }
-
-  /** @deprecated Use `isHibernating`. */
-  get isQuiet(): boolean {
-    return this.isHibernating;
-  }
-
-  /** @deprecated Use `hibernate`. */
-  rest(): void {
-    this.hibernate();
-  }
-
-  /** @deprecated Use `nextReady`. */
-  get outbox(): NextReady {
-    return this.nextReady;
-  }
-
-  /** @deprecated Use `takeNextReady`. */
-  takeOutbox(): NextReady {
-    return this.takeNextReady();
-  }
-
-  /** @deprecated Always empty. */
-  get sabotage(): Readonly<Record<string, boolean>> {
-    return {};
-  }
 }

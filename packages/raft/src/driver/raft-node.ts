@@ -317,16 +317,6 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     return this.core.isHibernating;
   }
 
-  /** @deprecated Returns this node. Use the node directly. */
-  get replica(): this {
-    return this;
-  }
-
-  /** @deprecated Use `isHibernating`. */
-  get isQuiet(): boolean {
-    return this.isHibernating;
-  }
-
   /** Returns this node's Raft state, including its effective `timeoutTicks` and `electionCause`. */
   stats(): RaftNodeStats {
     const { role, leader } = this;
