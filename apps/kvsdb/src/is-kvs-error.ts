@@ -23,8 +23,6 @@ export function isKvsError<Code extends string>(
   error: unknown,
   ...codes: readonly (string extends Code ? Code : never)[]
 ): error is KvsError;
-/** @deprecated KVS has no such code. If it is a code of your own, give it the type `string`. */
-export function isKvsError(error: unknown, ...codes: readonly string[]): error is KvsError;
 export function isKvsError(error: unknown, ...codes: readonly string[]): error is KvsError {
   return isKvsErrorOf(error, ...codes);
 }

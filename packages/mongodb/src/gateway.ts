@@ -43,11 +43,6 @@ export interface GatewayConfig {
   readonly onDifference?: DifferenceListener | undefined;
 }
 
-/** @deprecated Use `GatewayConfig`, in which `door` is called `host`. */
-export interface GatewayOptions extends Omit<GatewayConfig, "host"> {
-  readonly door: GatewayHost;
-}
-
 /**
  * Serves a server's databases to MongoDB's drivers, until it or the server is closed.
  *
@@ -66,11 +61,7 @@ export class Gateway implements AsyncDisposable {
   }
 
   /** @throws {KvsError} as `GatewayHost.open`. Nothing is left open. */
-  static async start(
-    environment: Environment,
-    options: GatewayConfig | GatewayOptions,
-  ): Promise<Gateway> {
-    const host = "door" in options ? options.door : options.host;
+  static async start(environment: Environment, options: GatewayConfig): Promise<Gateway> {
     const ofTests = options.testCommands === true ? ["configureFailPoint"] : [];
     const otherNames = [...OWN, ...SESSION_COMMANDS, ...ofTests];
     const handlers = new Handlers(environment, {
@@ -108,7 +99,7 @@ export class Gateway implements AsyncDisposable {
       await handlers.close();
     };
     try {
-      port = await host.open({
+      port = await options.host.open({
         name: "mongodb",
         port: options.port,
         address: options.address,

@@ -176,8 +176,7 @@ function startCluster(): Promise<Member[]> {
     const node = await ReplicatedNode.open(environment, { cluster, store: SMALL_STORE });
     const parts = { databases: node, clusterControl: node, peers: node };
     const server = await Server.start(environment, { ...parts, nodeId: name, port: 0 });
-    // With the released names.
-    const gateway = await Gateway.start(environment, { door: server.door, port: 0 });
+    const gateway = await Gateway.start(environment, { host: server.gatewayHost, port: 0 });
     ports.set(port, server.port);
     return { node, server, gateway };
   };

@@ -283,7 +283,6 @@ export {
   type GatewayCommandKind,
   type GatewayCursorContext,
   type GatewayConnections,
-  type GatewayDoor,
   type GatewayHost,
   type GatewayMember,
   type GatewayPort,
@@ -357,7 +356,7 @@ export {
   TTL_MS_MAX,
   WIRE_PATH,
 } from "./base/limits.ts";
-export { RawView, pipelineTargets } from "./api/deprecated.ts";
+export { RawView } from "./api/raw-view.ts";
 export { type LeaderHint, leaderAddressOf, notLeader } from "./wire/not-leader.ts";
 export {
   CATALOG_OPTIONS,

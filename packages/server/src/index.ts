@@ -18,7 +18,7 @@ export {
 export { type NodeBackupStatus, type StartBackup } from "./backup/node-backup.ts";
 export { type CheckStatus } from "./base/check-status.ts";
 export { isLoopback } from "./base/is-loopback.ts";
-export { type PeerDoor, type JoinGuard, type PeerListener } from "./base/peer-listener.ts";
+export { type JoinGuard, type PeerListener } from "./base/peer-listener.ts";
 export { DEFAULT_LIMITS, type ServerLimits } from "./base/server-limits.ts";
 export { type ClusterControl } from "./nodes/cluster-control.ts";
 export {

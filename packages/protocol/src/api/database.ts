@@ -47,7 +47,7 @@ import { type PastDatabase, executorAt, versionOfMoment } from "./past-database.
 import { type PreparedTransaction, checkGlobalId } from "../data/prepared-transaction.ts";
 import { protocolError } from "../base/protocol-error.ts";
 import { ExecutorQueue, type Queue, queueNames } from "./queues/queue.ts";
-import { RawView } from "./deprecated.ts";
+import { RawView } from "./raw-view.ts";
 import { type TransactionRunner, runTransaction } from "./transactions/run-transaction.ts";
 import { SlotWaiters } from "./transactions/slot-waiters.ts";
 import {

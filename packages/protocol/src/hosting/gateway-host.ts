@@ -268,6 +268,3 @@ export interface GatewayCursorContext extends RequestContext {
    */
   readonly keepsLastStep?: ((step: Batch<unknown>, end: () => void) => boolean) | undefined;
 }
-
-/** @deprecated Use `GatewayHost`. */
-export type GatewayDoor = GatewayHost;

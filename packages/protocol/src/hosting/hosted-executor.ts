@@ -30,7 +30,7 @@ import type {
 import { protocolError } from "../base/protocol-error.ts";
 import { PassedTransaction } from "../executors/passed-transaction.ts";
 import { decodeQuery } from "../requests/query-document.ts";
-import type { RawView } from "../api/deprecated.ts";
+import type { RawView } from "../api/raw-view.ts";
 import { freshnessOf } from "../data/read-options.ts";
 import { ExecutorTransaction, type Savepoint } from "../api/transactions/transaction.ts";
 

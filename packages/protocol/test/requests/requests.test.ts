@@ -1,5 +1,4 @@
 import { expect, expectTypeOf, test } from "vitest";
-import { pipelineTargets } from "../../src/api/deprecated.ts";
 import { aggregateRequest } from "../../src/requests/aggregate.ts";
 import type { RequestRow } from "../../src/requests/request-row.ts";
 import {
@@ -71,8 +70,13 @@ test("every row has a target, and the compiler refuses one without", () => {
 
 test("a pipeline reaches what it reads, then what it writes", () => {
   const pipeline = [{ $unionWith: "d" }, { $out: "e" }];
+  const request = aggregateRequest("c", { pipeline, bypassValidation: true });
 
-  const targets = pipelineTargets(aggregateRequest("c", { pipeline, bypassValidation: true }));
+  const targets = REQUEST_FORMATS[request.type].targets
+    .filter(({ checkedBy }) => checkedBy.includes("authorize"))
+    .flatMap(({ access, collectionsOf }) =>
+      collectionsOf(request).map((collection) => ({ collection, access })),
+    );
 
   expect(targets).toEqual([
     { collection: "c", access: "read" },

@@ -14,6 +14,3 @@ export interface PeerListener {
  * @throws {KvsError} `RATE_LIMITED`; what `join` throws.
  */
 export type JoinGuard = (name: string, join: () => Promise<void>) => Promise<void>;
-
-/** @deprecated Use `PeerListener`. */
-export type PeerDoor = PeerListener;

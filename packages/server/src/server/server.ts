@@ -423,11 +423,6 @@ export class Server extends ManyFields implements AsyncDisposable {
     return this.#gateways;
   }
 
-  /** @deprecated Use `gatewayHost`. */
-  get door(): GatewayHost {
-    return this.#gateways;
-  }
-
   /** Whether clients must log in at present. */
   get needsLogin(): boolean {
     return this.#logins.isNeeded;

@@ -1,10 +1,4 @@
 export {
-  MemoryDatabase,
-  MemoryDatabases,
-  type MemoryOptions,
-  MemoryStorage,
-} from "./deprecated.ts";
-export {
   EngineDatabase,
   EngineDatabases,
   type EngineDatabasesOptions,

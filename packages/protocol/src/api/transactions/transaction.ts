@@ -26,7 +26,7 @@ import {
   checkPrepareOptions,
 } from "../../data/prepared-transaction.ts";
 import { ExecutorQueueWriter, type QueueWriter } from "../queues/queue.ts";
-import { RawView } from "../deprecated.ts";
+import { RawView } from "../raw-view.ts";
 import type { ReadOptions } from "../../data/read-options.ts";
 
 /** A point in a transaction that `rollbackTo` can return to. */

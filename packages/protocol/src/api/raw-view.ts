@@ -1,9 +1,7 @@
 import type { DocumentObject } from "@kvs/codec";
 import { type Collection, ExecutorCollection } from "./collections/collection.ts";
 import { type Executor, OpenBatches, PLAIN, type RequestContext } from "../executors/executor.ts";
-import type { AggregateIntoRequest, AggregateRequest } from "../requests/aggregate.ts";
-import { type AnswerTo, type DataRequest, REQUEST_FORMATS } from "../requests/requests.ts";
-import type { Access } from "../security/accounts.ts";
+import type { AnswerTo, DataRequest } from "../requests/requests.ts";
 import { Encoded, type RawEntry, type RawRange } from "../data/encoded.ts";
 import type {
   RawAccess,
@@ -16,10 +14,8 @@ import { checkCollectionName } from "../base/names.ts";
 import type { NumberedWrite } from "../data/numbered-write.ts";
 
 /**
- * Implements the released `RawAccess` over an executor. `ExecutorDatabase` and `ExecutorTransaction` extend it because
- * programs call and replace these methods on the databases and transactions of the engine.
- *
- * @deprecated Call `execute` of the executor.
+ * Implements `RawAccess` over an executor. `ExecutorDatabase` and `ExecutorTransaction` extend it,
+ * so that a program can wrap them, or replace single methods, to build its own `HostedDatabase`.
  */
 export class RawView<E extends Executor = Executor> implements RawAccess {
   readonly executor: E;
@@ -99,19 +95,4 @@ export class RawView<E extends Executor = Executor> implements RawAccess {
       close: () => void entries.close(),
     };
   }
-}
-
-/**
- * All that a pipeline reaches, its own collection first.
- *
- * @deprecated Use `REQUEST_FORMATS[request.type].targets`, which every request has.
- */
-export function pipelineTargets(
-  request: AggregateRequest | AggregateIntoRequest,
-): { readonly collection: string; readonly access: Access }[] {
-  return REQUEST_FORMATS[request.type].targets
-    .filter(({ checkedBy }) => checkedBy.includes("authorize"))
-    .flatMap(({ access, collectionsOf }) =>
-      collectionsOf(request).map((collection) => ({ collection: collection!, access })),
-    );
 }
