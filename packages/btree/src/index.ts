@@ -29,7 +29,7 @@ export {
 } from "./overflow-value.ts";
 export { OverflowWriter } from "./overflow-writer.ts";
 export { checkPage } from "./page-check.ts";
-export { type DescribeTreeOptions, describePage, describeTree } from "./inspect.ts";
+export { describePage } from "./inspect.ts";
 export { PAGE_MOVE_FRAMES, PageMove } from "./page-move.ts";
 export { PageEditor, type TreePageShape } from "./page-editor.ts";
 export {

@@ -1,9 +1,6 @@
-import { assert } from "@kvs/env";
-import { PAGE_BYTES, type PageId, PageView, pageIdOf } from "@kvs/pager";
-import { type Attempt } from "./check.ts";
+import { type PageView, pageIdOf } from "@kvs/pager";
 import { readOverflow } from "./overflow-value.ts";
 import { checkPage, positionAt } from "./page-check.ts";
-import { type PageReader } from "./page-writer.ts";
 import { isSharedPage } from "./shared-pages.ts";
 import {
   INFO_OVERFLOW,
@@ -22,12 +19,9 @@ import {
   prefixLength,
   treeIdOf,
 } from "./tree-page.ts";
-import { type TreeState } from "./tree-state.ts";
 
 /** Characters of a key or value that are shown. */
 const SHOWN_MAX = 48;
-/** Lines of a tree, unless told otherwise. */
-const TREE_LINES_MAX = 10_000;
 
 /**
  * Returns a human-readable description of a leaf or interior page, with one line for the page and
@@ -44,72 +38,6 @@ export function describePage(page: PageView): string {
   if (pageLevel(page) > 0) lines.push(`  -> page ${childAt(page, -1)}`);
   for (let slot = 0; slot < entryCount(page); slot++) lines.push(`  ${entryLine(page, slot)}`);
   return lines.join("\n");
-}
-
-export interface DescribeTreeOptions {
-  /** The maximum number of lines, after which the output is truncated. Default: 10,000. */
-  readonly linesMax?: number;
-  /** Whether the rows of leaves are shown. Default: true. */
-  readonly rows?: boolean;
-}
-
-/**
- * Returns a human-readable description of a tree, indented by level.
- *
- * @throws The errors of `attempt`.
- */
-export async function describeTree(
-  tree: TreeState,
-  pages: PageReader,
-  attempt: Attempt,
-  options: DescribeTreeOptions = {},
-): Promise<string> {
-  const { linesMax = TREE_LINES_MAX, rows = true } = options;
-  assert(linesMax >= 1, "a line at least is shown");
-  const lines: string[] = [];
-  const stack: Place[] = [{ id: tree.rootId, indent: "", label: "" }];
-  for (let place = stack.pop(); place !== undefined; place = stack.pop()) {
-    if (lines.length >= linesMax) break;
-    const page = await copyPage(place.id, pages, attempt);
-    const { indent } = place;
-    const isDamaged = checkPage(page).length > 0;
-    const [head, ...entries] = describePage(page).split("\n");
-    lines.push(indent + place.label + head!);
-    if (isDamaged || (rows && pageLevel(page) === 0)) {
-      lines.push(...entries.map((line) => indent + line));
-    }
-    if (!isDamaged) stack.push(...childrenOf(page, `${indent}  `));
-  }
-  if (lines.length > linesMax) lines.splice(linesMax, lines.length - linesMax, "…");
-  return lines.join("\n");
-}
-
-/** A page to be shown, and the separator on its left. */
-interface Place {
-  readonly id: PageId;
-  readonly indent: string;
-  readonly label: string;
-}
-
-/** The children of an interior page, the last one first. */
-function childrenOf(page: PageView, indent: string): Place[] {
-  if (pageLevel(page) === 0) return [];
-  const children: Place[] = [];
-  for (let slot = entryCount(page) - 1; slot >= -1; slot--) {
-    const label = slot < 0 ? "" : `${positionText(page, slot)}: `;
-    children.push({ id: childAt(page, slot), indent, label });
-  }
-  return children;
-}
-
-async function copyPage(id: PageId, pages: PageReader, attempt: Attempt): Promise<PageView> {
-  const copy = PageView.of(new Uint8Array(PAGE_BYTES));
-  const view = new PageView();
-  await attempt(() => {
-    pages.fetch(id, view);
-    copy.u8.set(view.u8.subarray(view.base, view.base + PAGE_BYTES));
-  });
-  return copy;
 }
 
 function headLine(page: PageView): string {

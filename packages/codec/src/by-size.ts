@@ -4,15 +4,9 @@
  */
 import { type Soon, type Turns } from "@kvs/env";
 import { decodeExact, decodeExactAt, decodeExactInTurns } from "./document-decode.ts";
-import {
-  type MemberNames,
-  SHORT_DOCUMENT_BYTES,
-  decodeExactListedInTurns,
-  decodeExactMembers,
-  decodeExactMembersInTurns,
-} from "./document-members.ts";
+import { SHORT_DOCUMENT_BYTES, decodeExactListedInTurns } from "./document-members.ts";
 import { checkDocument, checkDocumentInTurns, hasValuesAtMost } from "./document-scan.ts";
-import { type DocumentLimits, type DocumentObject, type DocumentValue } from "./document-value.ts";
+import { type DocumentLimits, type DocumentValue } from "./document-value.ts";
 import { usesNewTypes, usesNewTypesInTurns } from "./extension-search.ts";
 
 /**
@@ -43,18 +37,6 @@ export function decodeExactSoon(
   const { valuesMax } = limits;
   if (bytes.length > valuesMax && !hasValuesAtMost(bytes, valuesMax, limits)) return undefined;
   return decodeExact(bytes, limits);
-}
-
-/** As `decodeExactMembers`. Within a long document, large values may be listed: see `MemberNames.nested`. */
-export function decodeExactMembersSoon(
-  bytes: Uint8Array,
-  names: MemberNames,
-  turns: Turns,
-  found?: Record<string, DocumentValue>,
-): Soon<DocumentObject> {
-  return isShortDocument(bytes.length, turns)
-    ? decodeExactMembers(bytes, names, found)
-    : decodeExactMembersInTurns(bytes, names, turns, found);
 }
 
 /** As `decodeExactListedInTurns`, for a value that `checkDocument` accepts and that is only compared or encoded. */

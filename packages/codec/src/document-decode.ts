@@ -66,20 +66,10 @@ export function decodeExactAt(bytes: Uint8Array, offset: number): DocumentValue 
 type CountedLimits = DocumentLimits & { readonly valuesMax: number };
 
 /**
- * As `decodeDocument`, over as many turns as it takes. The bytes stay unchanged meanwhile.
+ * As `decodeExact`, over as many turns as it takes. The bytes stay unchanged meanwhile.
  *
  * @returns `undefined` if it has more than `valuesMax` values; none of them is decoded then.
  */
-export async function decodeDocumentInTurns(
-  bytes: Uint8Array,
-  limits: CountedLimits,
-  turns: Turns,
-): Promise<DocumentValue | undefined> {
-  if (!(await hasValuesAtMostInTurns(bytes, limits, turns))) return undefined;
-  return new SlicedDecoder(bytes, 0).inTurns(turns);
-}
-
-/** As `decodeDocumentInTurns`, to an exact value. */
 export async function decodeExactInTurns(
   bytes: Uint8Array,
   limits: CountedLimits,

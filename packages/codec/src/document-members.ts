@@ -20,7 +20,7 @@ const FEW_NAMES = 8;
 
 /** Names of members that somebody asks for, made once for many documents. */
 export class MemberNames {
-  /** All names that are read within the members, if they are known. `decodeMembersInTurns` then works as `decodeListedInTurns`. */
+  /** All names that are read within the members, if they are known. `decodeExactMembersInTurns` then works as `decodeExactListedInTurns`. */
   readonly nested: ReadonlySet<string> | undefined;
   readonly #names: ReadonlySet<string>;
   /** Made on first use: a query that an index decides never looks for them. */
@@ -89,35 +89,16 @@ function membersBy(
   return found;
 }
 
-/** As `decodeMembers`, of a document of any length, over as many turns as it takes. */
-export function decodeMembersInTurns(
+/** As `decodeExactMembers`, of a document of any length, over as many turns as it takes. */
+export async function decodeExactMembersInTurns(
   bytes: Uint8Array,
   names: MemberNames,
   turns: Turns,
   found: Record<string, DocumentValue> = {},
-): Promise<DocumentObject> {
-  return membersInTurns(bytes, names, turns, { found, isExact: false });
-}
-
-/** As `decodeMembersInTurns`, to exact values. */
-export function decodeExactMembersInTurns(
-  bytes: Uint8Array,
-  names: MemberNames,
-  turns: Turns,
-  found: Record<string, DocumentValue> = {},
-): Promise<DocumentObject> {
-  return membersInTurns(bytes, names, turns, { found, isExact: true });
-}
-
-async function membersInTurns(
-  bytes: Uint8Array,
-  names: MemberNames,
-  turns: Turns,
-  { found, isExact }: { found: Record<string, DocumentValue>; isExact: boolean },
 ): Promise<DocumentObject> {
   const walk = new MemberWalk(bytes, names);
   for (let left = names.count; left > 0 && (await walk.findInTurns(turns)); left--) {
-    const decoder = new SlicedDecoder(bytes, walk.from, names.nested, isExact);
+    const decoder = new SlicedDecoder(bytes, walk.from, names.nested, true);
     setMember(found, walk.name(), await decoder.inTurns(turns));
   }
   return found;

@@ -2,7 +2,6 @@ export { type Base64Alphabet, decodeBase64, encodeBase64 } from "./base64.ts";
 export {
   checkDocumentSoon,
   decodeExactListedSoon,
-  decodeExactMembersSoon,
   decodeExactSoon,
   isShortDocument,
   usesNewTypesSoon,
@@ -56,7 +55,6 @@ export { Decimal128, type DecimalParts } from "./decimal128.ts";
 export { digestOf } from "./digest.ts";
 export {
   decodeDocument,
-  decodeDocumentInTurns,
   decodeExact,
   decodeExactAt,
   decodeExactInTurns,
@@ -75,7 +73,6 @@ export {
   decodeExactMembers,
   decodeExactMembersInTurns,
   decodeMembers,
-  decodeMembersInTurns,
   decodeListedInTurns,
   isEncodedArray,
   isEncodedObject,

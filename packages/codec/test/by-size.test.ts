@@ -3,12 +3,11 @@ import { describe, expect, test } from "vitest";
 import {
   checkDocumentSoon,
   decodeExactListedSoon,
-  decodeExactMembersSoon,
   decodeExactSoon,
   usesNewTypesSoon,
 } from "../src/by-size.ts";
 import { encodeDocument } from "../src/document-encode.ts";
-import { MemberNames, SHORT_DOCUMENT_BYTES } from "../src/document-members.ts";
+import { SHORT_DOCUMENT_BYTES } from "../src/document-members.ts";
 import { MinKey } from "../src/value-classes.ts";
 
 const ON: Turns = { wait: () => undefined };
@@ -21,13 +20,11 @@ describe.each([
 ])("%s", (_name, length, turns, isPromise) => {
   const document = { text: "x".repeat(length), list: [1, new MinKey()] };
   const bytes = encodeDocument(document);
-  const names = new MemberNames(new Set(["list"]));
 
   test.each<[string, () => unknown, unknown]>([
     ["the check", () => checkDocumentSoon(bytes, turns), undefined],
     ["all values", () => decodeExactSoon(bytes, { valuesMax: 5 }, turns), document],
     ["one value too many", () => decodeExactSoon(bytes, { valuesMax: 4 }, turns), undefined],
-    ["members", () => decodeExactMembersSoon(bytes, names, turns), { list: document.list }],
     ["a listed value", () => decodeExactListedSoon(bytes, turns), document],
     ["the search for new types", () => usesNewTypesSoon(bytes, turns), true],
   ])("%s", async (_form, call, expected) => {

@@ -11,7 +11,7 @@ import {
   joinMembers,
   decodeMembers,
   decodeExactMembersInTurns,
-  decodeMembersInTurns,
+  decodeExactMembers,
   prependMember,
   decodedSizeInTurns,
   takeMember,
@@ -50,7 +50,10 @@ test("members that are asked for are decoded as in the whole document", async ()
       const expected = Object.fromEntries(whole.filter(([name]) => asked.has(name)));
 
       deepStrictEqual(decodeMembers(bytes, new MemberNames(asked)), expected);
-      deepStrictEqual(await decodeMembersInTurns(bytes, new MemberNames(asked), budget), expected);
+      deepStrictEqual(
+        await decodeExactMembersInTurns(bytes, new MemberNames(asked), budget),
+        decodeExactMembers(bytes, new MemberNames(asked)),
+      );
     }),
   );
 });
@@ -99,7 +102,7 @@ test("a document with very many values is checked and decoded over many turns", 
   await checkDocumentInTurns(bytes, budget);
   expect(turns()).toBeGreaterThan(10);
   const before = turns();
-  const found = await decodeMembersInTurns(bytes, new MemberNames(new Set(["many"])), budget);
+  const found = await decodeExactMembersInTurns(bytes, new MemberNames(new Set(["many"])), budget);
   expect(turns() - before).toBeGreaterThan(20);
   expect(found).toEqual({ many });
 });

@@ -41,5 +41,5 @@ export { Pager } from "./pager.ts";
 export { type PagerOptions, type PagerStats } from "./pager-options.ts";
 export { type CorruptionReason, type PagerErrorCode } from "./pager-error.ts";
 export { type PageFileReport, type PageProblem, type VerifyOptions, verifyPages } from "./check.ts";
-export { inspectPage, printPage } from "./inspect.ts";
+export { printPage } from "./inspect.ts";
 export { type WalkControl, type WalkedPages } from "./page-walk.ts";

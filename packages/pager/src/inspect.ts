@@ -1,5 +1,5 @@
 import { type HexdumpNote, hexdump } from "@kvs/codec";
-import { type Environment, assert, readFullyAt } from "@kvs/env";
+import { assert } from "@kvs/env";
 import {
   FLAG_AUTHENTICATED,
   PAGE_BITMAP,
@@ -33,27 +33,6 @@ const TYPE_NAMES: ReadonlyMap<number, string> = new Map([
 ]);
 const RESERVED_OFFSET = 6;
 const RESERVED_TAIL_OFFSET = 60;
-
-/**
- * Reads one page as it is stored on disk, and returns a human-readable description. A damaged page
- * is described too, and marked as damaged.
- *
- * @throws {KvsError} `DISK_NOT_FOUND`, `DISK_IO`.
- */
-export async function inspectPage(
-  environment: Environment,
-  path: string,
-  id: PageId,
-): Promise<string> {
-  const file = await environment.disk.open(path, { readOnly: true });
-  try {
-    const page = new Uint8Array(PAGE_BYTES);
-    const count = await readFullyAt(file, page, id * PAGE_BYTES);
-    return printPage(page.subarray(0, count), id);
-  } finally {
-    await file.close();
-  }
-}
 
 /**
  * Returns a human-readable description of a page: its header, whether it is intact, its encryption

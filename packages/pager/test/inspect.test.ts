@@ -1,5 +1,6 @@
+import { readFullyAt } from "@kvs/env";
 import { expect, test } from "vitest";
-import { PageView, formatPage, inspectPage, printPage, setPageLsn } from "../src/index.ts";
+import { PageView, formatPage, printPage, setPageLsn } from "../src/index.ts";
 import { PAGE_INTERIOR, toPageId, toPageLsn } from "../src/index.ts";
 import { sealPage } from "../src/page-seal.ts";
 import { HEADER, PATH, TestKeys, makeWorld, openPager, writePage } from "./fixture.ts";
@@ -50,21 +51,6 @@ test("a damaged page is printed, and said to be", () => {
   );
 });
 
-test("a page is read from a file and printed as it is there", async () => {
-  const world = makeWorld();
-  await (await openPager(world)).close();
-
-  expect(await inspectPage(world.environment, PATH, toPageId(1))).toMatch(
-    /^page 1 \(header\), intact/,
-  );
-  expect(await inspectPage(world.environment, PATH, toPageId(7))).toBe(
-    "page 7: truncated, the file ends after 0 bytes of this page",
-  );
-  await expect(inspectPage(world.environment, "nothing", toPageId(0))).rejects.toThrow(
-    "DISK_NOT_FOUND",
-  );
-});
-
 test("a sealed page is printed as it is, with the key that it needs", async () => {
   const world = makeWorld();
   const keys = new TestKeys(3);
@@ -75,10 +61,15 @@ test("a sealed page is printed as it is, with the key that it needs", async () =
   await pager.writeHeader(HEADER);
   await pager.close();
 
-  const page = await inspectPage(world.environment, PATH, toPageId(4));
+  const bytes = new Uint8Array(5 * 4096);
+  const file = await world.environment.disk.open(PATH, { readOnly: true });
+  await readFullyAt(file, bytes, 0);
+  await file.close();
+
+  const page = printPage(bytes.subarray(4 * 4096), toPageId(4));
   expect(page).toMatch(/^page 4 \(leaf\), intact, sealed with key 3\n/);
   expect(page).toContain("keyId 3");
   expect(page).not.toContain("AAAA");
-  const header = await inspectPage(world.environment, PATH, toPageId(0));
+  const header = printPage(bytes.subarray(0, 4096), toPageId(0));
   expect(header).toMatch(/^page 0 \(header\), intact, authenticated with key 3\n/);
 });

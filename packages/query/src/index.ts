@@ -50,11 +50,6 @@ export { type StoreMoment, describePosition } from "./engine/inspect/describe-po
 export { type IndexErrorCode } from "./indexes/index-error.ts";
 export { type QueryErrorCode } from "./language/query-error.ts";
 export {
-  DocumentSorter,
-  SORT_MAX_BYTES,
-  type SorterOptions,
-} from "./language/sort/document-sorter.ts";
-export {
   type SortKey,
   compareDocuments,
   compareSortKeys,

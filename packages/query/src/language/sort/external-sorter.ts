@@ -12,14 +12,14 @@ import { type TemporaryFile } from "@kvs/txn";
 import { DecodingMemory } from "../decoding-memory.ts";
 import { queryError } from "../query-error.ts";
 import { CountedMemory, type QueryMemory } from "../query-memory.ts";
-import { type SortPlace, placeComparator } from "./document-sorter.ts";
 import { RUN_ITEMS, sortInTurns } from "./sort-in-turns.ts";
-import { type SortKey, compareSortValues } from "./sort-key.ts";
+import { type SortKey, compareSortKeys, compareSortValues } from "./sort-key.ts";
 import { type SortSpec } from "./sort-spec.ts";
 import {
   type EntrySource,
   MemoryRun,
   type SortEntry,
+  type SortPlace,
   SortedRuns,
   type StoredDocument,
   mergeRuns,
@@ -426,4 +426,17 @@ function tooLarge(maxBytes: number, where: "memory" | "disk"): KvsError {
       "set a limit, use a narrower filter, or sort by _id, the order in which documents are stored",
     { maxBytes },
   );
+}
+
+/** Orders documents by their places; no two are equal. */
+function placeComparator(sort: SortSpec): Comparator<SortPlace> {
+  const direction = sort[0]?.direction ?? 1;
+  const hasMore = sort.length > 1;
+  return (left, right) => {
+    const order = compareSortValues(left.first, right.first);
+    if (order !== 0) return order * direction;
+    return (
+      (hasMore && compareSortKeys(left.key, right.key, sort)) || left.sequence - right.sequence
+    );
+  };
 }

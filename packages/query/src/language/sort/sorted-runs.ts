@@ -15,7 +15,6 @@ import {
 import { assert, isKvsError } from "@kvs/env";
 import { type TemporaryFile } from "@kvs/txn";
 import { queryError } from "../query-error.ts";
-import { type SortPlace } from "./document-sorter.ts";
 import { type SortKey } from "./sort-key.ts";
 import { type Comparator } from "./top-k.ts";
 import { type DocumentMeta, metaOf, withMeta } from "../document-meta.ts";
@@ -47,6 +46,15 @@ export async function exactInTurns(
     limits,
     turns,
   )) as AnyDocument;
+}
+
+/** What decides the place of a document. */
+export interface SortPlace {
+  readonly key: SortKey;
+  /** The first value of the key once more: it decides most comparisons, and is nearer. */
+  readonly first: SortKey[number];
+  /** The order of arrival, which decides between equal keys: the sort is stable. */
+  readonly sequence: number;
 }
 
 /** A document with what it is sorted by. */
