@@ -29,7 +29,7 @@ import {
 import { readTimestampMs } from "./timestamp.ts";
 import { decodeUtf8 } from "./utf8.ts";
 import { Double } from "./value-classes.ts";
-import { DocumentBuilder, defineMember, isInt, nameRank, setMember } from "./value-type.ts";
+import { DocumentBuilder, defineMember, isInt, setMember } from "./value-type.ts";
 
 /**
  * Decodes one document. All of the bytes are checked first ({@link checkDocument}); only then is
@@ -76,7 +76,7 @@ export async function decodeExactInTurns(
   turns: Turns,
 ): Promise<DocumentValue | undefined> {
   if (!(await hasValuesAtMostInTurns(bytes, limits, turns))) return undefined;
-  return new SlicedDecoder(bytes, 0, undefined, true).inTurns(turns);
+  return new SlicedDecoder(bytes, 0).inTurns(turns);
 }
 
 /**
@@ -275,12 +275,7 @@ interface UnfinishedText {
 
 /** An array or object that is being decoded. */
 interface Unfinished {
-  readonly value:
-    | DocumentValue[]
-    | Record<string, DocumentValue>
-    | DocumentBuilder
-    | ObjectLister
-    | ArrayChunker;
+  readonly value: DocumentValue[] | DocumentBuilder | ObjectLister | ArrayChunker;
   readonly isArray: boolean;
   /** Elements or members still to come. */
   left: number;
@@ -289,12 +284,11 @@ interface Unfinished {
   readonly offset: number;
 }
 
-/** Decodes a checked value in slices, so that the caller can pause between them. */
+/** Decodes a checked value to an exact one in slices, so that the caller can pause between them. */
 export class SlicedDecoder {
   readonly #bytes: Uint8Array;
-  readonly #isExact: boolean;
   #decoder: CheckedDecoder;
-  #readNames: ReadonlySet<string> | undefined;
+  readonly #readNames: ReadonlySet<string> | undefined;
   /** The innermost last. */
   readonly #open: Unfinished[] = [];
   #text: UnfinishedText | undefined;
@@ -305,10 +299,9 @@ export class SlicedDecoder {
    * @param readNames If given, an object with many members becomes a `ListedObject` with only these as properties,
    *   and a very long array is held in chunks.
    */
-  constructor(bytes: Uint8Array, offset: number, readNames?: ReadonlySet<string>, isExact = false) {
+  constructor(bytes: Uint8Array, offset: number, readNames?: ReadonlySet<string>) {
     this.#bytes = bytes;
-    this.#isExact = isExact;
-    this.#decoder = new CheckedDecoder(bytes, offset, isExact);
+    this.#decoder = new CheckedDecoder(bytes, offset, true);
     this.#readNames = readNames;
   }
 
@@ -357,7 +350,7 @@ export class SlicedDecoder {
     open.from = to;
     if (to < open.to) return false;
     this.#text = undefined;
-    this.#decoder = new CheckedDecoder(this.#bytes, to, this.#isExact);
+    this.#decoder = new CheckedDecoder(this.#bytes, to, true);
     this.#add(open.name, open.text);
     return this.#result !== undefined;
   }
@@ -368,9 +361,8 @@ export class SlicedDecoder {
 
   #newObject(count: number): Unfinished["value"] {
     const names = this.#readNames;
-    if (names !== undefined && count > PLAIN_MEMBERS_MAX)
-      return new ObjectLister(names, this.#isExact);
-    return this.#isExact ? new DocumentBuilder() : {};
+    if (names !== undefined && count > PLAIN_MEMBERS_MAX) return new ObjectLister(names);
+    return new DocumentBuilder();
   }
 
   #close(): void {
@@ -391,41 +383,25 @@ export class SlicedDecoder {
     around.left--;
     if (Array.isArray(around.value)) around.value.push(value);
     else if (around.value instanceof ArrayChunker) around.value.add(value);
-    else if (around.value instanceof DocumentBuilder) around.value.add(name, value);
-    else if (!(around.value instanceof ObjectLister)) setMember(around.value, name, value);
-    else if (!around.value.add(name, value)) this.#restartPlain();
-  }
-
-  #restartPlain(): void {
-    this.#decoder = new CheckedDecoder(this.#bytes, this.#open[0]!.offset);
-    this.#readNames = undefined;
-    this.#open.length = 0;
+    else around.value.add(name, value);
   }
 }
 
 /** Collects the members of a `ListedObject`. */
 class ObjectLister {
   readonly #readNames: ReadonlySet<string>;
-  readonly #isExact: boolean;
   readonly #names: string[] = [];
   readonly #values: DocumentValue[] = [];
   readonly #readPositions: number[] = [];
-  #rank = 0;
 
-  constructor(readNames: ReadonlySet<string>, isExact: boolean) {
-    this.#isExact = isExact;
+  constructor(readNames: ReadonlySet<string>) {
     this.#readNames = readNames;
   }
 
-  /** Returns false if the lists stand for a plain object, and that would list this member earlier. */
-  add(name: string, value: DocumentValue): boolean {
-    const rank = this.#isExact ? 0 : nameRank(name);
-    if (rank < this.#rank) return false;
-    this.#rank = rank;
+  add(name: string, value: DocumentValue): void {
     if (this.#readNames.has(name)) this.#readPositions.push(this.#names.length);
     this.#names.push(name);
     this.#values.push(value);
-    return true;
   }
 
   finish(encoded: Uint8Array): ListedObject {

@@ -98,25 +98,20 @@ export async function decodeExactMembersInTurns(
 ): Promise<DocumentObject> {
   const walk = new MemberWalk(bytes, names);
   for (let left = names.count; left > 0 && (await walk.findInTurns(turns)); left--) {
-    const decoder = new SlicedDecoder(bytes, walk.from, names.nested, true);
+    const decoder = new SlicedDecoder(bytes, walk.from, names.nested);
     setMember(found, walk.name(), await decoder.inTurns(turns));
   }
   return found;
 }
 
 /**
- * Decodes a value that is only compared or encoded, over as many turns as it takes. Each object with thousands of members
+ * Decodes an exact value that is only compared or encoded, over as many turns as it takes. Each object with thousands of members
  * becomes a `ListedObject`, and each array with over a million elements is held in chunks. Both share the bytes.
  *
  * @param value Bytes that `checkDocument` accepts.
  */
-export function decodeListedInTurns(value: Uint8Array, turns: Turns): Promise<DocumentValue> {
-  return new SlicedDecoder(value, 0, new Set()).inTurns(turns);
-}
-
-/** As `decodeListedInTurns`, to an exact value. */
 export function decodeExactListedInTurns(value: Uint8Array, turns: Turns): Promise<DocumentValue> {
-  return new SlicedDecoder(value, 0, new Set(), true).inTurns(turns);
+  return new SlicedDecoder(value, 0, new Set()).inTurns(turns);
 }
 
 /**

@@ -73,7 +73,6 @@ export {
   decodeExactMembers,
   decodeExactMembersInTurns,
   decodeMembers,
-  decodeListedInTurns,
   isEncodedArray,
   isEncodedObject,
   prependMember,

@@ -125,7 +125,7 @@ export class DocumentBuilder {
 }
 
 /** JavaScript lists array indexes first, in ascending order. All other names share the last rank. */
-export function nameRank(name: string): number {
+function nameRank(name: string): number {
   if (name.charCodeAt(0) > 0x39) return LAST_RANK;
   return /^(?:0|[1-9]\d{0,9})$/u.test(name) ? Math.min(Number(name), LAST_RANK) : LAST_RANK;
 }

@@ -5,7 +5,7 @@ import {
   chunksOf,
   compareBytes,
   compareValues,
-  decodeListedInTurns,
+  decodeExactListedInTurns,
   encodeDocument,
 } from "../src/index.ts";
 
@@ -13,7 +13,9 @@ test("an array in chunks reads, compares and encodes as the plain one", async ()
   const plain = Array.from({ length: PLAIN_ELEMENTS_MAX + 2 }, (_, at) => at % 101);
   const bytes = encodeDocument(plain);
 
-  const view = (await decodeListedInTurns(bytes, { wait: () => undefined })) as DocumentValue[];
+  const view = (await decodeExactListedInTurns(bytes, {
+    wait: () => undefined,
+  })) as DocumentValue[];
 
   expect(chunksOf(view).length).toBe(17);
   expect(view.slice(-4)).toEqual(plain.slice(-4));

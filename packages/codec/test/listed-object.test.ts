@@ -3,8 +3,8 @@ import {
   ListedObject,
   appendMembers,
   compareValues,
-  decodeDocument,
-  decodeListedInTurns,
+  decodeExact,
+  decodeExactListedInTurns,
   encodeDocument,
 } from "../src/index.ts";
 
@@ -15,7 +15,7 @@ test("a listed object compares and encodes as the plain one", async () => {
   const plain = { 2: 1, 10: 1, ...wide, "01": 1, 4_294_967_295: 1, z: wide };
   const bytes = encodeDocument(plain);
 
-  const listed = await decodeListedInTurns(bytes, turns);
+  const listed = await decodeExactListedInTurns(bytes, turns);
 
   expect(listed).toBeInstanceOf(ListedObject);
   expect(encodeDocument(listed).join()).toBe(bytes.join());
@@ -25,8 +25,8 @@ test("a listed object compares and encodes as the plain one", async () => {
   }
 });
 
-test("an index that is stored after other names still compares first", async () => {
+test("an index that is stored after other names keeps its position", async () => {
   const bytes = appendMembers(encodeDocument(wide), 1, [encodeDocument("7"), encodeDocument(1)]);
 
-  expect(compareValues(await decodeListedInTurns(bytes, turns), decodeDocument(bytes))).toBe(0);
+  expect(compareValues(await decodeExactListedInTurns(bytes, turns), decodeExact(bytes))).toBe(0);
 });

@@ -1,4 +1,4 @@
-export { type Sliced as Work, atOnce } from "@kvs/env";
+export { atOnce } from "@kvs/env";
 export {
   type CellRange,
   type Grid,
@@ -30,4 +30,4 @@ export {
 } from "./region.ts";
 export { type Figure, type Point, type Shape, anglesFrom, flatDistance } from "./shape.ts";
 export { EARTH_RADIUS_METERS, type Position, isOnEarth } from "./vector.ts";
-export { type GeoErrorCode, WorkLimit, WorkLimit as Steps } from "./work-limit.ts";
+export { type GeoErrorCode, WorkLimit } from "./work-limit.ts";

@@ -1,4 +1,4 @@
-import { decodeListedInTurns, encodeDocument } from "@kvs/codec";
+import { decodeExactListedInTurns, encodeDocument } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { repeats } from "../../../../../tools/toolchain/seeds.ts";
@@ -84,7 +84,7 @@ test("a long array within an array has only its positions as names", async () =>
 test("paths and $elemMatch reach the last chunk of a very long array", async () => {
   const [turns, last] = [{ wait: () => undefined }, 1 << 20];
   const a = Array.from({ length: last + 1 }, (_, at) => Number(at === last));
-  const long = await decodeListedInTurns(encodeDocument({ a }), turns);
+  const long = await decodeExactListedInTurns(encodeDocument({ a }), turns);
   const query = { a: { $eq: 1, $size: last + 1, $elemMatch: { $gt: 0 } }, [`a.${last}`]: 1 };
 
   expect(await new SlicedFilter(turns).matches(parseFilter(query), long)).toBe(true);
