@@ -96,8 +96,7 @@ export function checkOperation(operation: KeyOperation): void {
       `"delete", key}, but got ${describeGiven(operation)}`;
     throw protocolError("BAD_OPTION", message);
   }
-  // An operation without a type is a put, as in the first release.
-  const type = (operation as Partial<KeyOperation>).type ?? "put";
+  const { type } = operation as { readonly type?: unknown };
   if (type === "put") PUT_OPERATION.read(operation as KeyOperation & { type: "put" });
   else if (type === "delete") DELETE_OPERATION.read(operation as KeyOperation & { type: "delete" });
   else {

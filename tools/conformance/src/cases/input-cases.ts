@@ -269,6 +269,7 @@ export const INPUT_CASES: readonly ConformanceCase[] = [
         [{ type: "put", key: "key", value: 2, ttl: 5 }, "ttlMs"],
         [{ type: "delete", key: "key", ifVersion: 5 }, "ifVersion"],
         [{ type: "del", key: "key", value: 2 }, "delete"],
+        [{ key: "key", value: 2 }, "delete"],
       ];
       for (const [operation, hint] of operations) {
         const batch = [{ type: "delete", key: "key" }, operation] as unknown as KeyOperation[];
