@@ -1,5 +1,6 @@
 import { ByteWriter, compareBytes } from "@kvs/codec";
 import { type Connection, type Environment } from "@kvs/env";
+import { RELEASE } from "@kvs/env/internal";
 import { simulatedCertificate, Simulation } from "@kvs/sim";
 import { beforeEach, expect, test } from "vitest";
 
@@ -379,6 +380,22 @@ test("a connection that is meant for an earlier node at this address leaves the 
   expect([peer.reaches(1), peer.reaches(9)]).toEqual([true, false]);
   expect(heard).toEqual([numberedMessage(2, 1, 1)]);
   expect(lost).toEqual([]);
+});
+
+test("peerConnected gets the release of a hello, or undefined if the hello has none", async () => {
+  const connected: unknown[] = [];
+  await listen({ peerConnected: (peer, release) => void connected.push([peer, release]) });
+  const options = { self: 2, cluster: CLUSTER, addressOf: () => URL };
+
+  new NetworkTransport(environments[1]!, options).send(1, []);
+  await run(100);
+  await Stranger.connect(greeting(CLUSTER, 3));
+  await Stranger.connect(greeting(CLUSTER + 1, 4));
+
+  expect(connected).toEqual([
+    [2, RELEASE],
+    [3, undefined],
+  ]);
 });
 
 const LONG = largeMessage(1, 2, 2_200_000);

@@ -108,6 +108,7 @@ export const checkNetworkOptions: Check = optionsOf(
     ownAddress: aSynchronousFunction,
     origin: aSynchronousFunction,
     greeted: requireFunction,
+    peerConnected: requireFunction,
     isPeer: aSynchronousFunction,
     clientTls: requireObject,
     serverTls: requireObject,

@@ -3,7 +3,8 @@
  * say; what it hears comes over the connections that peers opened to it.
  *
  *   connection = hello frame*        hello: cluster and node id of who opened it, where it listens, the
- *                                    origin of its cluster, the node that it wants to reach, and whether it joins pieces
+ *                                    origin of its cluster, the node that it wants to reach, whether it joins pieces,
+ *                                    and its release
  *
  * 1. What is heard is from the node of the hello: messages of anybody else are dropped. `isPeer` decides
  *    whether the other end of a connection is that node, in both directions, and is asked again at each ping.
@@ -32,6 +33,7 @@ import {
   type ServerTls,
   type Timer,
 } from "@kvs/env";
+import { RELEASE } from "@kvs/env/internal";
 
 import { decodeFrame } from "../codec/frame-codec.ts";
 import { isPiece, PieceJoiner } from "../codec/piece-codec.ts";
@@ -67,6 +69,11 @@ export interface NetworkTransportOptions {
    * another cluster, which is refused.
    */
   readonly greeted?: (cluster: number, address: string, peer: NodeId) => void;
+  /**
+   * Called when a peer's connection is accepted, before any of its messages are delivered.
+   * `release` is the peer's version of KVS, or `undefined` for 0.2.0 and earlier versions.
+   */
+  readonly peerConnected?: (peer: NodeId, release: string | undefined) => void;
   /**
    * Returns whether the other end of a connection really is `node`, judging by its certificate.
    * Default: always true.
@@ -110,7 +117,7 @@ const SILENCE_MS: number = 5 * PING_MS;
 export const HELLO_MAX_BYTES = 512;
 /** Of a name with its port. Longer ones are left out. */
 const ADDRESS_MAX_BYTES = 300;
-/** Bits in the last field of a hello. */
+/** Bits in the field `features` of a hello. */
 const TAKES_PIECES = 1;
 const TAKES_COMPRESSED = 2;
 const HELLO = "KVSRAFT1";
@@ -240,6 +247,7 @@ export class NetworkTransport implements RaftTransport {
             to: node,
             takesPieces: true,
             takesCompressed: compression !== undefined,
+            release: RELEASE,
           }),
         takesPieces: () => this.#known.get(node)?.takesPieces === true,
         wrap: (connection, long) =>
@@ -303,6 +311,7 @@ export class NetworkTransport implements RaftTransport {
     if (this.#known.has(peer)) this.#links.get(peer)?.renew(this.#silenceMs);
     this.#links.get(peer)?.greeted();
     this.#known.set(peer, hello);
+    this.#options.peerConnected?.(peer, hello.release === "" ? undefined : hello.release);
     return peer;
   }
 
@@ -398,10 +407,12 @@ interface Hello {
   readonly to: NodeId;
   readonly takesPieces: boolean;
   readonly takesCompressed: boolean;
+  /** "" from 0.2.0 and earlier releases, which ignore one. */
+  readonly release: string;
 }
 
 function encodeHello(hello: Hello): Uint8Array {
-  const { cluster, peer, address, origin, to, takesPieces, takesCompressed } = hello;
+  const { cluster, peer, address, origin, to, takesPieces, takesCompressed, release } = hello;
   const writer = new ByteWriter({ initialBytes: HELLO_MAX_BYTES });
   writer.string(HELLO);
   writer.varint(cluster);
@@ -413,6 +424,7 @@ function encodeHello(hello: Hello): Uint8Array {
   writer.varint(origin);
   writer.varint(to);
   writer.varint((takesPieces ? TAKES_PIECES : 0) | (takesCompressed ? TAKES_COMPRESSED : 0));
+  writer.varBytes(encodeUtf8(release));
   return writer.toBytes();
 }
 
@@ -434,7 +446,8 @@ function decodeHello(bytes: Uint8Array): Hello | undefined {
     const flags = reader.remaining === 0 ? 0 : reader.varint();
     const takesPieces = (flags & TAKES_PIECES) !== 0;
     const takesCompressed = (flags & TAKES_COMPRESSED) !== 0;
-    const hello = { cluster, peer, address, origin, to, takesPieces, takesCompressed };
+    const release = reader.remaining === 0 ? "" : decodeUtf8(reader.varBytes());
+    const hello = { cluster, peer, address, origin, to, takesPieces, takesCompressed, release };
     return isId(peer) ? hello : undefined;
   } catch (error) {
     if (!isKvsError(error)) throw error;
