@@ -5,14 +5,21 @@ import { type NodeId } from "@kvs/raft";
 import { NODE_CALLS } from "./node-calls.ts";
 import { isAnswerOf, send } from "./send.ts";
 
-/** What the node at an address knows of its cluster; `undefined` if none answers there, or one with another's certificate. */
+/**
+ * What the node at an address knows of its cluster; `undefined` if none answers there, or one with another's certificate.
+ *
+ * @param timeoutMs Replaces the usual timeout of the call.
+ */
 export async function askNode(
   environment: Environment,
   address: string,
   query = "",
+  timeoutMs?: number,
 ): Promise<ClusterStatus | undefined> {
+  const usual = NODE_CALLS.status;
+  const call = timeoutMs === undefined ? usual : { ...usual, timeoutMs: () => timeoutMs };
   try {
-    const response = await send(environment, NODE_CALLS.status, address, { message: query });
+    const response = await send(environment, call, address, { message: query });
     const { status, body } = response;
     if (status !== 200 || body === undefined) return undefined;
     const answer = parseClusterStatus(JSON.parse(decodeUtf8(body)) as DocumentValue);

@@ -45,6 +45,8 @@ import { type MemberService, openMembers } from "../replication/membership/membe
 import { type MembershipSettings } from "../replication/membership/membership-settings.ts";
 import { NodeCompactor } from "../replication/node-compactor.ts";
 import { NodeFile, type NodeIdentity } from "../replication/membership/node-file.ts";
+import { refuseOlderMembers } from "../replication/membership/older-releases.ts";
+import { PeerReleaseCheck } from "../replication/membership/peer-release-check.ts";
 import { ReplicaAccess } from "../replication/replica-access.ts";
 import { ReplicaState } from "../replication/replica-state.ts";
 import { ReplicatedAccounts } from "../replication/replicated-accounts.ts";
@@ -160,8 +162,7 @@ export async function openParts(
   const { path, ...storeOptions } = options.store;
   const { cluster, join, tls, acrossPeers } = options;
   const location = checkLocation(options.location);
-  const file = await NodeFile.open(environment, path);
-  if (file.isFounding) await endOldFounding(environment, file, options.store);
+  const file = await openNodeFile(environment, options);
   const { identity, members: known } = await identify(environment, { file, cluster, join, path });
   const { isWitness, nodeId: self } = identity;
   const locate = (): NodeLocation => locationNow(location, options.currentZone);
@@ -221,6 +222,17 @@ export async function openParts(
   const founding = new Founding({ environment, file, roster, path, ...ends });
   const base = { ...logs, ...backups, diskSpace, raft, transport, tls, monitor };
   return { ...base, file, compactor, replica, members, founding, accounts, isWitness };
+}
+
+/** Reads `node.json`, and refuses to go on among older members. Nothing in the directory may change before that. */
+async function openNodeFile(
+  environment: Environment,
+  { store, cluster, join }: ReplicatedNodeOptions,
+): Promise<NodeFile> {
+  const file = await NodeFile.open(environment, store.path);
+  await refuseOlderMembers(environment, { file, cluster, seeds: join?.seeds });
+  if (file.isFounding) await endOldFounding(environment, file, store);
+  return file;
 }
 
 function tellRole(monitor: TimingMonitor | undefined, replica: ReplicaAccess | undefined): void {
@@ -311,18 +323,20 @@ function makeTransport(
   { timing }: ReplicatedNodeOptions,
 ): { readonly transport: NetworkTransport; readonly gate: PeerGate } {
   const { self, clusterId: cluster } = roster;
-  const transport = new NetworkTransport(environment, {
+  const transport: NetworkTransport = new NetworkTransport(environment, {
     self,
     cluster,
     addressOf: (id) => roster.peerUrl(id),
     ownAddress: () => roster.node(self)?.address,
     origin: () => originOf(file.founders),
     greeted,
+    peerConnected: (id, release) => checked.peerConnected(id, release),
     compression,
     ...transportOptionsAt(roster.location, timing),
     ...(tls && { isPeer: (id, connection) => tls.isMember(connection, roster.peer(id)?.name) }),
   });
-  return { transport, gate: new PeerGate(transport, !file.isFounding) };
+  const checked = new PeerReleaseCheck(environment, transport, roster);
+  return { transport, gate: new PeerGate(checked, !file.isFounding) };
 }
 
 function compressionOf(

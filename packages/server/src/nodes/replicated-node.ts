@@ -111,8 +111,8 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   /**
    * Opens or creates a node's data, and contacts the other members. Their connections come through `acceptPeer`.
    *
-   * @throws {KvsError} `SERVER_OTHER_NODE`, `SERVER_HAS_DATA`, `SERVER_DAMAGED_NODE`, `SERVER_BAD_CERTIFICATE`; as `Store.open`
-   *   and `WalLogStore.open`; what `join` throws. Nothing is left open.
+   * @throws {KvsError} `SERVER_OTHER_NODE`, `SERVER_HAS_DATA`, `SERVER_DAMAGED_NODE`, `SERVER_BAD_CERTIFICATE`,
+   *   `CLUSTER_VERSION`; as `Store.open` and `WalLogStore.open`; what `join` throws. Nothing is left open.
    */
   static async open(
     environment: Environment,

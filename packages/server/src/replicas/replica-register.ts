@@ -4,6 +4,7 @@ import { parseAddress } from "../replication/cluster-options.ts";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
 import { checkLocation } from "../replication/membership/location.ts";
 import { findToken, spendToken } from "../replication/membership/membership.ts";
+import { checkJoiningRelease } from "../replication/membership/older-releases.ts";
 import { type MembershipStore } from "../replication/membership/membership-store.ts";
 import { type History } from "../timelines/history.ts";
 import {
@@ -172,11 +173,7 @@ function checkRecord(record: ReplicaRecord, format: number): void {
   } catch (error) {
     throw isKvsError(error) ? protocolError("BAD_OPTION", error.message) : error;
   }
-  if (newestFormat >= format) return;
-  const message =
-    `${name} runs a version of KVS that is too old for the cluster's data; ` +
-    "upgrade it to the version of the other nodes";
-  throw protocolError("CLUSTER_VERSION", message, { details: { format, newestFormat } });
+  checkJoiningRelease(name, newestFormat, format);
 }
 
 export function nodeExists({ name, address }: Pick<ReplicaRecord, "name" | "address">): Error {

@@ -21,6 +21,7 @@ import {
   entryOf,
 } from "./membership-store.ts";
 import { type NodeFile } from "./node-file.ts";
+import { checkJoiningRelease } from "./older-releases.ts";
 import { type Quorum } from "./quorum.ts";
 import { type Roster } from "./roster.ts";
 
@@ -155,12 +156,7 @@ export class Membership {
 
   /** Once the leader has raised its data format, every joining node must support that format. */
   #checkFormat({ name, newestFormat = FIRST_FORMAT }: JoinRequest): void {
-    const { format } = this.#deps.file;
-    if (newestFormat >= format) return;
-    const message =
-      `${name} runs a version of KVS that is too old for the cluster's data; ` +
-      "upgrade it to the version of the other nodes";
-    throw protocolError("CLUSTER_VERSION", message, { details: { format, newestFormat } });
+    checkJoiningRelease(name, newestFormat, this.#deps.file.format);
   }
 
   /**

@@ -144,10 +144,16 @@ export class Roster {
     return preferredRegionOf(this.#members);
   }
 
+  /** The host and port at which peers reach a node. */
+  peerAddress(id: NodeId): string | undefined {
+    const node = this.peer(id);
+    return node && (this.#detours.get(id) ?? node.address);
+  }
+
   /** The URL at which peers reach a node. */
   peerUrl(id: NodeId): string | undefined {
-    const node = this.peer(id);
-    return node && `ws://${this.#detours.get(id) ?? node.address}${PEER_PATH}`;
+    const address = this.peerAddress(id);
+    return address === undefined ? undefined : `ws://${address}${PEER_PATH}`;
   }
 
   /** What clients are told of the leader. */
