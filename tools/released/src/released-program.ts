@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
-/** A commit of this repository that everything after it gets along with. */
+/** A commit of this repository whose data every later release opens. */
 export interface Release {
   /** The first digits of its commit: the folder of its fixtures. */
   readonly name: string;
@@ -23,6 +23,9 @@ export const RELEASES: readonly Release[] = [
   { name: "4e992dc7", commit: "4e992dc7fda88695756674af5889a66d0ea2506c", format: 22 },
   { name: "44fdce95", commit: "44fdce954779cae961f64d0fed1ebce187b20d79", format: 24 },
 ];
+
+/** The only release whose nodes and clients work together with the current ones. */
+export const PREVIOUS_RELEASE: Release = RELEASES.at(-1)!;
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 /** What is taken of the release. A bundler reads the settings of TypeScript, which early releases keep in the root. */

@@ -10,7 +10,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { toPlain } from "../src/content.ts";
 import { unpackFixture } from "../src/fixture.ts";
 import { type PeerFrames, type RecordedFrame, startStoreServer } from "../src/make-data.ts";
-import { RELEASES } from "../src/released-program.ts";
+import { PREVIOUS_RELEASE } from "../src/released-program.ts";
 
 let folder: string;
 
@@ -22,16 +22,10 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** The recording of 30e44e9 lists the elements of a typed array as members. */
-function withTypedOffsets(name: string, value: object): unknown {
-  if (name !== "offsets" || "$type" in value) return value;
-  return toPlain(Uint32Array.from(Object.values(value) as number[]));
-}
-
-test.each(RELEASES)("what nodes of $name said to each other still means the same", ({ name }) => {
-  unpackFixture(`${name}/cluster`, folder);
+test("what nodes of the previous release said to each other still means the same", () => {
+  unpackFixture(`${PREVIOUS_RELEASE.name}/cluster`, folder);
   const text = readFileSync(join(folder, "peers.json"), "utf8");
-  const { cluster, frames } = JSON.parse(text, withTypedOffsets) as PeerFrames;
+  const { cluster, frames } = JSON.parse(text) as PeerFrames;
 
   for (const { base64, messages } of frames) {
     const decoded = decodeFrame(Uint8Array.from(Buffer.from(base64, "base64")), { cluster });
@@ -40,50 +34,47 @@ test.each(RELEASES)("what nodes of $name said to each other still means the same
   }
 });
 
-test.each(RELEASES)(
-  "a server answers what a client of $name sent as that release did",
-  async ({ name }) => {
-    unpackFixture(`${name}/wire`, folder);
-    const text = readFileSync(join(folder, "frames.json"), "utf8");
-    const recorded = JSON.parse(text) as readonly RecordedFrame[];
-    // The client asked by itself what the cluster is like: the answer may have more members today.
-    const statusIds = recorded
-      .filter(({ isAnswer }) => !isAnswer)
-      .flatMap(({ base64 }) => UNPACKR.unpack(Buffer.from(base64, "base64")) as Message[])
-      .flatMap(([id, code]) => (code === RequestCode.CLUSTER_STATUS ? [id] : []));
-    await using server = await startStoreServer(join(folder, "store"));
-    const { port } = server.server;
-    const url = `ws://127.0.0.1:${port}${recorded[0]!.path}`;
-    const received: Message[] = [];
-    const expected: Message[] = [];
-    const connection = await createNodeEnvironment().network.connect(url);
-    let isOpen = true;
-    const isWaiting = (): boolean => isOpen && received.length < expected.length;
-    let arrived = Promise.withResolvers<void>();
-    connection.start({
-      frame(bytes) {
-        received.push(...messagesOf(bytes, statusIds));
-        arrived.resolve();
-        arrived = Promise.withResolvers();
-      },
-      closed() {
-        isOpen = false;
-        arrived.resolve();
-      },
-    });
+test("a server answers what a client of the previous release sent as that release did", async () => {
+  unpackFixture(`${PREVIOUS_RELEASE.name}/wire`, folder);
+  const text = readFileSync(join(folder, "frames.json"), "utf8");
+  const recorded = JSON.parse(text) as readonly RecordedFrame[];
+  // The client asked by itself what the cluster is like: the answer may have more members today.
+  const statusIds = recorded
+    .filter(({ isAnswer }) => !isAnswer)
+    .flatMap(({ base64 }) => UNPACKR.unpack(Buffer.from(base64, "base64")) as Message[])
+    .flatMap(([id, code]) => (code === RequestCode.CLUSTER_STATUS ? [id] : []));
+  await using server = await startStoreServer(join(folder, "store"));
+  const { port } = server.server;
+  const url = `ws://127.0.0.1:${port}${recorded[0]!.path}`;
+  const received: Message[] = [];
+  const expected: Message[] = [];
+  const connection = await createNodeEnvironment().network.connect(url);
+  let isOpen = true;
+  const isWaiting = (): boolean => isOpen && received.length < expected.length;
+  let arrived = Promise.withResolvers<void>();
+  connection.start({
+    frame(bytes) {
+      received.push(...messagesOf(bytes, statusIds));
+      arrived.resolve();
+      arrived = Promise.withResolvers();
+    },
+    closed() {
+      isOpen = false;
+      arrived.resolve();
+    },
+  });
 
-    for (const { isAnswer, base64 } of recorded) {
-      const bytes = Uint8Array.from(Buffer.from(base64, "base64"));
-      if (!isAnswer) connection.send(bytes);
-      else {
-        expected.push(...messagesOf(bytes, statusIds));
-        while (isWaiting()) await arrived.promise;
-      }
+  for (const { isAnswer, base64 } of recorded) {
+    const bytes = Uint8Array.from(Buffer.from(base64, "base64"));
+    if (!isAnswer) connection.send(bytes);
+    else {
+      expected.push(...messagesOf(bytes, statusIds));
+      while (isWaiting()) await arrived.promise;
     }
+  }
 
-    expect(received.toSorted(byId)).toMatchObject(expected.toSorted(byId));
-  },
-);
+  expect(received.toSorted(byId)).toMatchObject(expected.toSorted(byId));
+});
 
 type Message = readonly unknown[];
 
@@ -110,22 +101,12 @@ function messagesOf(frame: Uint8Array, statusIds: readonly unknown[]): Message[]
   const text = JSON.stringify(toPlain(compared), (_name, value: unknown) => {
     if (typeof value === "number" && value > LONG_MIN) return "a version";
     if (typeof value !== "string") return value;
-    return reworded(value)
+    return value
       .replace(/\b\d{13,}\b/, "a version")
       .replace(/^t-\w+-\d+$/, "a transaction")
       .replace(/^t-\w+-$/, "a transaction prefix");
   });
   return JSON.parse(text) as Message[];
-}
-
-/** Today's wording of the error messages that the recorded releases sent. */
-function reworded(message: string): string {
-  return message
-    .replace(
-      /, not (\d+); read it again, and decide$/,
-      ", but version $1 was expected; read it again before retrying",
-    )
-    .replace('" has a document with the _id', '" already has a document with the _id');
 }
 
 function byId([left]: Message, [right]: Message): number {

@@ -1,16 +1,31 @@
+import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { connect } from "@kvs/client";
-import { NODE_FLAGS, THREAD_FLAGS } from "@kvs/server-app/testing";
 import { expect, onTestFinished, test } from "vitest";
-import { bundleProgram } from "../src/bundle-program.ts";
-import { RELEASES, ReleasedProgram, whyAbsent } from "../src/released-program.ts";
-import { PATIENCE_MS, RunningNodes, whoeverLeads } from "./running-nodes.ts";
+import { PREVIOUS_RELEASE, ReleasedProgram, whyAbsent } from "../src/released-program.ts";
+import {
+  KVSCTL,
+  PATIENCE_MS,
+  RunningNodes,
+  type ServerProgram,
+  serverOf,
+  whoeverLeads,
+} from "./running-nodes.ts";
 
-const RELEASE = RELEASES.find(({ format }) => format === 24)!;
 const ROOT = { user: "root", password: "correct horse" };
-const missingCommit = await whyAbsent(RELEASE);
+const missingCommit = await whyAbsent(PREVIOUS_RELEASE);
+
+/** Returns a temporary folder and the server of 0.2.0. Both are removed when the test ends. */
+async function setUp(): Promise<{ readonly folder: string; readonly program: ServerProgram }> {
+  const folder = mkdtempSync(join(tmpdir(), "kvs-logins-"));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const released = await ReleasedProgram.unpack(PREVIOUS_RELEASE);
+  onTestFinished(() => released.remove());
+  return { folder, program: await serverOf(released, PREVIOUS_RELEASE) };
+}
 
 function send(
   nodes: RunningNodes,
@@ -57,13 +72,7 @@ async function writeUnder(nodes: RunningNodes, leader: string): Promise<void> {
 test.skipIf(missingCommit !== undefined)(
   "a cluster with login and no TLS upgrades from 0.2.0 node by node, and logouts apply on all nodes",
   async () => {
-    const folder = mkdtempSync(join(tmpdir(), "kvs-logins-"));
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-    const released = await ReleasedProgram.unpack(RELEASE);
-    onTestFinished(() => released.remove());
-    const main = released.pathOf("apps/server/src/main.ts");
-    const bundle = await bundleProgram(main, released.pathOf("bundle"));
-    const program = [...NODE_FLAGS, bundle, ...THREAD_FLAGS] as const;
+    const { folder, program } = await setUp();
     await using nodes = await RunningNodes.start(folder, ["n1", "n2", "n3"], program);
     await using anonymous = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
     await anonymous.users().create(ROOT.user, { password: ROOT.password, roles: ["admin"] });
@@ -90,5 +99,37 @@ test.skipIf(missingCommit !== undefined)(
     await writeUnder(nodes, "n3");
 
     expect(await statusesWith(nodes, stored[0]!)).toEqual([401, 401, 401]);
+  },
+);
+
+test.skipIf(missingCommit !== undefined)(
+  "with TLS and login, a current node follows and leads nodes of 0.2.0, also after they restart",
+  async () => {
+    const { folder, program } = await setUp();
+    const names = ["n1", "n2", "n3"];
+    const dir = join(folder, "certificates");
+    for (const words of [["create-authority"], ...names.map((name) => ["create-node", name])])
+      await promisify(execFile)(process.execPath, [KVSCTL, "certificate", ...words, "--dir", dir]);
+    // Nodes use TLS among themselves, and the test's client needs none.
+    await using nodes = await RunningNodes.start(folder, names, program, (name) => [
+      "--network-encryption=optional",
+      `--tls-authority-file=${join(dir, "authority.pem")}`,
+      `--tls-certificate-file=${join(dir, `node-${name}.pem`)}`,
+      `--tls-key-file=${join(dir, `node-${name}.key`)}`,
+    ]);
+    await using anonymous = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+    await anonymous.users().create(ROOT.user, { password: ROOT.password, roles: ["admin"] });
+
+    await nodes.stop("n1");
+    await nodes.start("n1");
+    await writeUnder(nodes, "n2");
+    await writeUnder(nodes, "n1");
+    await nodes.stop("n3", "SIGKILL");
+    await nodes.start("n3", program);
+    await writeUnder(nodes, "n3");
+
+    await using root = await connect(nodes.urlOf("n1"), { ...ROOT, timeoutMs: PATIENCE_MS });
+    expect(await root.kv.get("after")).toBe("n3");
+    expect(JSON.stringify(nodes.logOf("n1"))).not.toMatch(/CLUSTER_VERSION|does not use TLS/);
   },
 );

@@ -1,19 +1,11 @@
-import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { promisify } from "node:util";
-import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
-import { type DocumentValue, Double, ObjectId, newestFormat } from "@kvs/codec";
-import { noTestHooks } from "@kvs/env";
-import { createNodeEnvironment } from "@kvs/node";
+import { type ConnectedDatabase, connect } from "@kvs/client";
 import * as protocol from "@kvs/protocol";
 import { type Database } from "@kvs/protocol";
-import { open } from "@kvs/query";
-import { Server } from "@kvs/server";
-import { EngineDatabases } from "@kvs/server/testing";
-import { NODE_FLAGS, ServerProcess, THREAD_FLAGS } from "@kvs/server-app/testing";
+import { ServerProcess } from "@kvs/server-app/testing";
 import {
   afterAll,
   afterEach,
@@ -25,37 +17,22 @@ import {
   test,
   vi,
 } from "vitest";
-import { repeats } from "../../toolchain/seeds.ts";
 import { SECOND_REVISION } from "../src/application.ts";
-import { bundleProgram } from "../src/bundle-program.ts";
 import { type DatabaseContent, fill, readContent } from "../src/content.ts";
 import { type Features, checkFeatures, useFeatures, writeWithFeatures } from "../src/features.ts";
-import { type RunningNode, startNode } from "../src/make-data.ts";
-import { RELEASES, type Release, ReleasedProgram, whyAbsent } from "../src/released-program.ts";
+import { PREVIOUS_RELEASE, ReleasedProgram, whyAbsent } from "../src/released-program.ts";
 import { commitBehindBurst } from "./full-connection.ts";
-import { useReleasedServer, workWhileHalfUpgraded } from "./leases-and-queues.ts";
-import { writeAtCommitWhileHalfUpgraded } from "./round-trips.ts";
 import {
-  askReleasedUnderRules,
-  extendRulesWhileHalfUpgraded,
-  setRulesWhileHalfUpgraded,
-} from "./ruled-callers.ts";
-import { convertClusterOfRelease, convertFolderOfRelease } from "./shared-pages.ts";
-import {
-  KVSCTL,
+  type Connect,
   PATIENCE_MS,
   RunningNodes,
   type ServerProgram,
-  whoeverLeads,
+  serverOf,
 } from "./running-nodes.ts";
-
-type Open = (path: string) => Promise<Database>;
-type Connect = (url: string, options?: ClientOptions) => Promise<ConnectedDatabase>;
 
 let released: ReleasedProgram;
 let releasedServer: ServerProgram;
 let connectReleased: Connect;
-let openReleased: Open;
 let folder: string;
 
 beforeEach(() => {
@@ -66,69 +43,27 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-for (const release of RELEASES) {
-  const missingCommit = await whyAbsent(release);
-  describe.skipIf(missingCommit !== undefined)(
-    missingCommit ?? `beside programs of ${release.name}`,
-    () => {
-      beforeAll(async () => {
-        released = await ReleasedProgram.unpack(release);
-        const main = released.pathOf("apps/server/src/main.ts");
-        const bundle = await bundleProgram(main, released.pathOf("bundle"));
-        // The first release has no network thread.
-        releasedServer = [...NODE_FLAGS, bundle, ...(release.format > 1 ? THREAD_FLAGS : [])];
-        ({ connect: connectReleased } = released.load("packages/client/wiring/index.ts") as {
-          readonly connect: Connect;
-        });
-        ({ open: openReleased } = released.load("packages/query/wiring/index.ts") as {
-          readonly open: Open;
-        });
-      });
+const missingCommit = await whyAbsent(PREVIOUS_RELEASE);
 
-      afterAll(() => released.remove());
+describe.skipIf(missingCommit !== undefined)(missingCommit ?? "beside programs of 0.2.0", () => {
+  beforeAll(async () => {
+    released = await ReleasedProgram.unpack(PREVIOUS_RELEASE);
+    releasedServer = await serverOf(released, PREVIOUS_RELEASE);
+    ({ connect: connectReleased } = released.load("packages/client/wiring/index.ts") as {
+      readonly connect: Connect;
+    });
+  });
 
-      testHandshakes();
-      testClientsAndData(release);
-      testClusters(release);
-      testNewerFormats();
-      testReadReplicas();
-      test("a released client commits through a full connection, and its burst keeps its order", () =>
-        commitBehindBurst(folder, connectReleased));
-      if (release.format < 24)
-        test("long values of the release open unchanged, can go back, and convert on request", () =>
-          convertFolderOfRelease(folder, openReleased));
-      if (release.format === 22)
-        test("a cluster refuses to convert its long values until the last node is upgraded", () =>
-          convertClusterOfRelease(folder, releasedServer));
-      if (release.format < 22) {
-        test("leases and queues work on a released server, or say that it is too old", () =>
-          useReleasedServer(folder, releasedServer, release.format));
-        test("a released server serves no ruled caller", () =>
-          askReleasedUnderRules(folder, releasedServer, release.format));
-      } else {
-        testSharedApplication();
-      }
-      if (release.format === 22)
-        test("the rules of format 23 are refused, whichever release leads, until the last node is upgraded", () =>
-          extendRulesWhileHalfUpgraded(folder, releasedServer));
-      if (release.format > 1 && release.format < 21) testDeclarations();
-      if (release.format === 2) testLocations();
-      if (release.format === 2) testNewerIndexes();
-      if (release.format === 16) {
-        test("rules for documents are refused until the last node is upgraded", () =>
-          setRulesWhileHalfUpgraded(folder, releasedServer));
-        test("the writes of atCommit are all or nothing, whichever release leads", () =>
-          writeAtCommitWhileHalfUpgraded(folder, releasedServer));
-        test("leases and queues lose nothing while a released node leads", () =>
-          workWhileHalfUpgraded(folder, releasedServer));
-      }
-      if (release.format === 1) {
-        testRefusalsOfFirstRelease();
-        testValuesBesideFirstRelease();
-      }
-    },
-  );
-}
+  afterAll(() => released.remove());
+
+  testHandshakes();
+  testClientsAndData();
+  testClusters();
+  testReadReplicas();
+  testSharedApplication();
+  test("a released client commits through a full connection, and its burst keeps its order", () =>
+    commitBehindBurst(folder, connectReleased));
+});
 
 function testReadReplicas(): void {
   test("a released client works with a cluster that has a read replica, also through that replica", async () => {
@@ -218,82 +153,6 @@ function testSharedApplication(): void {
   );
 }
 
-function testDeclarations(): void {
-  test("a released program works on in a declared collection, and cannot put its schema back", async () => {
-    await using nodes = await RunningNodes.start(folder, ["n1"]);
-    await using today = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
-    await using earlier = await connectReleased(nodes.url, { timeoutMs: PATIENCE_MS });
-    const [old, schema] = [{ required: ["name"] }, { required: ["login"] }];
-    const users = today.collection("users");
-    await users.setSchema(schema);
-    await earlier.collection("users", { schema: old }).count();
-    expect((await users.schema())?.schema).toEqual(old);
-
-    await protocol.migrate(today, { collections: { users: { schema } } });
-
-    const stale = earlier.collection("users", { schema: old });
-    expect(await stale.count()).toBe(0);
-    await stale.setSchema(old);
-    await expect(stale.dropSchema()).rejects.toThrow("COLLECTION_DECLARED");
-    await expect(
-      earlier.changeCollection("users", { validator: { $jsonSchema: old } }),
-    ).rejects.toThrow("COLLECTION_DECLARED");
-    await users.insert({ login: "ada" });
-    await stale.aggregate([{ $out: "users" }]).toArray();
-    expect(await earlier.collection("users", { schema: old }).count()).toBe(1);
-    expect(await earlier.collections("users")).toHaveLength(1);
-    expect((await users.schema())?.schema).toEqual(schema);
-  });
-
-  test("a released program refuses a folder that has a declared collection", async () => {
-    const database = await open(folder);
-    await protocol.migrate(database, { collections: { users: {} } });
-    await database.close();
-
-    await expect(openReleased(folder)).rejects.toThrow(/format|newer/);
-  });
-}
-
-function testLocations(): void {
-  test("nodes get their locations during an upgrade, and a released leader keeps them", async () => {
-    await using nodes = await RunningNodes.start(folder, ["n1", "n2", "n3"], releasedServer);
-    const upgrade = async (name: string): Promise<void> => {
-      await nodes.whenWhole();
-      await nodes.stop(name);
-      await nodes.start(name, undefined, ["--region", `of-${name}`, "--zone", "a"]);
-      await nodes.whenWhole();
-    };
-    const statusAt = async (name: string): Promise<protocol.ClusterStatus> => {
-      const response = await fetch(nodes.urlOf(name).replace(/^kvs(.*)default$/, "http$1cluster"));
-      return protocol.parseClusterStatus((await response.json()) as DocumentValue);
-    };
-    const regions = async (): Promise<string> =>
-      (await statusAt("n1")).members.map(({ region }) => region).join();
-    const patience = { timeout: PATIENCE_MS };
-    await using database = await connectReleased(nodes.url, { timeoutMs: PATIENCE_MS });
-    const transfer = (name: string): Promise<string> =>
-      vi.waitFor(() => database.cluster().transferLeadership(name), patience);
-    await database.kv.put("before", 1);
-
-    await upgrade("n1");
-    await upgrade("n2");
-    await transfer("n1");
-    await expect.poll(regions, patience).toBe("of-n1,of-n2,");
-    await transfer("n3");
-    await nodes.join("n4", releasedServer);
-    await expect.poll(regions, patience).toBe("of-n1,of-n2,,");
-    await upgrade("n3");
-    await transfer("n1");
-
-    await expect.poll(regions, patience).toBe("of-n1,of-n2,of-n3,");
-    const survival = async (): Promise<unknown> =>
-      (await statusAt(await nodes.whenWhole())).survival?.largest;
-    await expect.poll(survival, patience).toBe("region");
-    expect((await database.cluster().getClusterStatus()).members).toHaveLength(4);
-    expect(await database.kv.get("before")).toBe(1);
-  });
-}
-
 function testHandshakes(): void {
   test("messages of handshakes and clusters are the same bytes, and mean the same to both", () => {
     const before = released.load("packages/protocol/src/index.ts") as typeof protocol;
@@ -344,83 +203,8 @@ function testHandshakes(): void {
   });
 }
 
-function testRefusalsOfFirstRelease(): void {
-  test("a released server answers a new query rightly, or refuses it", async () => {
-    const server = await ServerProcess.start({ dataDir: folder, program: releasedServer });
-    onTestFinished(() => endAll([server]));
-    const database = await connect(server.url, { timeoutMs: PATIENCE_MS });
-    const things = database.collection("things");
-    await things.insertMany([{ _id: "a" }, { _id: "B" }]);
-
-    for (const query of [
-      { collation: { locale: "en" }, sort: "_id" },
-      { filter: { _id: { $ne: new ObjectId("0".repeat(24)) } } },
-      { projection: { copy: "$_id" } },
-      { after: "" },
-    ]) {
-      await expect(things.find(query).toArray()).rejects.toMatchObject({ outcome: "none" });
-    }
-    await expect(things.find().page()).rejects.toMatchObject({ code: "PROTOCOL_UNKNOWN_CODE" });
-
-    const found = await things.find({ sort: ["_id", "desc"], limit: 0 }).toArray();
-    expect(found).toEqual([{ _id: "a" }, { _id: "B" }]);
-    await database.close();
-  });
-
-  test("kvsctl sets and removes members on a released server, which has no updates", async () => {
-    const server = await ServerProcess.start({ dataDir: folder, program: releasedServer });
-    onTestFinished(() => endAll([server]));
-    await using database = await connect(server.url, { timeoutMs: PATIENCE_MS });
-    await database.collection("things").insert({ _id: "a", n: 1, note: "x" });
-
-    const words = ["update", "things", "a", '{"$set":{"n":2},"$unset":{"note":""}}'];
-    const options = ["--url", server.url, "--timeout", String(PATIENCE_MS)];
-    await promisify(execFile)(process.execPath, [KVSCTL, ...words, ...options]);
-
-    expect(await database.collection("things").get("a")).toEqual({ _id: "a", n: 2 });
-  });
-
-  test("a released client that is over a limit gets an error that it can act on", async () => {
-    const environment = createNodeEnvironment();
-    await using server = await Server.start(environment, {
-      databases: new EngineDatabases(environment),
-      port: 0,
-      addressLimits: { bytesPerSecond: 100 },
-    });
-    const url = `kvs://127.0.0.1:${server.port}/default`;
-    const database = await connectReleased(url, { timeoutMs: PATIENCE_MS });
-    await database.kv.put("k", "v".repeat(100_000));
-
-    await expect(database.kv.put("k", 2)).rejects.toMatchObject({
-      code: "RATE_LIMITED",
-      retryable: true,
-      outcome: "none",
-      details: { limit: "bytes", retryAfterMs: expect.any(Number) as number },
-    });
-    await database.close();
-  });
-
-  test("a released client is told that a server needs a login, and loses what it had open", async () => {
-    const server = await ServerProcess.start({ dataDir: folder });
-    onTestFinished(() => endAll([server]));
-    const options = { timeoutMs: PATIENCE_MS };
-    await using early = await connectReleased(server.url, options);
-    await early.kv.put("k", 1);
-    const root = { user: "root", password: "correct horse", setupCode: "" };
-    await using admin = await connect(server.url, { ...options, ...root });
-
-    await expect(early.kv.put("k", 2)).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
-    await expect(connectReleased(server.url, options)).rejects.toMatchObject({
-      code: "UNAUTHENTICATED",
-      retryable: false,
-      message: expect.stringContaining("upgrade the client") as string,
-    });
-    expect(await admin.kv.get("k")).toBe(1);
-  });
-}
-
-function testClientsAndData({ format }: Release): void {
-  test("clients and servers of both understand each other, and open each other's data", async () => {
+function testClientsAndData(): void {
+  test("clients and servers of both understand each other, and the current server opens the data of both", async () => {
     const today = { dataDir: join(folder, "today") };
     const before = { dataDir: join(folder, "released") };
     const program = releasedServer;
@@ -437,10 +221,8 @@ function testClientsAndData({ format }: Release): void {
       const reader = await [connect, connectReleased][at]!(server.url, { timeoutMs: PATIENCE_MS });
 
       await fill(writer);
-      if (format > 1) {
-        features.push(await useFeatures(writer, false));
-        await checkFeatures(reader, features[at]!);
-      }
+      features.push(await useFeatures(writer, false));
+      await checkFeatures(reader, features[at]!);
       await transact(writer);
 
       expect(await readContent(writer)).toEqual(await readContent(reader));
@@ -456,46 +238,38 @@ function testClientsAndData({ format }: Release): void {
     }
     await Promise.all(servers.map((server) => server.stop()));
 
-    const exchanged = await Promise.all([
-      ServerProcess.start({ ...today, program }),
-      ServerProcess.start(before),
-    ]);
-    onTestFinished(() => endAll(exchanged));
-    for (const [at, server] of exchanged.entries()) {
+    const restarted = await Promise.all([ServerProcess.start(today), ServerProcess.start(before)]);
+    onTestFinished(() => endAll(restarted));
+    for (const [at, server] of restarted.entries()) {
       await using reader = await connect(server.url, { timeoutMs: PATIENCE_MS });
       expect(await readContent(reader)).toEqual(contents[at]);
-      if (format > 1) await writeWithFeatures(reader, features[at]!);
+      await writeWithFeatures(reader, features[at]!);
     }
-    await Promise.all(exchanged.map((server) => server.stop()));
+    await Promise.all(restarted.map((server) => server.stop()));
   });
 }
 
-const ALL_AGREE = { n1: "agrees", n2: "agrees", n3: "agrees" };
+const NAMES = ["n1", "n2", "n3"];
+const ALL_AGREE = { verdict: "ok", n1: "agrees", n2: "agrees", n3: "agrees", w1: "agrees" };
 
-/**
- * The verdict of a verification, and the state of each copy.
- *
- * @param leader A node of today's program. It is made the leader again whenever a released node refuses the request.
- */
-async function verify(nodes: RunningNodes, leader?: string): Promise<object> {
+/** Verifies the cluster, and returns the verdict and the state of each copy. */
+async function verify(nodes: RunningNodes): Promise<object> {
   await using database = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
-  const { verdict, copies } = await vi.waitFor(
-    async () => {
-      if (leader !== undefined && (await nodes.whenWhole()) !== leader)
-        await database.cluster().transferLeadership(leader);
-      await using client = await connect(leader === undefined ? nodes.url : nodes.urlOf(leader), {
-        timeoutMs: PATIENCE_MS,
-      });
-      return await client.verify();
-    },
-    { timeout: PATIENCE_MS },
-  );
+  const { verdict, copies } = await vi.waitFor(() => database.verify(), PATIENCE_MS);
   return { verdict, ...Object.fromEntries(copies.map(({ name, state }) => [name, state])) };
 }
 
-function testClusters({ format }: Release): void {
-  test("a running cluster is upgraded node by node, and lacks nothing", async () => {
-    await using nodes = await RunningNodes.start(folder, ["n1", "n2", "n3"], releasedServer);
+async function makeLeader(nodes: RunningNodes, name: string): Promise<void> {
+  await using database = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+  await vi.waitFor(() => database.cluster().transferLeadership(name), PATIENCE_MS);
+}
+
+function testClusters(): void {
+  test("three nodes and a standby are upgraded one by one under writes, and lose none", async () => {
+    await using nodes = await RunningNodes.start(folder, NAMES, releasedServer);
+    await nodes.whenWhole();
+    const standbyFlags = (): string[] => ["--standby-of", nodes.url.replace("/default", "")];
+    await using standby = await RunningNodes.start(folder, ["w1"], releasedServer, standbyFlags);
     const writers = [
       new Writer("released", await connectReleased(nodes.url, { timeoutMs: PATIENCE_MS })),
       new Writer("today", await connect(nodes.url, { timeoutMs: PATIENCE_MS })),
@@ -503,241 +277,61 @@ function testClusters({ format }: Release): void {
     const untilAllWrote = (): Promise<unknown> =>
       Promise.all(writers.map((writer) => writer.until(writer.written + 10)));
     const exchange = async (
+      site: RunningNodes,
       name: string,
+      signal: "SIGTERM" | "SIGKILL",
       program?: ServerProgram,
-      isKilled = false,
     ): Promise<void> => {
-      await nodes.stop(name, isKilled ? "SIGKILL" : "SIGTERM");
+      await site.stop(name, signal);
       await untilAllWrote();
-      await nodes.start(name, program);
+      await site.start(name, program);
       await nodes.whenWhole();
       await untilAllWrote();
     };
 
-    const leader = await nodes.whenWhole();
-    const [first, second] = nodes.names.filter((name) => name !== leader);
-    await exchange(first!, undefined, true);
-    await exchange(second!);
-    await exchange(leader); // leadership goes to a node of today's program
-    expect(await verify(nodes)).toEqual({ verdict: "ok", ...ALL_AGREE });
-    await exchange(first!, releasedServer); // and there is a way back
-    if (format > 1) {
-      // Today's leader does all that the release does, in a cluster whose format cannot rise beyond the release's.
-      await using client = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
-      await writeWithFeatures(client, await useFeatures(client, false));
-    }
+    await untilAllWrote();
+    await exchange(standby, "w1", "SIGTERM");
+    await exchange(nodes, "n1", "SIGKILL");
+    // While the releases are mixed, a node can go back to 0.2.0.
+    await exchange(nodes, "n1", "SIGTERM", releasedServer);
+    await exchange(nodes, "n1", "SIGTERM");
+    await makeLeader(nodes, "n1");
+    await using client = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+    const features = await useFeatures(client, false);
+    await exchange(nodes, "n2", "SIGTERM");
+    await makeLeader(nodes, "n3");
+    await writeWithFeatures(client, features);
+    await expect.poll(() => verify(nodes)).toEqual(ALL_AGREE);
+    await exchange(nodes, "n3", "SIGTERM");
 
+    await untilAllWrote();
     await Promise.all(writers.map((writer) => writer.stop()));
-    // The leader waits 15 seconds for a node that cannot verify, so the usual run does this for one such release.
-    const unableToVerify = RELEASES.filter((each) => each.format < 22);
-    const canVerify = format >= 22;
-    if (canVerify || unableToVerify.slice(-repeats(1)).some((each) => each.format === format)) {
-      const incomplete = { verdict: "incomplete", ...ALL_AGREE, [first!]: "not-compared" };
-      const found = await verify(nodes, second);
-      expect(found).toEqual(canVerify ? { verdict: "ok", ...ALL_AGREE } : incomplete);
-      await using client = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
-      await vi.waitFor(() => client.cluster().transferLeadership(first), { timeout: PATIENCE_MS });
-      await client.kv.put("led by the released node", 1);
-    }
-    await nodes.whenWhole();
-    for (const name of nodes.names) {
-      await using database = await connect(nodes.urlOf(name), {
-        timeoutMs: PATIENCE_MS,
-        spreadReads: true,
-      });
+    expect(await verify(nodes)).toEqual(ALL_AGREE);
+    for (const url of [...NAMES.map((name) => nodes.urlOf(name)), standby.url]) {
+      await using database = await connect(url, { timeoutMs: PATIENCE_MS, spreadReads: true });
       for (const writer of writers) await writer.expectAll(database);
     }
-    await nodes.stopAll();
   });
 
-  test("a node of each joins a cluster of the other, and gets all data", async () => {
-    for (const [at, founder] of [releasedServer, undefined].entries()) {
-      await using nodes = await RunningNodes.start(join(folder, `${at}`), ["n1"], founder);
-      const writer = new Writer("any", await connect(nodes.url, { timeoutMs: PATIENCE_MS }));
-      await writer.until(60); // as a rule the log is cut by then, and the new node is sent an image
+  test("a current node joins a released leader, a released node joins the current one, and both get all data", async () => {
+    await using nodes = await RunningNodes.start(folder, ["n1"], releasedServer);
+    const writer = new Writer("any", await connect(nodes.url, { timeoutMs: PATIENCE_MS }));
+    await writer.until(60); // as a rule the log is cut by then, and a new node is sent an image
 
-      await nodes.join("n2", founder === undefined ? releasedServer : undefined);
+    await nodes.join("n2");
+    await nodes.whenWhole();
+    await makeLeader(nodes, "n2");
+    await nodes.join("n3", releasedServer);
 
-      await nodes.whenWhole();
-      await writer.until(writer.written + 10);
-      await writer.stop();
-      await using database = await connect(nodes.urlOf("n2"), {
-        timeoutMs: PATIENCE_MS,
-        spreadReads: true,
-      });
+    await nodes.whenWhole();
+    await writer.until(writer.written + 10);
+    await writer.stop();
+    for (const name of ["n2", "n3"]) {
+      const options = { timeoutMs: PATIENCE_MS, spreadReads: true };
+      await using database = await connect(nodes.urlOf(name), options);
       await writer.expectAll(database);
-      await nodes.stopAll();
     }
   });
-}
-
-function testValuesBesideFirstRelease(): void {
-  test("widths of numbers work beside the release; new types wait until it is gone", async () => {
-    await using nodes = await RunningNodes.start(folder, ["n1", "n2"], releasedServer);
-    await nodes.whenWhole();
-    await nodes.stop("n1");
-    await using first = closing(
-      await startNode({ name: "n1", path: nodes.pathOf("n1"), nodes: nodes.founders }),
-    );
-    await nodes.whenWhole();
-    await using database = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
-    const value = new ObjectId("60a000000000000000000001");
-    const writes = [
-      () => database.kv.put("new", value),
-      () => database.kv.batch([{ type: "put", key: "new", value }]),
-      () => database.transaction((tx) => tx.put("new", value)),
-      () => database.users().create("root", { password: "secret", roles: ["admin"] }),
-      () => database.collection("things").createIndex("$**"),
-    ];
-
-    await lead(first.running, nodes);
-    for (const write of writes) {
-      await expect(write()).rejects.toMatchObject({
-        code: "CLUSTER_VERSION",
-        outcome: "none",
-        details: { nodes: "n2" },
-      });
-    }
-    await database.kv.put("widths", [5n, new Double(5), new Map([["a", 1]])]);
-
-    await using older = await connectReleased(nodes.urlOf("n2"), {
-      timeoutMs: PATIENCE_MS,
-      spreadReads: true,
-    });
-    expect(await older.kv.get("widths")).toEqual([5, 5, { a: 1 }]);
-    expect(await older.kv.get("new")).toBeUndefined();
-
-    await nodes.stop("n2");
-    await using _second = closing(
-      await startNode({ name: "n2", path: nodes.pathOf("n2"), nodes: nodes.founders }),
-    );
-    await nodes.whenWhole();
-    await database.transaction((tx) => tx.put("new", value));
-    expect(await database.kv.get("new")).toStrictEqual(value);
-  });
-}
-
-/** The kinds of indexes that came after the releases: their fields and options, and a stage that needs each. */
-const NEWER_INDEXES = [
-  [{ title: "search" }, {}, { $search: { text: { path: "title", query: "lamp" } } }],
-  [
-    { place: "vector" },
-    { dimensions: 2, similarity: "cosine" },
-    { $vectorSearch: { queryVector: [1, 2], limit: 1 } },
-  ],
-  [{ place: "2dsphere" }, {}, { $geoNear: { near: [1, 2], spherical: true } }],
-] as const;
-
-function testNewerIndexes(): void {
-  test("newer kinds of indexes and collections are refused until the last node is upgraded", async () => {
-    await using nodes = await RunningNodes.start(folder, ["n1", "n2"], releasedServer);
-    const upgrade = async (name: string): Promise<void> => {
-      await nodes.stop(name);
-      await nodes.start(name);
-      await nodes.whenWhole();
-    };
-    await nodes.whenWhole();
-    await upgrade("n1");
-    await using database = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
-    const things = database.collection("things");
-    await things.insert({ _id: "lamp", title: "a red lamp", place: [1, 2] });
-
-    for (const [fields, options] of NEWER_INDEXES) {
-      // A released leader refuses the definition itself, and a busy machine may elect it at any time.
-      await vi.waitFor(async () => {
-        await database
-          .cluster()
-          .transferLeadership("n1")
-          .catch(() => undefined);
-        await expect(things.createIndex(fields, options)).rejects.toMatchObject({
-          code: "CLUSTER_VERSION",
-          message: expect.stringContaining(
-            `${Object.values(fields)[0]!.replace("2dsphere", "geospatial")} indexes`,
-          ),
-          details: { nodes: "n2" },
-        });
-      }, PATIENCE_MS);
-    }
-    const createLog = (): Promise<unknown> =>
-      database.createCollection("log", { capped: true, size: 1000 });
-    const createSeries = (): Promise<unknown> =>
-      database.createCollection("points", { timeseries: { timeField: "at" } });
-    await vi.waitFor(async () => {
-      await database
-        .cluster()
-        .transferLeadership("n1")
-        .catch(() => undefined);
-      await expect(createLog()).rejects.toMatchObject({ code: "CLUSTER_VERSION" });
-      await expect(createSeries()).rejects.toMatchObject({ code: "CLUSTER_VERSION" });
-    }, PATIENCE_MS);
-    await upgrade("n2");
-
-    await vi.waitFor(createLog, PATIENCE_MS);
-    await vi.waitFor(createSeries, PATIENCE_MS);
-    for (const [fields, options, stage] of NEWER_INDEXES) {
-      await vi.waitFor(() => things.createIndex(fields, options), PATIENCE_MS);
-      expect(await things.aggregate([stage]).toArray()).toMatchObject([{ _id: "lamp" }]);
-    }
-    await nodes.stopAll();
-  });
-}
-
-function testNewerFormats(): void {
-  test("what the release would misread stays off beside it, and then keeps it out", async () => {
-    const names = ["n1", "n2"];
-    await using nodes = await RunningNodes.start(folder, names, releasedServer);
-    const startNewer = (name: string): Promise<RunningNode> =>
-      startNode({ ...KNOWS_MORE, name, path: nodes.pathOf(name), nodes: nodes.founders });
-    await nodes.whenWhole();
-    await nodes.stop("n1");
-    const first = await startNewer("n1");
-    await nodes.whenWhole();
-    const enable = (): Promise<void> =>
-      whoeverLeads(async () => {
-        await lead(first, nodes);
-        await first.node.enable(FEATURE);
-      });
-
-    await expect(enable()).rejects.toMatchObject({
-      code: "CLUSTER_VERSION",
-      details: { nodes: "n2" },
-    });
-    await nodes.stop("n2");
-    const second = await startNewer("n2");
-    await nodes.whenWhole();
-    await enable();
-    await Promise.all([first.close(), second.close()]);
-
-    for (const name of names) {
-      const flags = ["--node-id", name];
-      const options = { dataDir: nodes.pathOf(name), flags, program: releasedServer };
-      const { exitCode, stderr } = await ServerProcess.run(options);
-      expect([exitCode, stderr]).toEqual([
-        1,
-        expect.stringMatching(/(?:another|a different) version/),
-      ]);
-      await expect(openReleased(nodes.pathOf(name))).rejects.toThrow("PAGER_UNKNOWN_VERSION");
-    }
-  });
-}
-
-/** A feature that only tests know, and a program that knows it. */
-const FEATURE = { name: "tested things", format: newestFormat(noTestHooks) + 1 };
-const KNOWS_MORE = {
-  environment: { ...createNodeEnvironment(), hooks: { ...noTestHooks, furtherFormats: 1 } },
-};
-
-function closing(running: RunningNode): AsyncDisposable & { readonly running: RunningNode } {
-  return { running, [Symbol.asyncDispose]: () => running.close() };
-}
-
-/** Sees to it that a node leads, and takes writes. */
-async function lead({ node }: RunningNode, nodes: RunningNodes): Promise<void> {
-  await using database = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
-  while ((await database.cluster().getLeader())?.name !== node.name) {
-    await vi.waitFor(() => database.cluster().transferLeadership(node.name), PATIENCE_MS);
-  }
-  await database.kv.put("who leads", node.name);
 }
 
 /** Ends what a test that failed left running. */

@@ -16,7 +16,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { shuffle } from "@kvs/env";
 import { changedEnvironment, changesOf } from "@kvs/mutants-tool";
 import { bundleProgram } from "@kvs/released-tool/bundle-program";
-import { RELEASES, ReleasedProgram, whyAbsent } from "@kvs/released-tool/released-program";
+import { PREVIOUS_RELEASE, ReleasedProgram, whyAbsent } from "@kvs/released-tool/released-program";
 import { builtFile } from "../built-package.ts";
 import { HistoryFile } from "../cluster/history-file.ts";
 import { findDifferences, readReplica } from "../cluster/kept-data.ts";
@@ -33,7 +33,6 @@ import { isRoot } from "../requirements.ts";
 import { type Scenario, type ScenarioContext, skippedBecause } from "../scenario.ts";
 import { type Tally, emptyTally, note } from "../tally.ts";
 
-const RELEASE = RELEASES.find(({ name }) => name === "3f42e9e0")!;
 const SERVER_SOURCE = "apps/server/src/main.ts";
 const DEFAULT_MINUTES = 60;
 /** The shortest fault outlasts an election. The longest outlasts the ten seconds after which a silent node is given up. */
@@ -53,7 +52,9 @@ export const everything: Scenario = {
   rounds: Infinity,
   isOnlyByName: true,
   async run(context) {
-    const lack = isRoot() ? await whyAbsent(RELEASE) : "it mounts file systems, which needs root";
+    const lack = isRoot()
+      ? await whyAbsent(PREVIOUS_RELEASE)
+      : "it mounts file systems, which needs root";
     if (lack !== undefined) return skippedBecause(lack);
     const { sandbox, progress } = context;
     const tally = emptyTally();
@@ -250,7 +251,7 @@ class Run {
 
 /** The servers of the release and of today. Mutants change sources as they load, so they cannot use a build. */
 async function buildPrograms({ sandbox, mutants }: ScenarioContext): Promise<[Program, Program]> {
-  const released = await ReleasedProgram.unpack(RELEASE);
+  const released = await ReleasedProgram.unpack(PREVIOUS_RELEASE);
   sandbox.later(() => rmSync(released.folder, { recursive: true, force: true }));
   const file = await bundleProgram(released.pathOf(SERVER_SOURCE), released.pathOf("bundle"));
   const built = builtFile("kvs-server.js");
