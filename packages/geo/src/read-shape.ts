@@ -75,7 +75,7 @@ function readIfNoFigure(value: Value): Point | string | undefined {
 }
 
 /**
- * Reads an object that begins with a number as a pair, even if it is GeoJSON. Indexes of format 12 have that rule.
+ * Reads an object that begins with a number as a pair, even if it is GeoJSON. Outdated indexes have that rule.
  *
  * @returns `undefined` for any other value. `readShape` reads those.
  */

@@ -218,15 +218,4 @@ export const mutants = [
     replace: "this.#latest?.centroids.length > 0",
     tests: { [RECALL]: "an index that grows from nothing" },
   },
-  {
-    id: "cache.shape-parsing-mode",
-    breaks: "a collection with an older geo index gets a shape that was read by the newer rule",
-    file: "packages/query/src/indexes/shape-cache.ts",
-    find: "[shared.owner, readsPairsFirst, ",
-    replace: "[shared.owner, ",
-    tests: {
-      "packages/query/test/indexes/geo/pairs-first.slow.test.ts":
-        "a large shape that two collections hold",
-    },
-  },
 ];

@@ -8,7 +8,6 @@ import {
   type VersionedValue,
   type WriteCall,
 } from "@kvs/txn";
-import { takeGeoRule } from "../indexes/geo/pairs-first.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import {
   checkedIdKey,
@@ -25,7 +24,7 @@ import type { DocumentRows } from "./document-rows.ts";
 import { FoundKeys, tooLarge } from "./found-keys.ts";
 import type { Modifier, ModifyCall, TransactionBody } from "./modify-call.ts";
 import { Total } from "./modify-total.ts";
-import { catalogForWrite, mutationsFor } from "./mutations-for.ts";
+import { mutationsFor } from "./mutations-for.ts";
 import { QueryExecution } from "./query-execution.ts";
 import type { WriteOperation } from "./write-operation.ts";
 
@@ -225,18 +224,10 @@ export class ModifyRows implements Modifier {
   }
 
   #matcher(batch: Batch): (key: Uint8Array, row: Uint8Array) => Soon<boolean> {
-    const { documents, operation, isOnlyKey } = batch;
+    const { documents, operation } = batch;
     if (operation.isById) return () => true; // the key has decided it
     const execution = new QueryExecution(operation.plan, this.#call.source(documents));
-    const { rows, catalogs } = documents;
-    const { space } = this.collection;
-    return (key, row) => {
-      // A query gives the plan its collection's rule for coordinates. A write by `_id` has run no query, and does that here.
-      const ruling = isOnlyKey
-        ? takeGeoRule(operation.plan, () => catalogForWrite({ rows, catalogs, space }))
-        : undefined;
-      return andThen(ruling, () => execution.matches(storedDocument(key, row)));
-    };
+    return (key, row) => execution.matches(storedDocument(key, row));
   }
 
   /** What becomes of a document that matches; `undefined` if it stays as it is. */

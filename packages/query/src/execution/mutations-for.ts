@@ -77,11 +77,7 @@ async function ifAllowed(
 }
 
 /** The catalog that a write of this collection has to follow. */
-export function catalogForWrite({
-  rows,
-  catalogs,
-  space,
-}: CollectionRows): Catalog | Promise<Catalog> {
+function catalogForWrite({ rows, catalogs, space }: CollectionRows): Catalog | Promise<Catalog> {
   return newCatalogsOf(rows)?.catalogOf(space) ?? catalogs.current(space);
 }
 

@@ -19,7 +19,6 @@ import {
   throwIfCanceled,
 } from "@kvs/env";
 import { Encoded, type Explanation, type FindQuery, decodeQuerySoon } from "@kvs/protocol";
-import { takeGeoRule } from "../indexes/geo/pairs-first.ts";
 import { planForSource } from "../indexes/series/sorted-meta.ts";
 import { COLLATION_COST } from "../language/collation/collation.ts";
 import { parsePath } from "../language/document-path.ts";
@@ -337,7 +336,6 @@ export class QueryExecution extends ManyFields implements Turns {
     // Indexing the lists may pause. It comes after `open`, so that the query sees the moment of its start.
     if (this.plan.lists.length > 0) yield* this.#index();
     if (this.plan.limit <= 0) return undefined;
-    yield takeGeoRule(this.plan, () => search.catalog());
     if (this.#paging !== undefined) yield this.#planPage(this.#paging, search);
     yield search.choose(this.#explains);
     this.#check();

@@ -3,7 +3,7 @@ import { inTurns } from "@kvs/env";
 import { relatesInSlices } from "@kvs/geo";
 import { parsePath } from "../language/document-path.ts";
 import { type FilterNode, type GeoTest } from "../language/filter/filter-node.ts";
-import { readsPairsFirstOf, regionOf } from "../language/filter/geo-test.ts";
+import { regionOf } from "../language/filter/geo-test.ts";
 import { type Decoding } from "../language/stored-members.ts";
 import { type CollectionView } from "../plans/collection-view.ts";
 import { type DocumentSearch } from "../plans/document-search.ts";
@@ -69,11 +69,7 @@ export class ShapeCondition {
   /** @param bytes From `largeShapeIn`. */
   holds(bytes: Uint8Array, means: Decoding): Promise<boolean> {
     const [test, { catalogs, space }] = [this.#test, this.#view];
-    const stored = {
-      bytes,
-      readsPairsFirst: readsPairsFirstOf(test),
-      shared: catalogs.sharedFor(space),
-    };
+    const stored = { bytes, shared: catalogs.sharedFor(space) };
     return catalogs.shapes.ask(stored, means, async (shape) =>
       inTurns(relatesInSlices(shape, test.relation, regionOf(test)), means.turns),
     );

@@ -20,7 +20,6 @@ import {
   decodeQuerySoon,
   protocolError,
 } from "@kvs/protocol";
-import { takeGeoRule } from "../indexes/geo/pairs-first.ts";
 import { rowKeyOfEntry } from "../indexes/index-rows.ts";
 import { cappedStateKey, decodeCappedState } from "../indexes/natural/capped-state.ts";
 import { type OrderIndex, entriesAfter, numberOfEntry } from "../indexes/natural/order-index.ts";
@@ -129,7 +128,6 @@ export class TailStep implements Batches<FoundDocument> {
       const { order } = await view.catalog();
       if (order?.cap === undefined)
         throw badTail(`requires a capped collection, but ${quote(collection)} is not capped`);
-      await takeGeoRule(execution.plan, () => view.catalog());
       const found = await this.#readAfter(view, order, from, execution);
       return { ...found, id: view.space, timestamp: view.rows.timestamp! };
     } finally {

@@ -78,7 +78,7 @@ export interface StoredIndex {
   readonly space: number;
   readonly state: IndexState;
   readonly definition: NamedDefinition;
-  /** Of a geo index with the feature `GEOJSON_FIRST`: geo/pairs-first.ts. */
+  /** Set for a geospatial index, unless it is outdated: geo/geo-rule.ts. */
   readonly readsGeoJsonFirst?: true;
 }
 

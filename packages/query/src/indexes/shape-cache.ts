@@ -8,8 +8,7 @@
  */
 import { crc32, decodeExactListedInTurns, decodedSizeInTurns } from "@kvs/codec";
 import { type CacheEntry, FairCache, inTurns } from "@kvs/env";
-import { type Figure, type Shape } from "@kvs/geo";
-import { readStoredShape } from "../language/filter/geo-test.ts";
+import { type Figure, type Shape, readShapeInSlices } from "@kvs/geo";
 import { type Decoding } from "../language/stored-members.ts";
 import { haveSameBytes } from "./indexed-members.ts";
 import type { Shared } from "./packed/packing.ts";
@@ -22,8 +21,6 @@ const KEY_BYTES = 4096;
 /** A value that an index has validated. */
 export interface EncodedShape {
   readonly bytes: Uint8Array;
-  /** As for `readStoredShape`. */
-  readonly readsPairsFirst: boolean;
   readonly shared: Shared;
 }
 
@@ -46,7 +43,7 @@ export class ShapeCache {
     { turns, decoding }: Decoding,
     question: (shape: Shape) => Promise<boolean>,
   ): Promise<boolean> {
-    const { bytes, readsPairsFirst } = stored;
+    const { bytes } = stored;
     const key = keyOf(stored);
     const find = async (): Promise<CachedShape | undefined> => {
       const cached = this.#shapes.get(key);
@@ -61,7 +58,7 @@ export class ShapeCache {
         return question(cached.figure);
       }
       const value = await decodeExactListedInTurns(bytes, turns);
-      const shape = await inTurns(readStoredShape(value, true, readsPairsFirst), turns);
+      const shape = await inTurns(readShapeInSlices(value, true), turns);
       if (typeof shape === "string") return false;
       if (shape.type === "figure") this.#keep(key, stored, shape, decodedBytes);
       return question(shape);
@@ -92,9 +89,9 @@ export class ShapeCache {
   }
 }
 
-function keyOf({ bytes, readsPairsFirst, shared }: EncodedShape): string {
+function keyOf({ bytes, shared }: EncodedShape): string {
   const checksum = crc32(bytes.subarray(-KEY_BYTES), crc32(bytes.subarray(0, KEY_BYTES)));
-  return [shared.owner, readsPairsFirst, bytes.length, checksum].join();
+  return [shared.owner, bytes.length, checksum].join();
 }
 
 function heapBytesOf({ paths, polygons }: Figure): number {

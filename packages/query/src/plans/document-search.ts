@@ -11,7 +11,6 @@ import {
   type CollectionView,
   type DocumentSource,
   NO_ID_INDEX,
-  catalogOfSource,
   isInTransaction,
 } from "./collection-view.ts";
 import { type QueryPlan } from "./query-plan.ts";
@@ -176,11 +175,6 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
       query,
       "distinct" in need ? [need.distinct] : (need.paths ?? need.orderedPaths),
     );
-  }
-
-  /** The catalog at the moment of `open`. A read by `_id` has no view, and takes the current one. */
-  catalog(): Catalog | undefined | Promise<Catalog | undefined> {
-    return this.#isById ? catalogOfSource(this.#deps.source) : this.#view?.catalog();
   }
 
   /** Replaces the query between `open` and `choose`, because the order of pages depends on the collection. */

@@ -21,7 +21,7 @@ class Shapes {
   async read(value: DocumentValue, owner = "app"): Promise<unknown> {
     const shared = { caches: this.caches, owner, user: 1 };
     const asked: unknown[] = [];
-    const stored = { bytes: encodeDocument(value), readsPairsFirst: false, shared };
+    const stored = { bytes: encodeDocument(value), shared };
     await this.#cache.ask(stored, MEANS, async (shape) => asked.push(shape) > 0);
     expect(asked).toHaveLength(1);
     return asked[0];

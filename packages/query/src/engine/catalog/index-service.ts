@@ -38,7 +38,7 @@ import { IndexBuilder, type UpkeepDependencies } from "../background/index-build
 import { IndexPacker } from "../background/index-packer.ts";
 import { SeriesPacker } from "../background/series-packer.ts";
 import { checkSeriesIndex } from "../../indexes/series/series-options.ts";
-import { ruleOfNewIndex } from "../../indexes/geo/pairs-first.ts";
+import { ruleOfNewIndex } from "../../indexes/geo/geo-rule.ts";
 import { ID_INDEX, checkDefinition, haveSameRows } from "../../indexes/index-definition.ts";
 import type { NamedDefinition } from "../../indexes/index-kind.ts";
 import { featureOf, kindOf } from "../../indexes/index-kinds.ts";
@@ -158,18 +158,18 @@ export class IndexService {
     let index = sameAs(compared(entry), definition);
     if (index === undefined) {
       definition = await enableForm(this.#rows, forms);
-      const ruleIn = await ruleOfNewIndex(this.#rows, definition);
       const fresh: StoredIndex = {
         space: await this.#spaces.takeNumber(),
         state: entry.windowMs === undefined ? "building" : "ready", // it has no rows in a time series
         definition,
+        ...ruleOfNewIndex(definition),
       };
       const add = (found: CatalogEntry): CatalogEntry | undefined => {
         this.#spaces.requireNamed(space, collection);
         if (found.windowMs !== entry.windowMs) throw collectionMoved(collection);
         index = sameAs(compared(found), definition);
         const others = fresh.state === "ready" ? compared(found) : withoutBuildOf(found, name);
-        return index === undefined ? withIndex(others, { ...fresh, ...ruleIn(others) }) : undefined;
+        return index === undefined ? withIndex(others, fresh) : undefined;
       };
       if (await this.#catalogs.change(space, add, write, onCommit)) {
         this.#noteCreator(fresh.space, principal);

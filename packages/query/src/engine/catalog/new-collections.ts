@@ -17,7 +17,7 @@ import {
   type NewCatalogs,
   encodeEntry,
 } from "../../indexes/catalog.ts";
-import { ruleOfNewIndex } from "../../indexes/geo/pairs-first.ts";
+import { ruleOfNewIndex } from "../../indexes/geo/geo-rule.ts";
 import { ID_INDEX } from "../../indexes/index-definition.ts";
 import { askedIndex, enableForm, sameAs, withIndex } from "./index-service.ts";
 import { checkedOptions, featureOfOptions, hiddenIndexes } from "./collection-service.ts";
@@ -138,9 +138,8 @@ export class NewCollections implements NewCatalogs {
         );
     }
     const definition = await enableForm(store, forms);
-    const ruleIn = await ruleOfNewIndex(store, definition);
     const index = { space: await spaces.takeNumber(), state: "ready", definition } as const;
-    this.#keep(collection, space, withIndex(entry, { ...index, ...ruleIn(entry) }));
+    this.#keep(collection, space, withIndex(entry, { ...index, ...ruleOfNewIndex(definition) }));
     return answer;
   }
 

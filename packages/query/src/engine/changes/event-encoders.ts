@@ -33,10 +33,9 @@ import {
 } from "../../execution/aggregate/stage.ts";
 import { type DocumentRows } from "../../execution/document-rows.ts";
 import { decodeValueRow, keyOfRow, sequenceOf, storedDocument } from "../../rows/rows.ts";
-import { takeGeoRule } from "../../indexes/geo/pairs-first.ts";
 import { isSeriesKey } from "../../indexes/series/series-rows.ts";
 import { planForSource } from "../../indexes/series/sorted-meta.ts";
-import { type DocumentSource, catalogOfSource } from "../../plans/collection-view.ts";
+import { type DocumentSource } from "../../plans/collection-view.ts";
 import { membersOf } from "../../language/bson-bytes.ts";
 import { errorAt } from "../../language/expression/operator.ts";
 import { type Place } from "./log-reader.ts";
@@ -115,10 +114,7 @@ async function contextOfFeed(
 ): Promise<PipelineContext> {
   return {
     ...contextOf(query, run, await source.collation?.()),
-    fitFilter: async (plan) => {
-      await takeGeoRule(plan, () => catalogOfSource(source));
-      return planForSource(plan, source);
-    },
+    fitFilter: async (plan) => planForSource(plan, source),
   };
 }
 

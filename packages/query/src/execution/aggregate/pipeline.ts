@@ -5,11 +5,9 @@
 import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
 import { closestName, quote } from "@kvs/env";
 import { type StageExplanation } from "@kvs/protocol";
-import { takeGeoRule } from "../../indexes/geo/pairs-first.ts";
 import { readExpression } from "../../language/expression/expression-compiler.ts";
 import { errorAt } from "../../language/expression/operator.ts";
 import { queryError } from "../../language/query-error.ts";
-import { catalogOfSource } from "../../plans/collection-view.ts";
 import { BUCKET_STAGES } from "./buckets.ts";
 import { GAP_STAGES } from "./gap-stages.ts";
 import { GEO_NEAR, geoNearStage } from "./geo-near.ts";
@@ -105,7 +103,7 @@ export async function compilePipeline(
   context: PipelineContext,
   source?: PipelineSource,
 ): Promise<Pipeline> {
-  const within = { ...context, source, fitFilter: filterFitting(context, source) };
+  const within = { ...context, source };
   checkPlaces(given, within);
   const left = rewriteStages(given);
   const query =
@@ -128,21 +126,6 @@ export async function compilePipeline(
     );
   const search = { explaining: () => () => calls[0]?.query };
   return { stage, query: query ?? search, reports: calls.map(({ report }) => report) };
-}
-
-/**
- * Makes later `$match` stages interpret geo locations by the rules of the pipeline's collection. A pipeline without a
- * collection keeps the rules of the enclosing pipeline.
- */
-function filterFitting(
-  { run, fitFilter }: PipelineContext,
-  source: PipelineSource | undefined,
-): PipelineContext["fitFilter"] {
-  if (source === undefined || source.collection === "") return fitFilter;
-  return async (plan) => {
-    await takeGeoRule(plan, () => catalogOfSource(run.source(source.collection)));
-    return plan;
-  };
 }
 
 /** MongoDB's error codes for an `$out` or `$merge` within each of these stages. */

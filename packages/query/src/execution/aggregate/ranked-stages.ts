@@ -14,7 +14,6 @@ import {
   type PlanDescription,
   QUERY_LIMITS,
 } from "@kvs/protocol";
-import { takeGeoRule } from "../../indexes/geo/pairs-first.ts";
 import type { Index } from "../../indexes/index-kind.ts";
 import { INDEX_KINDS } from "../../indexes/index-kinds.ts";
 import {
@@ -131,7 +130,6 @@ export class RankedStage {
     const { run, within } = this.call;
     const view = await source.open(filter?.rule);
     const index = await this.#indexIn(view);
-    if (filter !== undefined) await takeGeoRule(filter, () => view!.catalog());
     if (!run.isExplained) view!.catalogs.reads.add(index.space);
     const started = new RankedRun(this, index);
     const { examined } = started;

@@ -110,7 +110,7 @@ export interface PipelineContext {
    * does.
    */
   readonly source?: PipelineSource | undefined;
-  /** Applies the geo rules of the source collection to a `$match` that has not become part of the query. */
+  /** Adapts the filter of a change feed to its collection, which may be a time series. */
   readonly fitFilter?: ((plan: QueryPlan) => Promise<QueryPlan>) | undefined;
   /** The kinds of metadata that some `$meta` reads, anywhere in the outermost pipeline. */
   readonly metaNames: () => ReadonlySet<keyof DocumentMeta>;

@@ -79,8 +79,7 @@ export function matching(call: StageCall, filter: AnyDocument): Stage {
   const plan = planWithoutIndex(call, filter);
   let stage: Stage | undefined;
   const fitted: Stage = async function* (input) {
-    // A change feed may be opened before its collection exists, so the collection's geo rules are looked up at the
-    // first run.
+    // A change feed may be opened before its collection exists, so its filter is adapted at the first run.
     stage ??= filtering(run, (await within.fitFilter?.(plan)) ?? plan);
     yield* stage(input);
   };

@@ -38,7 +38,7 @@ export interface GeoLayout extends IndexLayout {
   readonly geoFields: readonly number[];
   /** The square of a `2d` index. */
   readonly grid: Grid | undefined;
-  /** As in pairs-first.ts. */
+  /** True for an outdated index: geo-rule.ts. */
   readonly readsPairsFirst: boolean;
 }
 
@@ -56,11 +56,12 @@ export function compileGeoIndex(base: IndexBase & Pick<StoredIndex, "readsGeoJso
     grid: key[0]![1] === "2d" ? gridOf(base.definition) : undefined,
     readsPairsFirst: base.readsGeoJsonFirst !== true,
   };
+  const spherePaths = key.flatMap(([text, order]) => (order === "2dsphere" ? [text] : []));
   return {
     ...layout,
     members: new Set(fields.map(({ path }) => path.names[0]!)),
     planner: new GeoPlanner(layout),
-    shapePaths: key.flatMap(([text, order]) => (order === "2dsphere" ? [text] : [])),
+    shapePaths: layout.readsPairsFirst ? [] : spherePaths,
     entries(members, idKey, flags, keys) {
       const entriesOf = (lists: FieldValues): Iterable<KeyedEntry> => {
         const count = lists?.reduce((product, { length }) => product * length, 1) ?? 0;

@@ -61,7 +61,8 @@ export class GeoPlanner implements IndexPlanner {
 
   #cellsOf(test: GeoTest | undefined, hasFigures: boolean): Intervals {
     if (test === undefined) return ALL;
-    const { grid } = this.index;
+    const { grid, readsPairsFirst } = this.index;
+    if (readsPairsFirst) return [ALL_CELLS]; // rule 2 of geo-rule.ts
     const region = regionOf(test);
     if (grid !== undefined) return rangesOf(coverRegionInGrid(grid, region)).map(intervalOf);
     if (!isOnSphere(region)) return ALL;

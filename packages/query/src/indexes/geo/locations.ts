@@ -1,13 +1,19 @@
 /**
  * Which locations a document has at a path, and which values there a geo index refuses. The rules and codes are MongoDB's.
- * pairs-first.ts explains the parameter `readsPairsFirst`.
+ * geo-rule.ts explains the parameter `readsPairsFirst`.
  */
 import { type AnyDocument, type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
 import { type Sliced, atOnce } from "@kvs/env";
-import { type Grid, type Shape, isOnEarth, readLeadingPair, readPair } from "@kvs/geo";
+import {
+  type Grid,
+  type Shape,
+  isOnEarth,
+  readLeadingPair,
+  readPair,
+  readShapeInSlices,
+} from "@kvs/geo";
 import { type DocumentPath, valuesAt } from "../../language/document-path.ts";
 import { isNumber } from "../../language/expression/arithmetic.ts";
-import { readStoredShape } from "../../language/filter/geo-test.ts";
 import { showValue } from "../../language/show-value.ts";
 import { follow, isArray } from "../index-keys.ts";
 
@@ -35,8 +41,10 @@ export function* locationsIn(
   for (const value of values) {
     const shape = yield* readStoredShape(value, true, readsPairsFirst);
     if (typeof shape !== "string") locations.push({ shape, value });
+    // An outdated index accepts invalid GeoJSON that begins with two numbers. That is no list of locations.
+    const isList = typeof shape === "string" && readLeadingPair(value) === undefined;
     // A filter also looks at the elements that follow the numbers of a pair.
-    const hasMore = typeof shape === "string" || (isArray(value) && value.length > 2);
+    const hasMore = isList || (isArray(value) && value.length > 2);
     for (const member of (hasMore ? membersOf(value) : undefined) ?? []) {
       const inner = yield* readStoredShape(member, true, readsPairsFirst);
       if (typeof inner !== "string") locations.push({ shape: inner, value: member });
@@ -61,6 +69,15 @@ export function* problemOnSphere(
     }
   }
   return undefined;
+}
+
+function* readStoredShape(
+  value: DocumentValue,
+  isTrusted: boolean,
+  readsPairsFirst: boolean,
+): Sliced<Shape | string> {
+  const pair = readsPairsFirst ? readLeadingPair(value) : undefined;
+  return pair ?? (yield* readShapeInSlices(value, isTrusted));
 }
 
 /** A pause follows each figure, because a document may have thousands that are too small to pause. */

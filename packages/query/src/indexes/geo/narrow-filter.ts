@@ -51,9 +51,7 @@ export async function narrowFilterOf(
   { view, query: whole, turns }: { view: CollectionView; query: PlannedQuery; turns: Turns },
 ): Promise<NarrowFilter | undefined> {
   if (cells.isExact) return undefined;
-  const { filter, collation } = whole;
-  const all = { sort: [], skip: 0, wanted: Infinity, paths: undefined };
-  const query = { filter, collation, ...all, isDistinct: false, isCount: false };
+  const query = queryOfAllMatches(whole);
   const planner = new Planner(view, query, turns);
   const choice = await planner.choose(undefined);
   if (choice.plans.some(isScan)) return undefined;
@@ -68,6 +66,12 @@ export async function narrowFilterOf(
     (maxDistance === Infinity && wanted * locations >= rows ** 2);
   const path = new PlannedPath(choice, planner, true);
   return { path, query, afterDocuments: isFirst ? 0 : rows };
+}
+
+/** The query for all documents that match the filter of a search, whole and in any order. */
+export function queryOfAllMatches({ filter, collation }: PlannedQuery): PlannedQuery {
+  const all = { sort: [], skip: 0, wanted: Infinity, paths: undefined };
+  return { filter, collation, ...all, isDistinct: false, isCount: false };
 }
 
 interface Measured {

@@ -7,22 +7,22 @@ import { queryError } from "../../language/query-error.ts";
 import { showValue } from "../../language/show-value.ts";
 import type { SortSpace } from "../../language/sort/external-sorter.ts";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
-import type { AccessPath } from "../../plans/access-path.ts";
+import { type AccessPath, PlannedPath } from "../../plans/access-path.ts";
 import type { IndexFlags } from "../../plans/choice-cache.ts";
 import type { CollectionView } from "../../plans/collection-view.ts";
 import { describePlan } from "../../plans/describe-plan.ts";
 import { type Hint, hintedIndex } from "../../plans/hint.ts";
-import type { IndexPlan } from "../../plans/index-plan.ts";
+import { type IndexPlan, isScan } from "../../plans/index-plan.ts";
 import { ALL } from "../../plans/intervals.ts";
 import { PlanSearch, type PlannedQuery } from "../../plans/plan-search.ts";
 import { type Estimate, Planner, flagsOf } from "../../plans/planner.ts";
 import type { IndexKind, IndexPlanner, IndexSearch } from "../index-kind.ts";
 import { withIndexedMembers } from "../indexed-members.ts";
 import { GeoPlanner } from "./geo-planner.ts";
-import { NarrowFilterReader, narrowFilterOf } from "./narrow-filter.ts";
+import { NarrowFilterReader, narrowFilterOf, queryOfAllMatches } from "./narrow-filter.ts";
 import { type NearPlan, NearReader } from "./near-reader.ts";
+import { NearSortReader } from "./near-sort.ts";
 import { Distances, type Nearness, type NearestLocation } from "./nearness.ts";
-import { readsPairsFirst } from "./pairs-first.ts";
 
 /** A search as `$near` or the stage `$geoNear` gives it. */
 export interface NearRequest {
@@ -45,8 +45,6 @@ export class NearSearch implements IndexSearch {
   lastMeta: DocumentMeta = { geoNearDistance: 0 };
   readonly #request: NearRequest;
   #needsLocation = false;
-  /** The rule of the collection, once `accessPath` has seen it. */
-  #readsPairsFirst = false;
 
   constructor(kind: IndexKind, request: NearRequest) {
     this.kind = kind;
@@ -72,29 +70,26 @@ export class NearSearch implements IndexSearch {
     turns: Turns,
     hint?: Hint,
   ): Promise<AccessPath> {
-    const { planners, entry } = await view.catalog();
-    this.#readsPairsFirst = readsPairsFirst(entry);
+    const { planners } = await view.catalog();
     const allowed = hint === undefined ? planners : hinted(hint, planners);
     const indexes = allowed.filter((planner) => planner instanceof GeoPlanner);
     const path = parsePath(this.#request.path ?? onlyGeoPath(indexes));
     const nearness = this.#request.nearness();
-    let best: NearPlan | undefined;
-    for (const index of indexes.filter((each) => measures(each, path, nearness))) {
-      const found = await planOn(index, path, { view, query, turns });
-      if (found && (!best || boundedFields(found.plan) > boundedFields(best.plan))) best = found;
-    }
-    if (best === undefined) throw this.#unserved(path, nearness);
-    const chosen = best;
-    const distances = new Distances(nearness, path, this.#readsPairsFirst);
+    const planning = { view, query, turns };
+    const measuring = indexes.filter((each) => measures(each, path, nearness));
+    const chosen = await bestPlanOn(measuring, path, planning);
+    if (chosen === undefined) throw this.#unserved(path, nearness);
+    const distances = new Distances(nearness, path);
+    const unordered = chosen.isOutdated ? await pathOfMatches(chosen, planning) : undefined;
     const narrow =
-      hint === undefined
-        ? await narrowFilterOf(chosen.plan, nearness, { view, query, turns })
+      hint === undefined && unordered === undefined
+        ? await narrowFilterOf(chosen.plan, nearness, planning)
         : undefined;
-    const isFilterFirst = narrow?.afterDocuments === 0;
-    const plans = isFilterFirst ? narrow.path.plans : [chosen.plan];
+    const filterFirst = narrow?.afterDocuments === 0 ? narrow.path : unordered;
+    const plans = filterFirst?.plans ?? [chosen.plan];
     const describe = (estimate: Estimate): PlanDescription => ({
       ...describePlan(estimate),
-      ...(isFilterFirst && { sortsDocuments: true }),
+      ...(filterFirst && { sortsDocuments: true }),
     });
     return {
       isSorted: chosen.plan.isSorted,
@@ -103,6 +98,7 @@ export class NearSearch implements IndexSearch {
       open: (given) => {
         const nearestIn = nearestFinder(distances, path, turns, given.sortSpace);
         const deps = { ...given, distances, needsLocation: this.#needsLocation, nearestIn };
+        if (unordered !== undefined) return new NearSortReader(unordered, deps, turns);
         const cells = new NearReader(chosen, deps);
         return narrow === undefined ? cells : new NarrowFilterReader(cells, narrow, deps);
       },
@@ -122,7 +118,7 @@ export class NearSearch implements IndexSearch {
     space: SortSpace,
   ): Promise<StoredDocument[]> {
     const path = parsePath(this.#request.path!);
-    const distances = new Distances(this.#request.nearness(), path, this.#readsPairsFirst);
+    const distances = new Distances(this.#request.nearness(), path);
     const nearestIn = nearestFinder(distances, path, turns, space);
     const found: StoredDocument[] = [];
     for (const document of documents) {
@@ -182,12 +178,52 @@ function measures(planner: GeoPlanner, path: DocumentPath, { unit }: Nearness): 
   return unit !== otherUnit && placeOf(planner, path) !== undefined;
 }
 
+interface Planning {
+  readonly view: CollectionView;
+  readonly query: PlannedQuery;
+  readonly turns: Turns;
+}
+
+interface Candidate extends NearPlan {
+  /** Whether the index may have documents in the wrong cells: geo-rule.ts. */
+  readonly isOutdated: boolean;
+}
+
+async function bestPlanOn(
+  planners: readonly GeoPlanner[],
+  path: DocumentPath,
+  planning: Planning,
+): Promise<Candidate | undefined> {
+  let best: Candidate | undefined;
+  for (const planner of planners) {
+    const found = await planOn(planner, path, planning);
+    if (found && (!best || isBetter(found, best))) best = found;
+  }
+  return best;
+}
+
+function isBetter(one: Candidate, other: Candidate): boolean {
+  if (one.isOutdated !== other.isOutdated) return other.isOutdated;
+  return boundedFields(one.plan) > boundedFields(other.plan);
+}
+
+/** Finds all matches of the filter. The plan on all cells is better than a scan only if another field comes before them. */
+async function pathOfMatches(
+  { plan, place }: NearPlan,
+  { view, query, turns }: Planning,
+): Promise<AccessPath> {
+  const planner = new Planner(view, queryOfAllMatches(query), turns);
+  const choice = await planner.choose(undefined);
+  const isOnCells = place > 0 && choice.plans.some(isScan);
+  return new PlannedPath(isOnCells ? { plans: [plan], isCached: false } : choice, planner, true);
+}
+
 /** The bounds that the rest of the filter gives to the other fields, or `undefined` if the index does not serve it. */
 async function planOn(
   planner: GeoPlanner,
   path: DocumentPath,
-  { view, query, turns }: { view: CollectionView; query: PlannedQuery; turns: Turns },
-): Promise<NearPlan | undefined> {
+  { view, query, turns }: Planning,
+): Promise<Candidate | undefined> {
   const place = placeOf(planner, path)!;
   // A document has a location if it matches, so the index lacks none.
   const index = { ...planner.withAllCellsOf(place), isSparse: false };
@@ -206,8 +242,8 @@ async function planOn(
     plan = search.completePlanOn(index);
   }
   if (plan === undefined || plan.bounds[0] === ALL) return undefined;
-  const { grid } = planner.index;
-  return { plan: { ...plan, isSorted: query.sort.length === 0 }, place, flags, grid };
+  const { grid, readsPairsFirst: isOutdated } = planner.index;
+  return { plan: { ...plan, isSorted: query.sort.length === 0 }, place, flags, grid, isOutdated };
 }
 
 async function readFlags({ rows }: CollectionView, { whole }: GeoPlanner): Promise<IndexFlags> {

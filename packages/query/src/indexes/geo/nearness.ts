@@ -26,16 +26,13 @@ export class Distances {
   /** What an angle, or a distance in the plane, is multiplied by. */
   readonly scale: number;
   readonly #path: DocumentPath;
-  readonly #readsPairsFirst: boolean;
   readonly #unscaled: (shape: Shape) => number | undefined;
 
-  /** @param readsPairsFirst As in pairs-first.ts. */
-  constructor(nearness: Nearness, path: DocumentPath, readsPairsFirst: boolean) {
+  constructor(nearness: Nearness, path: DocumentPath) {
     const { center, unit } = nearness;
     this.nearness = nearness;
     this.scale = unit === "meters" ? EARTH_RADIUS_METERS : 1;
     this.#path = path;
-    this.#readsPairsFirst = readsPairsFirst;
     this.#unscaled =
       unit === "plane"
         ? (shape) => (shape.type === "point" ? flatDistance(center, shape) : undefined)
@@ -55,7 +52,7 @@ export class Distances {
   *nearestIn(members: AnyDocument): Sliced<NearestLocation | undefined> {
     let nearest: NearestLocation | undefined;
     const values = valuesOfPath(members, this.#path);
-    for (const { shape, value } of yield* locationsIn(values, this.#readsPairsFirst)) {
+    for (const { shape, value } of yield* locationsIn(values, false)) {
       const distance = this.to(shape);
       if (distance < (nearest?.geoNearDistance ?? Infinity))
         nearest = { geoNearDistance: distance, geoNearPoint: value };

@@ -5,7 +5,6 @@ import {
   type Relation,
   type Shape,
   type WorkLimit,
-  readLeadingPair,
   readRegionInSlices,
   readShape,
   readShapeInSlices,
@@ -32,29 +31,6 @@ export function hasGeoTest(part: FilterNode | ValueTest): boolean {
   if ("filters" in part) return part.filters.some(hasGeoTest);
   if ("filter" in part) return hasGeoTest(part.filter);
   return "test" in part ? hasGeoTest(part.test) : part.type === "geo";
-}
-
-/** Sets by which rule the geo tests of a filter read stored values, also where they are compiled already. */
-export function readPairsFirstIn(part: FilterNode | ValueTest, readsPairsFirst: boolean): void {
-  if ("filters" in part) for (const each of part.filters) readPairsFirstIn(each, readsPairsFirst);
-  else if ("filter" in part) readPairsFirstIn(part.filter, readsPairsFirst);
-  else if ("test" in part) readPairsFirstIn(part.test, readsPairsFirst);
-  else if (part.type === "geo") preparedRegionOf(part).readsPairsFirst = readsPairsFirst;
-}
-
-/** The rule that `readPairsFirstIn` has set. */
-export function readsPairsFirstOf(test: GeoTest): boolean {
-  return preparedRegionOf(test).readsPairsFirst;
-}
-
-/** As `readShapeInSlices`. @param readsPairsFirst The rule of older indexes: indexes/geo/pairs-first.ts. */
-export function* readStoredShape(
-  value: DocumentValue | undefined,
-  isTrusted: boolean,
-  readsPairsFirst: boolean,
-): Sliced<Shape | string> {
-  const pair = readsPairsFirst ? readLeadingPair(value) : undefined;
-  return pair ?? (yield* readShapeInSlices(value, isTrusted));
 }
 
 /** The conditions of a filter that test a shape at one of these paths of the document. */
@@ -89,8 +65,7 @@ export function compileGeo(test: GeoTest, lists: Preparation[]): ValueQuestion {
   const prepared = preparedRegionOf(test);
   if (!prepared.isRead) lists.push(prepared);
   return (value) => {
-    const pair = prepared.readsPairsFirst ? readLeadingPair(value) : undefined;
-    const shape = pair ?? readShape(value, true);
+    const shape = readShape(value, true);
     if (typeof shape === "string" || !relates(shape, test.relation, prepared.region)) return false;
     // Most polygons are far away, so only those that match are validated.
     return !hasPolygon(shape) || typeof readShape(value) !== "string";
@@ -103,7 +78,7 @@ export function* geoHolds(
   value: DocumentValue | undefined,
   isValid: boolean,
 ): Sliced<boolean> {
-  const shape = yield* readStoredShape(value, true, readsPairsFirstOf(test));
+  const shape = yield* readShapeInSlices(value, true);
   if (typeof shape === "string") return false;
   if (!(yield* relatesInSlices(shape, test.relation, regionOf(test)))) return false;
   return isValid || !hasPolygon(shape) || typeof (yield* readShapeInSlices(value)) !== "string";
@@ -124,8 +99,6 @@ function preparedRegionOf(test: GeoTest & { readonly region?: PreparedRegion }):
 /** Reads and validates a region once: in turns before a query begins, or else when it is first used. */
 class PreparedRegion implements Preparation {
   readonly expressions = [];
-  /** `readPairsFirstIn` sets it once the collection of the query is known. */
-  readsPairsFirst = false;
   readonly #test: GeoTest;
   readonly #at: string;
   readonly #workLimit: WorkLimit | undefined;
