@@ -31,6 +31,7 @@ import { DecodingMemory } from "../language/decoding-memory.ts";
 import { FilterMemory } from "../language/filter-memory.ts";
 import { SlowQueryTable } from "../rows/slow-query-table.ts";
 import type { FolderVerifier } from "./inspect/folder-verifier.ts";
+import type { RebuildStatus } from "./background/geo-rebuilder.ts";
 import { CollectionService } from "./catalog/collection-service.ts";
 import { IndexService } from "./catalog/index-service.ts";
 import { BackgroundTask } from "../rows/background-task.ts";
@@ -271,6 +272,11 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
   /** As `DatabaseProvider.pendingDocuments`. */
   pendingDocuments(): number {
     return this.#spaces.catalogs.backlogs.documentCount;
+  }
+
+  /** Internal to KVS. The outdated geospatial indexes of all databases. Only an engine that writes knows them. */
+  rebuildStatus(): RebuildStatus {
+    return this.#indexes.rebuildStatus();
   }
 
   liveFigures(): LiveFigures {

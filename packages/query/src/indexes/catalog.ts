@@ -80,6 +80,11 @@ export interface StoredIndex {
   readonly definition: NamedDefinition;
   /** Set for a geospatial index, unless it is outdated: geo/geo-rule.ts. */
   readonly readsGeoJsonFirst?: true;
+  /**
+   * Set while the engine builds this index to replace an outdated one, whose space it holds. Users do not see such a build.
+   * It has the definition of that index, and is dropped with it. Needs format 25.
+   */
+  readonly rebuilds?: number;
 }
 
 export interface BuildFailure {
@@ -88,6 +93,8 @@ export interface BuildFailure {
   readonly code: string;
   readonly message: string;
   readonly details: ErrorDetails;
+  /** As the build's `StoredIndex.rebuilds`. */
+  readonly rebuilds?: number;
 }
 
 /** One version of a collection's entry, compiled. */
@@ -486,16 +493,20 @@ export function withState(
 ): CatalogEntry | undefined {
   const index = entry.indexes.find((each) => each.space === space);
   if (index?.state !== from) return undefined;
-  const indexes = entry.indexes.map((each) => (each === index ? { ...each, state: to } : each));
+  const { rebuilds: _, ...rest } = index;
+  const changed = { ...(to === "ready" ? rest : index), state: to };
+  const indexes = entry.indexes.map((each) => (each === index ? changed : each));
   const isReplaced = (each: StoredIndex): boolean =>
-    to === "ready" && each !== index && each.definition.name === index.definition.name;
+    to === "ready" && each.state === "ready" && each.definition.name === index.definition.name;
   return withDropped({ ...entry, indexes }, living(entry).filter(isReplaced));
 }
 
-/** The entry in which these of its indexes are being dropped. */
+/** The entry in which these of its indexes are being dropped, with their rebuilds. */
 export function withDropped(entry: CatalogEntry, dropped: readonly StoredIndex[]): CatalogEntry {
   const indexes = entry.indexes.map((each): StoredIndex =>
-    dropped.includes(each) ? { ...each, state: "dropping" } : each,
+    dropped.some((index) => index === each || index.space === each.rebuilds)
+      ? { ...each, state: "dropping" }
+      : each,
   );
   return { ...entry, indexes };
 }
@@ -551,10 +562,11 @@ export function withOwnCollation(
     : { ...definition, collation };
 }
 
-/** Without the hidden indexes: that of insertion order, and the one that keeps ids apart under a collation. */
+/** Without the hidden indexes: that of insertion order, the one that keeps ids apart under a collation, and rebuilds. */
 export function living({ indexes }: CatalogEntry): StoredIndex[] {
   return indexes.filter(
-    ({ state, definition }) => state !== "dropping" && definition.name !== ID_INDEX.name,
+    ({ state, definition, rebuilds }) =>
+      state !== "dropping" && definition.name !== ID_INDEX.name && rebuilds === undefined,
   );
 }
 

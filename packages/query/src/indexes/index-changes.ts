@@ -238,16 +238,22 @@ export class IndexChanges implements SecondaryWrites {
   ): Promise<void> | undefined {
     const index = this.#indexes[place]!;
     const idKey = keyOfRow(change.key);
-    const old =
-      before === undefined
-        ? []
-        : this.#entries.entries(index, before, idKey, { arrays: 0, isCut: false });
+    const old = before === undefined ? [] : this.#entriesBefore(index, before, idKey);
     const fresh =
       after === undefined ? [] : this.#entries.entries(index, after, idKey, this.#flags[place]!);
     if (missing !== undefined || !isAtMostOne(old) || !isAtMostOne(fresh))
       return this.#compareMany(index, change, { old, fresh }, missing);
     this.#replace(index, change, old[0], fresh[0]);
     return undefined;
+  }
+
+  #entriesBefore(index: Index, before: AnyDocument, idKey: Uint8Array): Iterable<KeyedEntry> {
+    try {
+      return this.#entries.entries(index, before, idKey, { arrays: 0, isCut: false });
+    } catch (error) {
+      if (isUnindexed(index, error)) return [];
+      throw error;
+    }
   }
 
   /** The fast path beside `#compare`, which decodes no document. False if the index cannot do without for this one. */
@@ -287,13 +293,7 @@ export class IndexChanges implements SecondaryWrites {
   ): Promise<void> {
     const are = await this.#byName(fresh);
     const were = await this.#byName(old).catch((error: unknown) => {
-      // The build has not come to this document, or it would have failed. Changing the document is the remedy.
-      if (
-        index.state === "building" &&
-        error instanceof KvsError &&
-        error.code === "INDEX_BAD_DOCUMENT"
-      )
-        return new Map<string, KeyedEntry>();
+      if (isUnindexed(index, error)) return new Map<string, KeyedEntry>();
       throw error;
     });
     let count = 0;
@@ -373,10 +373,8 @@ export class IndexChanges implements SecondaryWrites {
     const key = rowKey(spaceOfRow(change.key), holder);
     const row =
       earlier?.change.type === "put" ? earlier.change : await this.#rows.readForWrite(key);
-    const other =
-      row === undefined
-        ? "another document"
-        : `the document ${describeIdOf(storedDocument(key, row.value))}`;
+    const holderId = row && describeIdOf(storedDocument(key, row.value));
+    const other = holderId === undefined ? "another document" : `the document ${holderId}`;
     const values = entry.values.length > 0 ? entry.values : this.#valuesOf(index, change);
     const fields = index.fields.map(({ path, order }, at) => {
       const value = values[at] ?? null;
@@ -387,6 +385,7 @@ export class IndexChanges implements SecondaryWrites {
     return indexError("DUPLICATE_KEY", message, {
       index: index.name,
       key: shown,
+      ...(holderId !== undefined && { document: holderId }),
       ...keyDetails(fields),
       ...(index.collation && { locale: index.collation.options["locale"] as string }),
       mongoCode: 11_000,
@@ -439,4 +438,12 @@ function nameOf(key: Uint8Array): string {
 function tooManyEntries(): Error {
   const message = `the write would change more than ${ENTRIES_MAX} index entries; write fewer documents at once`;
   return new KvsError("TXN_TOO_LARGE", message, { outcome: "none" });
+}
+
+/**
+ * Whether a stored document has no entries because the index refuses it. The build has not come to this document, or it would
+ * have failed. Changing or deleting the document is the remedy, and must succeed.
+ */
+function isUnindexed({ state }: Index, error: unknown): boolean {
+  return state === "building" && error instanceof KvsError && error.code === "INDEX_BAD_DOCUMENT";
 }

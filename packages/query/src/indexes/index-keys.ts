@@ -178,6 +178,7 @@ export function refused(
   why: string,
   mongoCode: number,
 ): Error {
-  const message = `cannot add the document ${showValue(memberOf(members, "_id"))} to the index ${showValue(name)}: ${why}`;
-  return indexError("INDEX_BAD_DOCUMENT", message, { index: name, mongoCode });
+  const document = showValue(memberOf(members, "_id"));
+  const message = `cannot add the document ${document} to the index ${showValue(name)}: ${why}`;
+  return indexError("INDEX_BAD_DOCUMENT", message, { index: name, document, mongoCode });
 }

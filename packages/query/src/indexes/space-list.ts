@@ -406,6 +406,13 @@ export class SpaceList {
     return found;
   }
 
+  /** The names of the collection that has this space now. It reads the whole list. */
+  async namesOf(space: number): Promise<{ database: string; collection: string } | undefined> {
+    for await (const { parts, listed } of this.#entries(undefined, undefined))
+      if (listed.space === space) return { database: parts[0], collection: parts[2] };
+    return undefined;
+  }
+
   /** Database, kind and name of each space in a part of the list, in order, and what stands there. */
   async *#entries(
     from: Uint8Array | undefined,

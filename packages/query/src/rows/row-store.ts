@@ -154,6 +154,11 @@ export class RowStore extends ManyFields implements StoreAccess {
     return this.#rows.publishedTs;
   }
 
+  /** The data format of this copy of the store. Reading it raises nothing. */
+  get format(): number {
+    return this.#rows.format ?? 0;
+  }
+
   /** Walks that have begun and not ended. */
   get openWalks(): number {
     return this.#openWalks;

@@ -3,6 +3,7 @@ import { type CheckStatus } from "../base/check-status.ts";
 import { type ReplicationStatus, type ServiceHealth } from "../base/service.ts";
 import type { BackupHealth } from "./backup-health.ts";
 import type { FollowerHealth } from "./follower-health.ts";
+import type { IndexHealth } from "./index-health.ts";
 import type { StandbyHealth } from "./standby-health.ts";
 import { checkSurvival } from "./survival-health.ts";
 import type { VerifyHealth } from "./verify-health.ts";
@@ -52,6 +53,8 @@ export interface HealthReport {
     readonly standby?: CheckStatus;
     /** It warns unless the last verification was `ok`, and while this node is quarantined or damaged. */
     readonly verify?: CheckStatus;
+    /** Only on a leader with outdated geospatial indexes: it warns while the latest rebuild of one has failed. */
+    readonly indexes?: CheckStatus;
   };
   /** The effective election timeout, and how long the latest syncs of the log took. */
   readonly timing?: { readonly election_timeout_ms: number; readonly sync_ms: number };
@@ -60,6 +63,7 @@ export interface HealthReport {
   readonly survival?: Survival;
   readonly standby?: StandbyHealth;
   readonly verify?: VerifyHealth;
+  readonly indexes?: IndexHealth;
   /** Only with an audit log: the records that it has lost since the start. */
   readonly audit_lost_records?: number;
   /** What is open to other machines; absent if nothing is. */

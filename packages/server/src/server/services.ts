@@ -4,6 +4,7 @@ import { IDLE_SERVICE, type Service } from "../base/service.ts";
 import { type NodeRole } from "../nodes/node-role.ts";
 import { backupService } from "../observe/backup-health.ts";
 import { followerService } from "../observe/follower-health.ts";
+import { indexService } from "../observe/index-health.ts";
 import { queueMetricsService } from "../observe/queue-metrics.ts";
 import { standbyService } from "../observe/standby-health.ts";
 import { verifyService } from "../observe/verify-health.ts";
@@ -33,6 +34,7 @@ export function servicesOf({
     followerService(role),
     standbyService(role),
     verifyService(role, verify),
+    indexService(accounts),
     queueMetricsService(clock, accounts),
   ];
 }

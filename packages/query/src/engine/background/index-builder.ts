@@ -437,9 +437,15 @@ export async function failBuild(
   };
   await catalogs.change(space, (entry) => {
     const failed = withState(entry, index.space, "building", "dropping");
-    return (
-      failed && { ...failed, failures: [...(entry.failures ?? []), failure].slice(-FAILURES_MAX) }
-    );
+    if (failed === undefined) return undefined;
+    const { rebuilds } = entry.indexes.find((each) => each.space === index.space)!;
+    const earlier = entry.failures ?? [];
+    // A rebuild is retried, and only its latest failure is kept.
+    const failures =
+      rebuilds === undefined
+        ? [...earlier, failure]
+        : [...earlier.filter((each) => each.rebuilds !== rebuilds), { ...failure, rebuilds }];
+    return { ...failed, failures: failures.slice(-FAILURES_MAX) };
   });
 }
 

@@ -36,6 +36,7 @@ import { type Mutation, UNORDERED } from "@kvs/txn";
 import { droppedMark } from "../../rows/change-log-rows.ts";
 import { parseCollation } from "../../language/collation/collation.ts";
 import { type CatalogEntry, type StoredIndex, droppedEntry } from "../../indexes/catalog.ts";
+import { ruleOfNewIndex } from "../../indexes/geo/geo-rule.ts";
 import { ID_INDEX } from "../../indexes/index-definition.ts";
 import { ORDER_DEFINITION } from "../../indexes/natural/order-index.ts";
 import {
@@ -377,8 +378,10 @@ export class CollectionService {
     const { catalogs } = this.#spaces;
     const before = await this.#entryWithoutBuilds(collection, context.signal);
     const indexes: StoredIndex[] = [];
-    for (const index of livingIndexes(before))
-      indexes.push({ ...index, space: await this.#spaces.takeNumber() });
+    for (const index of livingIndexes(before)) {
+      const rule = ruleOfNewIndex(index.definition);
+      indexes.push({ ...index, ...rule, space: await this.#spaces.takeNumber() });
+    }
     const space = await this.#spaces.takeNumber();
     const decide = async ([found]: readonly Found[]): Promise<Outcome[]> => {
       const { listed, entry } = found!;
@@ -412,7 +415,7 @@ export class CollectionService {
       if (space === undefined) return { indexes: [] };
       const { entry } = await this.#spaces.catalogs.current(space);
       if (entry.options?.viewOn !== undefined) throw isView(name);
-      const building = entry.indexes.filter(({ state }) => state === "building");
+      const building = livingIndexes(entry).filter(({ state }) => state === "building");
       if (building.length === 0) return entry;
       if (signal?.aborted === true) return entry; // `fill` fails at once
       requireOpen(this.#rows);
@@ -629,7 +632,7 @@ function unlessMoved(error: unknown): undefined {
 }
 
 function livingIndexes({ indexes }: CatalogEntry): StoredIndex[] {
-  return indexes.filter(({ state }) => state !== "dropping");
+  return indexes.filter(({ state, rebuilds }) => state !== "dropping" && rebuilds === undefined);
 }
 
 /** All that the documents of a collection have to fit, whatever its spaces are. */

@@ -34,11 +34,12 @@ import {
   withState,
 } from "../../indexes/catalog.ts";
 import { ExpirySchedule } from "../background/expiry-schedule.ts";
+import { GeoRebuilder, type RebuildStatus } from "../background/geo-rebuilder.ts";
 import { IndexBuilder, type UpkeepDependencies } from "../background/index-builder.ts";
 import { IndexPacker } from "../background/index-packer.ts";
 import { SeriesPacker } from "../background/series-packer.ts";
 import { checkSeriesIndex } from "../../indexes/series/series-options.ts";
-import { ruleOfNewIndex } from "../../indexes/geo/geo-rule.ts";
+import { outdatedIndexes, ruleOfNewIndex } from "../../indexes/geo/geo-rule.ts";
 import { ID_INDEX, checkDefinition, haveSameRows } from "../../indexes/index-definition.ts";
 import type { NamedDefinition } from "../../indexes/index-kind.ts";
 import { featureOf, kindOf } from "../../indexes/index-kinds.ts";
@@ -70,6 +71,8 @@ export class IndexService {
     number,
     { readonly space: number; readonly packer: IndexPacker | SeriesPacker }
   >();
+  /** By the space of a collection that has had an outdated index. */
+  readonly #rebuilders = new Map<number, GeoRebuilder>();
   /** Calls of `awaitIndex`. */
   readonly #waiting = new Set<() => void>();
   /** The accounts that have begun the latest builds, by the space of the index. */
@@ -93,6 +96,7 @@ export class IndexService {
   async start(): Promise<void> {
     this.#catalogs.onChanged = (space) => {
       this.#keepUp(space);
+      this.#rebuilders.get(space)?.task.wake();
       for (const wake of this.#waiting) wake();
     };
     for (const space of await this.#catalogs.spaces()) this.#keepUp(space);
@@ -109,8 +113,18 @@ export class IndexService {
     this.stopPacking();
     for (const wake of this.#waiting) wake();
     const packing = Array.from(this.#packers.values(), ({ packer }) => packer.task);
-    await Promise.all([...this.#tasks.values(), ...packing].map((task) => task.stop()));
+    const rebuilding = Array.from(this.#rebuilders.values(), ({ task }) => task);
+    const tasks = [...this.#tasks.values(), ...packing, ...rebuilding];
+    await Promise.all(tasks.map((task) => task.stop()));
     await this.#expiry.stop();
+  }
+
+  rebuildStatus(): RebuildStatus {
+    const all = Array.from(this.#rebuilders.values(), ({ status }) => status);
+    return {
+      outdatedCount: all.reduce((sum, { outdatedCount }) => sum + outdatedCount, 0),
+      failures: all.flatMap(({ failures }) => failures),
+    };
   }
 
   /** Waits until the rows of the collections and indexes that were dropped so far are deleted, or that has failed. */
@@ -311,6 +325,7 @@ export class IndexService {
           if (catalog.indexes.every(({ state }) => state !== "building"))
             this.#quotas.delete(space);
           this.#keepPacked(catalog);
+          this.#startRebuilder(catalog);
         }
         const delayMs = await builder.step();
         if (builder.isGone && this.#tasks.delete(space)) {
@@ -334,6 +349,15 @@ export class IndexService {
       space,
       requireRoom,
     };
+  }
+
+  /** The upkeep of a collection has read its catalog anyway, so finding outdated indexes costs no read. */
+  #startRebuilder({ space, entry }: Catalog): void {
+    if (this.#isStopped || this.#rebuilders.has(space) || outdatedIndexes(entry).length === 0)
+      return;
+    const rebuilder = new GeoRebuilder(this.#rows, this.#spaces, space);
+    this.#rebuilders.set(space, rebuilder);
+    rebuilder.task.wake();
   }
 
   /** Gives a time series and each packed index of a collection its packer. One whose work is gone ends by itself when it is woken. */
@@ -472,7 +496,9 @@ export function withChangedIndex(
   if (entry.windowMs !== undefined) checkSeriesIndex(definition, kindOf(definition.key));
   return {
     ...entry,
-    indexes: entry.indexes.map((each) => (each === index ? { ...each, definition } : each)),
+    indexes: entry.indexes.map((each) =>
+      each === index || each.rebuilds === index.space ? { ...each, definition } : each,
+    ),
   };
 }
 

@@ -58,7 +58,10 @@ export async function describeIndexUsage(
       bytes: measured!.sizes!.indexBytes.get(name) ?? 0,
     });
     const indexes = [usageOf(ID_INDEX.name, view.space)];
-    for (const index of (await view.catalog()).maintained) {
+    const { maintained, entry } = await view.catalog();
+    const rebuilds = entry.indexes.filter((each) => each.rebuilds !== undefined);
+    for (const index of maintained) {
+      if (rebuilds.some(({ space }) => space === index.space)) continue;
       const building = index.state === "building" && { progress: await progressOf(view, index) };
       indexes.push({ ...usageOf(index.name, index.space), ...building });
     }
