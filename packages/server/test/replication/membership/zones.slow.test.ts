@@ -6,8 +6,10 @@ import { getPage, lead, votersAt, withLocations } from "../located-world.ts";
 
 function untilSurvives({ until, node }: ClusterWorld, leader: string, unit: string): Promise<void> {
   return until(() => {
-    const { outgoing } = node(leader).raft.configuration;
-    return outgoing.length === 0 && node(leader).status().survival?.largest === unit;
+    const { configuration, state, commitIndex } = node(leader).raft.core;
+    const committed = state.membership.at(commitIndex);
+    const isSettled = configuration.outgoing.length === 0 && committed.outgoing.length === 0;
+    return isSettled && node(leader).status().survival?.largest === unit;
   });
 }
 
