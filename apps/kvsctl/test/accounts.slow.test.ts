@@ -51,9 +51,9 @@ test("a key with an own role does what its grants say, until it is revoked", asy
   );
   expect(await as(admin, "api-key list --json")).not.toContain(ci.KVS_API_KEY.slice(-64));
   expect(await as(admin, "role set bad select@shop")).toMatch(/^1 .*invalid grant/);
-  expect(await as(admin, "api-key change ci --without-role ingest")).toBe("changed API key ci");
-  expect(await as(admin, "role remove ingest")).toBe("removed role ingest");
-  await as(admin, "api-key revoke ci");
+  expect(await as(admin, "api-key set ci --without-role ingest")).toBe("changed API key ci");
+  expect(await as(admin, "role delete ingest")).toBe("removed role ingest");
+  await as(admin, "api-key delete ci");
   expect(await as(ci, "whoami")).toMatch(/^1 /);
 });
 
@@ -67,12 +67,12 @@ test("a user is made with a password from standard input, changes it, and is dis
   });
   const own = { KVS_USER: name, KVS_PASSWORD: "old", KVS_NEW_PASSWORD: "new" };
 
-  expect(await as(own, "user password")).toBe(`changed user ${name}`);
+  expect(await as(own, "user set-password")).toBe(`changed user ${name}`);
   expect(await as({ ...own, KVS_PASSWORD: "new" }, "user list")).toMatch(/^1 .*needs admin access/);
   await as(admin, "user grant", name, "write@shop", "monitor");
   await as(admin, "user revoke", name, "read");
-  await as(admin, "user limit --limit connections=2 --limit bytesPerSecond=9", name);
-  await as(admin, "user limit --limit bytesPerSecond=default", name);
+  await as(admin, "user set-limits --limit connections=2 --limit bytesPerSecond=9", name);
+  await as(admin, "user set-limits --limit bytesPerSecond=default", name);
   await as(admin, "user disable", name);
   expect(JSON.parse((await as(admin, "user list --json")).split("\n")[0]!)).toMatchObject({
     name,
@@ -81,7 +81,7 @@ test("a user is made with a password from standard input, changes it, and is dis
     isDisabled: true,
   });
   expect(await as(admin, "user create bob")).toMatch(/^1 .*KVS_NEW_PASSWORD/);
-  expect(JSON.parse(await as(admin, "user remove --json", name))).toEqual({
+  expect(JSON.parse(await as(admin, "user delete --json", name))).toEqual({
     name,
     outcome: "removed",
   });
@@ -92,7 +92,7 @@ test("a restore of a collection is refused for want of rights before it reads th
   writeFileSync(join(folder, "unreadable/timelines/000001"), "");
   const writer = { KVS_API_KEY: await as(admin, "api-key create night --role write@default") };
 
-  const ending = await as(writer, "restore --from unreadable --collection orders");
+  const ending = await as(writer, "backup restore --from unreadable --collection orders");
 
   expect(ending).toMatch(/^1 .*needs admin access/);
 });

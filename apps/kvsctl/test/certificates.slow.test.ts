@@ -21,16 +21,16 @@ function run(...words: string[]): Promise<Ending> {
 }
 
 async function certificates(...words: string[]): Promise<string> {
-  const { exitCode, stdout, stderr } = await run("certificates", ...words);
+  const { exitCode, stdout, stderr } = await run("certificate", ...words);
   expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: "" });
   return stdout;
 }
 
 beforeAll(async () => {
   kvsctl = new WarmKvsctl();
-  await certificates("authority");
-  await certificates("node", "n1", "--host", "db.example", "--host", "10.0.0.1");
-  await certificates("client", "ann");
+  await certificates("create-authority");
+  await certificates("create-node", "n1", "--host", "db.example", "--host", "10.0.0.1");
+  await certificates("create-client", "ann");
 });
 
 afterAll(async () => {
@@ -58,22 +58,25 @@ test.skipIf(process.platform === "win32")("only their owner reads private keys",
 
 test.each([
   [
-    ["authority"],
+    ["create-authority"],
     "authority.pem already exists; to create a new authority, choose another directory",
   ],
-  [["client", "ann"], "client-ann.pem already exists; to renew the certificate, pass --replace"],
-  [["client", "a\nb"], "no control characters"],
-  [["client", "bob", "--dir", "elsewhere"], "there is no certificate authority in"],
-  [["node", "n2", "--host", "db:5000"], "without a port"],
-  [["node", "n2", "--days", "0"], "from 1 to"],
+  [
+    ["create-client", "ann"],
+    "client-ann.pem already exists; to renew the certificate, pass --replace",
+  ],
+  [["create-client", "a\nb"], "no control characters"],
+  [["create-client", "bob", "--dir", "elsewhere"], "there is no certificate authority in"],
+  [["create-node", "n2", "--host", "db:5000"], "without a port"],
+  [["create-node", "n2", "--days", "0"], "from 1 to"],
   [["revoke", "certificates/authority.pem"], "was not issued by the authority"],
   [["revoke", "certificates/client-ann.key"], "does not contain a PEM-encoded certificate"],
   [["show", "missing.pem"], "missing.pem does not exist"],
-])("certificates %j is refused, and changes nothing", async (words, message) => {
+])("certificate %j is refused, and changes nothing", async (words, message) => {
   const contents = (): string[] => readdirSync(fileOf("")).map((name) => read(name));
   const before = contents();
 
-  const { exitCode, stderr } = await run("certificates", ...words);
+  const { exitCode, stderr } = await run("certificate", ...words);
 
   expect([exitCode !== 0, stderr]).toEqual([true, expect.stringContaining(message)]);
   expect(contents()).toEqual(before);
@@ -82,7 +85,7 @@ test.each([
 test.each(['../a, O=b+CN="c" \\', "#0c0141", "zoë"])(
   "the name %s stays text, in a file of the folder",
   async (name) => {
-    const { certificate } = JSON.parse(await certificates("client", name, "--json")) as {
+    const { certificate } = JSON.parse(await certificates("create-client", name, "--json")) as {
       certificate: string;
     };
 
@@ -94,11 +97,11 @@ test.each(['../a, O=b+CN="c" \\', "#0c0141", "zoë"])(
 );
 
 test("a certificate that was replaced is kept, and can be revoked once", async () => {
-  await certificates("client", "bob");
+  await certificates("create-client", "bob");
   const { serialNumber } = new X509Certificate(read("client-bob.pem"));
   const kept = fileOf(`client-bob.${serialNumber}.pem`);
 
-  await certificates("client", "bob", "--replace");
+  await certificates("create-client", "bob", "--replace");
 
   expect(await certificates("revoke", kept)).toContain("is revoked");
   expect(await certificates("revoke", kept)).toContain("was already revoked");
@@ -118,7 +121,7 @@ test("a certificate that was replaced is kept, and can be revoked once", async (
 test.skipIf(process.platform === "win32")(
   "a server takes the files, serves kvsctl, and reloads at SIGHUP",
   async () => {
-    const printed = await certificates("node", "node-1");
+    const printed = await certificates("create-node", "node-1");
     const flags = printed
       .trim()
       .split("\n")
@@ -130,9 +133,9 @@ test.skipIf(process.platform === "win32")(
       KVS_TLS_AUTHORITY: fileOf("authority.pem"),
     };
     const asAnn = [
-      "--tls-certificate",
+      "--tls-certificate-file",
       fileOf("client-ann.pem"),
-      "--tls-key",
+      "--tls-key-file",
       fileOf("client-ann.key"),
     ];
     const secure = (...words: string[]): Promise<Ending> =>

@@ -56,8 +56,8 @@ describe.each(SERVICES)("%s", (name) => {
     await source.continuousBackup!.flush();
 
     // The source records its hash a moment after the full backup.
-    await vi.waitFor(() => kvsctl("backups", "verify"), { timeout: 120_000 });
-    await kvsctl("restore", "--data-dir", "restored");
+    await vi.waitFor(() => kvsctl("backup", "verify"), { timeout: 120_000 });
+    await kvsctl("backup", "restore", "--data-dir", "restored");
 
     await using restored = await open(join(cwd, "restored"), { encryption });
     for (const [at, value] of stored.entries())

@@ -105,10 +105,12 @@ test("a server is copied while it is written to, and the copy is a server of its
   expect(readdirSync(folder).filter((name) => name.startsWith("all.copy"))).toEqual(["all.copy"]);
   const bytes = readFileSync(join(folder, "all.copy"));
   writeFileSync(join(folder, "cut.copy"), bytes.subarray(0, -1));
-  expect((await run("restore", "cut.copy", "--data-dir", "cut")).stderr).toContain(
+  expect((await run("backup", "restore", "cut.copy", "--data-dir", "cut")).stderr).toContain(
     "TXN_DAMAGED_COPY",
   );
-  expect(await run("restore", "all.copy", "--data-dir", "other")).toMatchObject({ exitCode: 0 });
+  expect(await run("backup", "restore", "all.copy", "--data-dir", "other")).toMatchObject({
+    exitCode: 0,
+  });
   const other = await ServerProcess.start({ dataDir: join(folder, "other") });
   try {
     const there = await connect(other.url, PATIENCE);

@@ -6,13 +6,13 @@ import { servedKvsctl } from "./served-kvsctl.ts";
 const { folder, run, spawned, lines, values, write } = servedKvsctl();
 
 async function optionsOf(collection: string): Promise<unknown> {
-  const all = (await values("collections", "--json")) as { name: string; options: object }[];
+  const all = (await values("collection", "list", "--json")) as { name: string; options: object }[];
   return all.find(({ name }) => name === collection)?.options;
 }
 
 test("a capped collection is created, changed and followed", async () => {
   await lines("collection", "create", "log", "--capped", "--size", "100000", "--max", "9");
-  await lines("collection", "change", "log", "--max", "2");
+  await lines("collection", "set", "log", "--max", "2");
   for (const _id of ["z", "m", "a"]) await lines("insert", "log", JSON.stringify({ _id }));
   await lines("collection", "create", "inbox", "--insertion-order");
 
@@ -42,7 +42,7 @@ test("a time series is created, and its retention is changed", async () => {
   const fields = ["--time-field", "at", "--meta-field", "host", "--granularity", "minutes"];
   await lines("collection", "create", "load", ...fields, "--expire-after", "30d");
   const created = await optionsOf("load");
-  await lines("collection", "change", "load", "--expire-after", "off");
+  await lines("collection", "set", "load", "--expire-after", "off");
 
   expect(created).toMatchObject({
     timeseries: { timeField: "at", metaField: "host", granularity: "minutes" },
@@ -52,7 +52,7 @@ test("a time series is created, and its retention is changed", async () => {
   expect((await run("collection", "create", "x", "--meta-field", "m")).stderr).toContain(
     "add --time-field",
   );
-  expect((await run("collection", "change", "load", "--expire-after", "soon")).stderr).toContain(
+  expect((await run("collection", "set", "load", "--expire-after", "soon")).stderr).toContain(
     "such as 30d",
   );
 });
@@ -125,7 +125,7 @@ test("points are updated and deleted by a filter, also if they share an id", asy
 
   expect(await values("delete", "wind", ...filter, "--yes", "--json")).toEqual([{ deleted: 2 }]);
   expect(await values("find", "wind")).toMatchObject([{ mast: "c" }]);
-  expect(await values("empty", "wind", "--yes", "--json")).toEqual([{ deleted: 1 }]);
+  expect(await values("collection", "empty", "wind", "--yes", "--json")).toEqual([{ deleted: 1 }]);
 });
 
 const KINDS = {

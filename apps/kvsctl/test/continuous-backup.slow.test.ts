@@ -148,7 +148,16 @@ beforeAll(async () => {
 });
 
 test("a collection comes back into a running server with its exact values, indexes and rules", async () => {
-  const words = ["restore", "--from", "target", "--at", version, "--collection", "orders"];
+  const words = [
+    "backup",
+    "restore",
+    "--from",
+    "target",
+    "--at",
+    version,
+    "--collection",
+    "orders",
+  ];
 
   const [result] = await values(...words, "--into", "found", "--json");
 
@@ -163,7 +172,16 @@ test("a collection comes back into a running server with its exact values, index
 
 test("an interrupted restore of a collection shows nothing under its name, and resumes", async () => {
   let carried = 0;
-  const words = ["restore", "--from", "target", "--at", version, "--collection", "orders"];
+  const words = [
+    "backup",
+    "restore",
+    "--from",
+    "target",
+    "--at",
+    version,
+    "--collection",
+    "orders",
+  ];
 
   await killAtStall(words, (chunk) => (carried += chunk.length) >= 55_000); // after the first batches
   const left = await withServer(async (live) => {
@@ -186,7 +204,7 @@ test("an interrupted restore is not resumed by words that mean a later moment by
     await source.continuousBackup!.flush();
   };
   await write("Monday");
-  const words = ["restore", "--from", "growing", "--collection", "days", "--into"];
+  const words = ["backup", "restore", "--from", "growing", "--collection", "days", "--into"];
   const forms = { relative: ["--at", "now"], newest: [] };
   for (const [into, at] of Object.entries(forms)) {
     const earlier = scratchFolders();
@@ -211,7 +229,7 @@ test("an interrupted restore into a directory is not resumed with a relative tim
   mkdirSync(join(folder, "half", "restore.partial"), { recursive: true });
 
   expect(
-    await failure("restore", "--from", "target", "--data-dir", "half", "--at", "now"),
+    await failure("backup", "restore", "--from", "target", "--data-dir", "half", "--at", "now"),
   ).toContain('half contains an interrupted restore, but "now" now refers to a later time');
 });
 
@@ -225,10 +243,11 @@ test("once the newest commit is unpacked, the advice to resume names its version
 });
 
 test("the log names the accident, and the version before it restores a data directory", async () => {
-  const [deletion, drop] = (await values("backups", "log", "--from", "target", "--json")) as {
+  const [deletion, drop] = (await values("backup", "log", "--from", "target", "--json")) as {
     versionBefore: number;
   }[];
   await lines(
+    "backup",
     "restore",
     "--from",
     "target",
@@ -248,6 +267,7 @@ test("the log names the accident, and the version before it restores a data dire
 
 test("a restore goes to the newest commit, and never into a folder with data", async () => {
   const { stderr, exitCode } = await run(
+    "backup",
     "restore",
     "--from",
     "target",
@@ -259,7 +279,7 @@ test("a restore goes to the newest commit, and never into a folder with data", a
   );
 
   expect([exitCode, stderr]).toEqual([0, expect.stringMatching(/^restoring to 2.*Z\n/)]);
-  expect(await failure("restore", "--from", "target", "--data-dir", "late")).toContain(
+  expect(await failure("backup", "restore", "--from", "target", "--data-dir", "late")).toContain(
     "is not empty",
   );
   await using late = await open(join(folder, "late"));
@@ -267,10 +287,10 @@ test("a restore goes to the newest commit, and never into a folder with data", a
 });
 
 test("verify proves the backups, and list then shows when", async () => {
-  expect((await lines("backups", "list", "--from", "target")).at(-1)).toBe("last verified: never");
+  expect((await lines("backup", "list", "--from", "target")).at(-1)).toBe("last verified: never");
 
   const [proof] = await values(
-    "backups",
+    "backup",
     "verify",
     "--from",
     "target",
@@ -283,7 +303,7 @@ test("verify proves the backups, and list then shows when", async () => {
     hash: expect.stringMatching(/^[\da-f]{64}$/),
     window: { problems: [] },
   });
-  expect(await values("backups", "list", "--from", "target", "--json")).toMatchObject([
+  expect(await values("backup", "list", "--from", "target", "--json")).toMatchObject([
     { ranges: [{ timeline: 1, isNewest: true }], gaps: [], lastProofMs: expect.any(Number) },
   ]);
   expect(scratchFolders()).toEqual([]);
@@ -294,12 +314,12 @@ test("a damaged object fails every command with its name, and a restore resumes 
   const names = readdirSync(join(folder, "damaged"), { recursive: true, encoding: "utf8" });
   const part = names.find((name) => /^parts\/.*\/.*\//.test(name))!;
   const file = join(folder, "damaged", part);
-  const restore = ["restore", "--from", "damaged", "--data-dir", "mended"];
+  const restore = ["backup", "restore", "--from", "damaged", "--data-dir", "mended"];
   renameSync(file, join(folder, "part"));
-  expect(await failure("backups", "list", "--from", "damaged")).toContain(`${part} is missing`);
+  expect(await failure("backup", "list", "--from", "damaged")).toContain(`${part} is missing`);
 
   writeFileSync(file, readFileSync(join(folder, "part")).fill(7, 100, 110));
-  const refusal = await failure("backups", "verify", "--from", "damaged", "--scratch-dir", ".");
+  const refusal = await failure("backup", "verify", "--from", "damaged", "--scratch-dir", ".");
   expect(refusal).toContain(part);
   expect(refusal).toContain("kvsctl backup take");
   expect(await failure(...restore)).toContain(part);
@@ -330,9 +350,9 @@ test("encrypted backups need the key flags, also for a small dropped collection 
     await crm.collection("people").drop();
     await crm.continuousBackup!.flush();
   }
-  const [drop] = await values("backups", "log", "--from", "secret", "--key-file", keys, "--json");
+  const [drop] = await values("backup", "log", "--from", "secret", "--key-file", keys, "--json");
   const at = `${(drop as { versionBefore: number }).versionBefore}`;
-  const words = ["restore", "--from", "secret", "--at", at, "--collection", "people"];
+  const words = ["backup", "restore", "--from", "secret", "--at", at, "--collection", "people"];
 
   expect(await failure(...words)).toContain("--key-file");
   expect(await failure(...words, "--key-file", keys)).toContain(
@@ -354,7 +374,7 @@ test("the rules of documents come back, unless the original has got others since
     await migrate(db, { collections: { tasks: { rules } } });
     await db.continuousBackup!.flush();
   }
-  const words = ["restore", "--from", "ruled-target", "--collection", "tasks"];
+  const words = ["backup", "restore", "--from", "ruled-target", "--collection", "tasks"];
 
   await withServer(async (live) => {
     expect((await run(...words)).stderr).toContain("the access rules are restored too");
@@ -383,7 +403,7 @@ test("a collection of another database comes back without its rules", async () =
   }
 
   const { stderr } = await run(
-    ..."restore --from wiki-target --database wiki --collection pages".split(" "),
+    ..."backup restore --from wiki-target --database wiki --collection pages".split(" "),
   );
 
   expect(await withServer((live) => live.collection("pages").rules())).toBeUndefined();
@@ -411,8 +431,8 @@ test("a view comes back, and so does the order of an index with numeric fields",
     await source.continuousBackup!.flush();
   }
 
-  await lines("restore", "--from", "shapes", "--collection", "grid");
-  const printed = await lines("restore", "--from", "shapes", "--collection", "ones");
+  await lines("backup", "restore", "--from", "shapes", "--collection", "grid");
+  const printed = await lines("backup", "restore", "--from", "shapes", "--collection", "ones");
 
   expect(printed[1]).toContain("is a view");
   await withServer(async (live) => {
@@ -422,25 +442,24 @@ test("a view comes back, and so does the order of an index with numeric fields",
   });
 });
 
-test.each(["empty", "drop"])(
-  "the log names kvsctl %s, and the version before it has all documents",
+test.each(["empty", "delete"])(
+  "the log names kvsctl collection %s, and the version before it has all documents",
   async (command) => {
     const documents = Array.from({ length: 20 }, (_, at) => ({ _id: `${at}` }));
     await withServer((live) => live.collection(command).insertMany(documents));
-    await expect
-      .poll(async () => (await run("backups", "list", "--from", "live")).exitCode)
-      .toBe(0);
+    await expect.poll(async () => (await run("backup", "list", "--from", "live")).exitCode).toBe(0);
 
-    await lines(command, command, "--yes");
+    await lines("collection", command, command, "--yes");
     const at = await vi.waitUntil(
       async () => {
-        const log = await lines("backups", "log", "--from", "live");
+        const log = await lines("backup", "log", "--from", "live");
         return new RegExp(`default\\.${command} .*--at (\\d+)`).exec(log.join("\n"))?.[1];
       },
       { timeout: 120_000, interval: 200 },
     );
 
     const words = [
+      "backup",
       "restore",
       "--from",
       "live",
@@ -456,27 +475,27 @@ test.each(["empty", "drop"])(
 );
 
 test.each([
-  ["restore", 2, "specify a backup file, or a backup target with --from"],
-  ["restore a.copy --from target", 2, "not both"],
-  ["restore s3://shop", 2, "backup target, use --from"],
-  ["restore target", 1, "backup target, use --from"],
-  ["restore a.copy --at 10m", 2, "a backup file can only be restored in full"],
-  ["restore --from target --into a", 2, "need --collection"],
-  ["restore --from target --collection a --data-dir b", 2, "cannot be used with"],
-  ["restore --from target --at yesterday", 2, '"10m ago"'],
-  ["restore --from target --at 2020-01-01T00:00Z", 1, "choose a time from"],
-  ["restore --from target --collection orders --into again", 1, "kvsctl backup log shows"],
+  ["backup restore", 2, "specify a backup file, or a backup target with --from"],
+  ["backup restore a.copy --from target", 2, "not both"],
+  ["backup restore s3://shop", 2, "backup target, use --from"],
+  ["backup restore target", 1, "backup target, use --from"],
+  ["backup restore a.copy --at 10m", 2, "a backup file can only be restored in full"],
+  ["backup restore --from target --into a", 2, "need --collection"],
+  ["backup restore --from target --collection a --data-dir b", 2, "cannot be used with"],
+  ["backup restore --from target --at yesterday", 2, '"10m ago"'],
+  ["backup restore --from target --at 2020-01-01T00:00Z", 1, "choose a time from"],
+  ["backup restore --from target --collection orders --into again", 1, "kvsctl backup log shows"],
   [
-    "restore --from target --collection default.orders",
+    "backup restore --from target --collection default.orders",
     1,
     "--database default --collection orders",
   ],
-  ["restore --from target --url kvs://127.0.0.1:1", 2, "--url needs --collection"],
-  ["restore --from target --timeline 5", 1, "in timeline 5 cannot be restored"],
-  ["restore --from targt", 1, "contains no backups"],
-  ["backups list", 2, "--from"],
-  ["backups log --from file://target", 1, "three slashes"],
-  ["backups verify --from target --scratch-dir absent", 1, "--scratch-dir"],
+  ["backup restore --from target --url kvs://127.0.0.1:1", 2, "--url needs --collection"],
+  ["backup restore --from target --timeline 5", 1, "in timeline 5 cannot be restored"],
+  ["backup restore --from targt", 1, "contains no backups"],
+  ["backup list", 2, "--from"],
+  ["backup log --from file://target", 1, "three slashes"],
+  ["backup verify --from target --scratch-dir absent", 1, "--scratch-dir"],
 ])("kvsctl %s ends with %i, says %j, and leaves nothing", async (command, exitCode, words) => {
   expect(await run(...command.split(" "))).toMatchObject({
     exitCode,
@@ -487,7 +506,15 @@ test.each([
 });
 
 test("a time series comes back with its points, its retention and its indexes", async () => {
-  const words = ["restore", "--from", "series-target", "--collection", "readings", "--json"];
+  const words = [
+    "backup",
+    "restore",
+    "--from",
+    "series-target",
+    "--collection",
+    "readings",
+    "--json",
+  ];
   const path = join(folder, "series");
   await using source = await open(path, { ...SMALL, backupTo: join(folder, "series-target") });
   const timeseries = { timeField: "at", granularity: "hours" } as const;

@@ -249,30 +249,30 @@ describe("administration", () => {
     const crm = ["--url", url().replace("/default", "/crm")];
     await lines("collection", "create", "drafts", "--validator", '{"n":{"$gt":0}}', ...crm);
     expect(await failure("insert", "drafts", '{"n":0}', ...crm)).toContain("SCHEMA_VIOLATION");
-    await lines("collection", "change", "drafts", "--action", "warn", ...crm);
+    await lines("collection", "set", "drafts", "--action", "warn", ...crm);
     await lines("collection", "rename", "drafts", "leads", ...crm);
 
-    expect(await lines("collections", ...crm)).toEqual(["leads"]);
-    expect(await values("collections", "--json", ...crm)).toMatchObject([
+    expect(await lines("collection", "list", ...crm)).toEqual(["leads"]);
+    expect(await values("collection", "list", "--json", ...crm)).toMatchObject([
       { name: "leads", options: { validator: { n: { $gt: 0 } }, validationAction: "warn" } },
     ]);
-    expect(await lines("databases")).toEqual(["crm", "default"]);
-    expect(await failure("drop-database", "crm", "--yes")).toContain(
+    expect(await lines("database", "list")).toEqual(["crm", "default"]);
+    expect(await failure("database", "delete", "crm", "--yes")).toContain(
       "selects the database default",
     );
-    expect(await failure("drop-database", "crm", ...crm)).toContain(
+    expect(await failure("database", "delete", "crm", ...crm)).toContain(
       "pass --yes to delete the database",
     );
-    expect(await lines("drop-database", "crm", "--yes", ...crm)).toEqual(["dropped crm"]);
-    expect(await values("databases", "--json")).toEqual([{ name: "default" }]);
+    expect(await lines("database", "delete", "crm", "--yes", ...crm)).toEqual(["dropped crm"]);
+    expect(await values("database", "list", "--json")).toEqual([{ name: "default" }]);
   });
 
   test("an index is hidden and shown again", async () => {
     await db.collection("notes").createIndex("at");
 
-    await lines("index", "change", "notes", "at_1", "--hide");
+    await lines("index", "set", "notes", "at_1", "--hide");
     expect((await db.collection("notes").indexes())[1]).toMatchObject({ hidden: true });
-    await lines("index", "change", "notes", "at_1", "--unhide");
+    await lines("index", "set", "notes", "at_1", "--unhide");
     expect((await db.collection("notes").indexes())[1]).not.toMatchObject({ hidden: true });
   });
 
@@ -280,7 +280,7 @@ describe("administration", () => {
     await lines("change-log", "set", "--mode", "on");
     await lines("change-log", "set", "--max-age", "2d");
 
-    expect(await values("change-log", "status", "--json")).toMatchObject([
+    expect(await values("change-log", "show", "--json")).toMatchObject([
       { mode: "on", maxAgeMs: 172_800_000 },
     ]);
     expect(await lines("checkpoint")).toEqual(["checkpoint complete"]);
@@ -326,13 +326,13 @@ describe("--data-dir", () => {
       [`watch --from ${token}`, '"key":"greeting"'],
       ["export people --format csv", "kurt,1906,Brno"],
       ["index list people", "_id_"],
-      ["schema get people", '"required"'],
+      ["schema show people", '"required"'],
       ["schema check people", "0 of 3"],
       ["stats", "people"],
-      ["databases", "shop"],
-      ["collections", "people"],
-      ["change-log status", "mode auto"],
-      ["txn in-doubt", "no transaction"],
+      ["database list", "shop"],
+      ["collection list", "people"],
+      ["change-log show", "mode auto"],
+      ["txn list", "no transaction"],
     ];
 
     for (const [line, expected] of commands)
@@ -345,7 +345,7 @@ describe("--data-dir", () => {
   });
 
   test("says what keeps it from a folder", async () => {
-    const keyFile = write("master.keys", `${(await lines("keys", "new"))[0]}\n`);
+    const keyFile = write("master.keys", `${(await lines("encryption-key", "create"))[0]}\n`);
     chmodSync(join(folder, keyFile), 0o600);
     const encryption = { provider: fileKeyProvider(join(folder, keyFile)) };
     await (await open(join(folder, "secret"), { encryption })).close();

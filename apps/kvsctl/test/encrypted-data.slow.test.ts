@@ -47,7 +47,8 @@ function run(...words: string[]): Promise<Ending> {
 /** A file with fresh master keys of these names. */
 async function keyFile(...names: readonly string[]): Promise<string> {
   const lines: string[] = [];
-  for (const name of names) lines.push((await run("keys", "new", "--name", name)).stdout);
+  for (const name of names)
+    lines.push((await run("encryption-key", "create", "--name", name)).stdout);
   const path = join(folder, `${names.at(-1)}.keys`);
   writeFileSync(path, lines.join(""), { mode: 0o600 });
   return path;
@@ -86,9 +87,9 @@ test("encrypted data: served, checked, copied, restored, with the master key alo
     exitCode: 0,
     stdout: "no problems found in data.copy\n",
   });
-  const restored = await run("restore", "data.copy", "--data-dir", "again");
+  const restored = await run("backup", "restore", "data.copy", "--data-dir", "again");
   expect([restored.exitCode, restored.stdout]).toEqual([0, expect.stringContaining("encrypted")]);
-  const twice = await run("restore", "data.copy", "--data-dir", "again");
+  const twice = await run("backup", "restore", "data.copy", "--data-dir", "again");
   expect([twice.exitCode, twice.stderr]).toEqual([1, expect.stringContaining("TXN_STORE_EXISTS")]);
   expect((await run("recover", "--data-dir", "again", "--key-file", keys)).exitCode).toBe(0);
   server = await ServerProcess.start({
@@ -105,17 +106,19 @@ test("keys are listed, wrapped anew, and rotated", async () => {
   await makeData("--encryption-key-file", keys);
   writeFileSync(keys, both);
 
-  const rewrapped = await run("keys", "rewrap", "--key-file", keys);
+  const rewrapped = await run("encryption-key", "rewrap", "--key-file", keys);
   expect(rewrapped.stdout).toBe("wrapped 2 keys with the master key new\n");
   writeFileSync(keys, both.split("\n")[1]!); // the old master key is destroyed
-  expect((await run("keys", "rotate", "--key-file", keys, "--json")).stdout).toContain('"keyId":2');
-  const { stdout } = await run("keys", "list", "--json");
+  expect((await run("encryption-key", "rotate", "--key-file", keys, "--json")).stdout).toContain(
+    '"keyId":2',
+  );
+  const { stdout } = await run("encryption-key", "list", "--json");
   const listed = stdout.trim().split("\n");
   expect(listed.map((line) => JSON.parse(line) as unknown)).toMatchObject([
     { id: 1, state: "destroyed" },
     { id: 2, state: "current", masterKeyName: "new" },
   ]);
-  expect((await run("keys", "list")).stdout).toContain("current");
+  expect((await run("encryption-key", "list")).stdout).toContain("current");
 
   const flags = ["--encryption-key-file", keys];
   server = await ServerProcess.start({ dataDir: join(folder, "kvs-data"), flags });
@@ -146,7 +149,7 @@ test("a server that starts with a key on existing data leaves no plain text in a
 test("encryption-key rotate on unencrypted data leaves no plain text in any file", async () => {
   await makeData();
 
-  const rotated = await run("keys", "rotate", "--key-file", await keyFile("one"));
+  const rotated = await run("encryption-key", "rotate", "--key-file", await keyFile("one"));
 
   expect([rotated.exitCode, filesWithPlainText()]).toEqual([0, []]);
 });
@@ -161,7 +164,7 @@ test("data move from a key file to a command", async () => {
   );
 
   const sources = ["--key-source", command, "--other-key-source", "file old.keys"];
-  const moved = await run("keys", "rewrap", ...sources);
+  const moved = await run("encryption-key", "rewrap", ...sources);
   rmSync(old);
 
   expect(moved.stdout).toBe("wrapped 2 keys with the master key new\n");
@@ -172,20 +175,20 @@ test("data move from a key file to a command", async () => {
 
 test("plain data are copied and restored, and have no keys", async () => {
   await makeData();
-  expect((await run("keys", "list")).stdout).toBe("./kvs-data is not encrypted\n");
-  expect((await run("keys", "rotate")).stderr).toContain("--key-file or --key-variable");
-  const twice = await run("keys", "rotate", "--key-file", "x", "--key-variable", "Y");
+  expect((await run("encryption-key", "list")).stdout).toBe("./kvs-data is not encrypted\n");
+  expect((await run("encryption-key", "rotate")).stderr).toContain("--key-file or --key-variable");
+  const twice = await run("encryption-key", "rotate", "--key-file", "x", "--key-variable", "Y");
   expect(twice.stderr).toContain("pass only one of");
   const copied = JSON.parse((await run("copy", "data.copy", "--json")).stdout) as { bytes: number };
   expect(copied.bytes).toBeGreaterThan(10_000);
-  const absent = await run("restore", "absent", "--data-dir", "again");
+  const absent = await run("backup", "restore", "absent", "--data-dir", "again");
   expect(absent.stderr).toBe("kvsctl: the file absent does not exist\n");
   mkdirSync(join(folder, "used"));
   writeFileSync(join(folder, "used", "sessions"), "");
-  const used = await run("restore", "data.copy", "--data-dir", "used");
+  const used = await run("backup", "restore", "data.copy", "--data-dir", "used");
   expect([used.exitCode, used.stderr]).toEqual([1, expect.stringContaining("an empty directory")]);
   truncateSync(join(folder, "data.copy"), copied.bytes - 1);
-  const cut = await run("restore", "data.copy", "--data-dir", "again");
+  const cut = await run("backup", "restore", "data.copy", "--data-dir", "again");
   expect([cut.exitCode, cut.stderr]).toEqual([1, expect.stringContaining("TXN_DAMAGED_COPY")]);
-  expect((await run("keys", "new", "--name", "two words")).exitCode).toBe(1);
+  expect((await run("encryption-key", "create", "--name", "two words")).exitCode).toBe(1);
 });

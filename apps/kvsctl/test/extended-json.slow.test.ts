@@ -42,7 +42,7 @@ test.each(["canonical", "relaxed"])(
     expect(await values("import", form, file, "--json")).toMatchObject([
       { inserted: 0, existing: recorded.length },
     ]);
-    await lines("empty", form, "--yes");
+    await lines("collection", "empty", form, "--yes");
     expect(await lines("export", form)).toEqual([]);
   },
 );

@@ -28,9 +28,9 @@ test("indexes are created, listed and dropped", async () => {
     { name: "a_-1_7_1", unique: true, state: "ready" },
     { name: "old", key: { at: 1 }, expireAfterSeconds: 60, partialFilter: { a: 2 } },
   ]);
-  expect(await lines("index", "drop", "indexed", "old")).toEqual(["dropped index old"]);
+  expect(await lines("index", "delete", "indexed", "old")).toEqual(["dropped index old"]);
   expect((await lines("index", "list", "indexed")).join("\n")).toMatch(/a_-1_7_1.*unique.*ready/u);
-  expect(await run("index", "drop", "indexed", "old")).toMatchObject({ exitCode: 1 });
+  expect(await run("index", "delete", "indexed", "old")).toMatchObject({ exitCode: 1 });
 });
 
 test("--options gives an index the options that have no flag", async () => {
@@ -83,9 +83,9 @@ test("a schema is checked, set, printed and dropped", async () => {
   expect((await run("insert", "shaped", '{"name":1}')).stderr).toContain(
     "name is 1, and must be of type string",
   );
-  expect(await values("schema", "get", "shaped")).toEqual([
+  expect(await values("schema", "show", "shaped")).toEqual([
     { schema, validationLevel: "moderate", validationAction: "error" },
   ]);
-  await lines("schema", "drop", "shaped");
-  expect(await run("schema", "get", "shaped")).toMatchObject({ exitCode: 1, stdout: "" });
+  await lines("schema", "delete", "shaped");
+  expect(await run("schema", "show", "shaped")).toMatchObject({ exitCode: 1, stdout: "" });
 });

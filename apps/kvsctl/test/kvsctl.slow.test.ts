@@ -75,7 +75,7 @@ test("prepared transactions of the running server are listed and decided", async
     await tx.put(["prepared", name], name);
     await tx.prepare(name, { coordinator: "of the test" });
   }
-  expect(await values("txn", "in-doubt", "--json")).toMatchObject([
+  expect(await values("txn", "list", "--json")).toMatchObject([
     { globalId: "one", coordinator: "of the test", keyCount: 1 },
     { globalId: "two", coordinator: "of the test", keyCount: 1 },
   ]);
@@ -84,7 +84,7 @@ test("prepared transactions of the running server are listed and decided", async
   ]);
   expect(await lines("txn", "rollback", "two")).toEqual(["rolled back transaction two"]);
   expect((await run("txn", "rollback", "nobody")).stderr).toContain("TXN_UNKNOWN_PREPARED");
-  expect(await lines("txn", "in-doubt")).toEqual(["no transaction is in doubt"]);
+  expect(await lines("txn", "list")).toEqual(["no transaction is in doubt"]);
   expect(await db.kv.get(["prepared", "one"])).toBe("one");
   await db.kv.delete(["prepared", "one"]);
   await db.close();
@@ -346,7 +346,11 @@ test("mistakes are told in a line, with what was meant", async () => {
     [["gte", "x"], 2, /unknown command 'gte'\n\(Did you mean get\?\)/],
     [["set", "a", "1"], 2, /^kvsctl: unknown command 'set'\n\(Did you mean put\?\)\n/],
     [["rm", "people"], 2, /Did you mean del or delete\?/],
-    [["keys", "x"], 2, /\(usage: kvsctl encryption-key <create\|list\|rotate\|rewrap>; add --help/],
+    [
+      ["encryption-key", "x"],
+      2,
+      /\(usage: kvsctl encryption-key <create\|list\|rotate\|rewrap>; add --help/,
+    ],
     [["get"], 2, /missing required argument 'key'\n\(usage: kvsctl get <key>; add --help/],
     [["scan", "x"], 2, /Expected 0 arguments but got 1: x\.\n\(usage: .*\)\n$/],
     [
@@ -355,9 +359,9 @@ test("mistakes are told in a line, with what was meant", async () => {
       /expected a collection name, but got \{"a":1\}; the name must come before/,
     ],
     [["export", "x.jsonl", "people"], 1, /the file must come last: kvsctl export people x\.jsonl/],
-    [["restore", "none"], 1, /^kvsctl: the file none does not exist\n$/],
+    [["backup", "restore", "none"], 1, /^kvsctl: the file none does not exist\n$/],
     [["history", "check", "."], 1, /^kvsctl: \. cannot be read: it is a directory\n$/],
-    [["keys", "list", "--data-dir", "none"], 1, /^kvsctl: none contains no KVS data; /],
+    [["encryption-key", "list", "--data-dir", "none"], 1, /^kvsctl: none contains no KVS data; /],
     [["get", "x", "--jsno"], 2, /unknown option '--jsno'\n\(Did you mean --json\?\)/],
     [
       ["find", "people", '{"filer":{}}'],
@@ -694,21 +698,23 @@ test("documents are deleted by id and by filter, and only with --yes where nobod
   expect(await rest()).toBe(1997);
   expect(await values(...some, "--yes", "--json")).toEqual([{ deleted: 997 }]);
   expect(await rest()).toBe(1000);
-  expect((await run("empty", "numbers")).stderr).toContain(
+  expect((await run("collection", "empty", "numbers")).stderr).toContain(
     "this would delete 1000 documents from numbers",
   );
-  expect(await lines("empty", "numbers", "--yes")).toEqual(["deleted 1000 documents"]);
-  expect(await lines("empty", "numbers")).toEqual(["deleted 0 documents"]);
+  expect(await lines("collection", "empty", "numbers", "--yes")).toEqual([
+    "deleted 1000 documents",
+  ]);
+  expect(await lines("collection", "empty", "numbers")).toEqual(["deleted 0 documents"]);
   const listed = async (): Promise<unknown> => (await values("stats", "--json"))[0];
   expect(await listed()).toMatchObject({ collections: expect.arrayContaining(["numbers"]) });
-  expect(await lines("drop", "numbers", "--yes")).toEqual([
+  expect(await lines("collection", "delete", "numbers", "--yes")).toEqual([
     "deleted 0 documents",
     "dropped numbers",
   ]);
   expect(await listed()).toMatchObject({
     collections: expect.not.arrayContaining(["numbers"]),
   });
-  expect((await run("drop", "numbers", "--yes")).stderr).toContain(
+  expect((await run("collection", "delete", "numbers", "--yes")).stderr).toContain(
     "there is no collection numbers",
   );
   await lines("insert", "numbers", "{}");
@@ -723,7 +729,7 @@ test("documents are deleted by id and by filter, and only with --yes where nobod
       /pass the conditions directly, without a "filter" wrapper/,
     ],
     [
-      ["empty", "nmbers", "--yes"],
+      ["collection", "empty", "nmbers", "--yes"],
       /no collection nmbers; did you mean numbers\?; nothing was deleted/,
     ],
   ] as const;
@@ -750,5 +756,5 @@ test("a deletion that Ctrl-C stopped ends with what is under way, and goes on", 
   const { exitCode } = process;
   process.exitCode = undefined;
   expect({ exitCode, ...(written() as object) }).toEqual({ exitCode: 130, deleted: 256 });
-  expect(await lines("empty", "emptied", "--yes")).toEqual(["deleted 744 documents"]);
+  expect(await lines("collection", "empty", "emptied", "--yes")).toEqual(["deleted 744 documents"]);
 });

@@ -56,7 +56,7 @@ async function grow(name: string, port: number): Promise<void> {
 }
 
 async function roles(at: string): Promise<Map<string, string>> {
-  const lines = (await run(at, "cluster", "members", "--json")).split("\n");
+  const lines = (await run(at, "cluster", "list", "--json")).split("\n");
   const members = lines.map((line) => JSON.parse(line) as { name: string; role: string });
   return new Map(members.map(({ name, role }) => [name, role]));
 }
@@ -76,7 +76,7 @@ test("a server grows to three nodes, loses one, and is recovered from the last",
   await stop("n3");
   await stop("n1");
 
-  const list = ["databases", "--data-dir", "n3"];
+  const list = ["database", "list", "--data-dir", "n3"];
   expect((await kvsctl.run(list, { cwd: folder })).stderr).toContain("--consistency local");
   expect(await run("", ...list, "--consistency", "local")).toBe("default");
 

@@ -32,24 +32,24 @@ test("an operator finds the transaction that keeps a write waiting, and kills it
   const written = vi.waitFor(write, 240_000); // again after each timeout of its lock
 
   const id = await vi.waitFor(async () => {
-    const listed = await run("operations");
+    const listed = await run("operation list");
     expect(listed).toMatch(
       /waiting {2}modify {2}\w+\.orders\n.* billing over kvs\n.*\{\$set: \{n: 2\}\}/,
     );
     return /which operation (\d+) holds/.exec(listed)![1]!;
   }, 120_000);
-  expect(await run(`operations kill ${id}`)).toContain(`killed operation ${id}`);
+  expect(await run(`operation kill ${id}`)).toContain(`killed operation ${id}`);
 
   await written;
   await expect(holder.commit()).rejects.toMatchObject({ code: "OPERATION_KILLED" });
-  expect(await run(`operations kill ${id}`)).toMatch(/^1 .*has no operation \d+: it has finished/);
-  expect(await run("operations kill one")).toContain("It must be a whole number");
-  expect(await run("connections")).toContain("billing");
+  expect(await run(`operation kill ${id}`)).toMatch(/^1 .*has no operation \d+: it has finished/);
+  expect(await run("operation kill one")).toContain("It must be a whole number");
+  expect(await run("connection list")).toContain("billing");
   expect(JSON.parse(await run("top --json"))).toMatchObject({
     collection: "orders",
     inserts: { count: 1 },
   });
-  expect(await run("slow-queries")).toMatch(/query shapes? took 100 ms or more/);
-  expect(await run("slow-queries --threshold 2s")).toContain("took 2.0 s or more");
-  expect(await run("slow-queries --threshold off")).toContain("is not recording slow queries");
+  expect(await run("slow-query list")).toMatch(/query shapes? took 100 ms or more/);
+  expect(await run("slow-query list --threshold 2s")).toContain("took 2.0 s or more");
+  expect(await run("slow-query list --threshold off")).toContain("is not recording slow queries");
 });

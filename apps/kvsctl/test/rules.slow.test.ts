@@ -72,7 +72,7 @@ test("a mistake changes nothing, and its cause is named", async () => {
     ['set posts {"read":{"end":{"$ne":"4711NOW"}}}', "instead of $$NOW"],
     ['set posts {"raed":{}}', "raed"],
     [`set posts ${write("empty.json", "")}`, "but got nothing"],
-    ["drop psots", "did you mean posts?"],
+    ["delete psots", "did you mean posts?"],
     ["explain psots a --as {}", "did you mean posts?"],
     ["explain posts a --as ada", "--as must be claims such as"],
     ["explain posts a --as {}", "the document does not exist\n  $$user.sub is missing"],

@@ -47,7 +47,7 @@ function linesOf(text: string): unknown[] {
 
 test("the commits of a killed, encrypted server are exported, and its files stay as they are", async () => {
   const keyFile = join(folder, "master.keys");
-  writeFileSync(keyFile, (await kvsctl.run(["keys", "new"], { cwd: folder })).stdout, {
+  writeFileSync(keyFile, (await kvsctl.run(["encryption-key", "create"], { cwd: folder })).stdout, {
     mode: 0o600,
   });
   const server = await ServerProcess.start({ dataDir, flags: ["--encryption-key-file", keyFile] });

@@ -134,7 +134,7 @@ test("sites with authorities of their own switch over TLS", async () => {
   const file = (site: string, name: string) => join(folder, `${site}-tls`, "certificates", name);
   const url = (site: "a" | "b") => `kvss://127.0.0.1:${ports[site]}`;
   const ask = (site: "a" | "b", ...words: string[]) =>
-    kvsctl(site, ...words, "--url", url(site), "--tls-authority", file(site, "authority.pem"));
+    kvsctl(site, ...words, "--url", url(site), "--tls-authority-file", file(site, "authority.pem"));
   const serve = (site: "a" | "b", ...flags: string[]) =>
     start(
       site,
@@ -146,8 +146,8 @@ test("sites with authorities of their own switch over TLS", async () => {
     );
   for (const site of ["a", "b"]) {
     mkdirSync(join(folder, `${site}-tls`));
-    await kvsctl(site, "certificates", "authority");
-    await kvsctl(site, "certificates", "node", site, "--host", "127.0.0.1");
+    await kvsctl(site, "certificate", "create-authority");
+    await kvsctl(site, "certificate", "create-node", site, "--host", "127.0.0.1");
   }
   await serve("a");
   await ask("a", "put", "greeting", "1");

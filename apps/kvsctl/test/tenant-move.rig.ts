@@ -244,7 +244,7 @@ test("a restore that is killed leaves the tenant suspended, and is repeated from
   await db.kv.put("later", true);
   await vi.waitFor(
     async () => {
-      const { stdout } = await kvsctl(`backups list --from ${backups}`);
+      const { stdout } = await kvsctl(`backup list --from ${backups}`);
       const { ranges } = JSON.parse(stdout) as { ranges: { toVersion: number }[] };
       expect(ranges.at(-1)!.toVersion).toBeGreaterThan(version);
     },

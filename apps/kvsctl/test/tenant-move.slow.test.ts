@@ -134,7 +134,7 @@ function stepOf(request: DataRequest): string {
 /** Waits until a later version than this one can be restored. */
 async function untilBackedUp(version: number): Promise<void> {
   const newest = async (): Promise<number> => {
-    const { ranges } = JSON.parse(await run("backups list --from backups --json")) as {
+    const { ranges } = JSON.parse(await run("backup list --from backups --json")) as {
       ranges: { toVersion: number }[];
     };
     return ranges.at(-1)!.toVersion;
@@ -201,7 +201,7 @@ test("jobs, leases and migrations go on after an export, a backup, a tenant's re
     await succeed(`import ${name} ${name}.jsonl`, "imported");
   }
   await succeed("backup create working.copy");
-  await succeed("restore working.copy --data-dir unpacked");
+  await succeed("backup restore working.copy --data-dir unpacked");
   await move("working");
   onTestFinished(async () => void (await roots.new.tenants().drop("working")));
   await untilBackedUp(version);

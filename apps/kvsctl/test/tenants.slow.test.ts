@@ -107,7 +107,7 @@ test("the commands of the page take a tenant from its creation to its end", asyn
 test("a wrong quota, and a drop that nobody confirms, are refused with what to do", async () => {
   expect(await run("tenant create a --storage lots")).toMatch(/It must be a size such as 500MB/);
   expect(await run("tenant set secret")).toMatch(/^1 .*nothing to change; pass --storage/);
-  expect(await run("tenant drop secret")).toMatch(/^1 .*add --yes/);
+  expect(await run("tenant delete secret")).toMatch(/^1 .*add --yes/);
 });
 
 test("no route of HTTP shows a tenant anything of another, and its requests are metered", async () => {

@@ -59,7 +59,7 @@ async function read(key: string): Promise<string | undefined> {
 test("prepared transactions are listed, and decided in place of their coordinator", async () => {
   await prepare("one", "two", "three");
 
-  const listed = await run("txn", "in-doubt", "--data-dir", "kvs-data", "--json");
+  const listed = await run("txn", "list", "--data-dir", "kvs-data", "--json");
   const waiting = listed.stdout
     .trim()
     .split("\n")
@@ -71,7 +71,7 @@ test("prepared transactions are listed, and decided in place of their coordinato
       keyCount: 2,
     })),
   );
-  expect((await run("txn", "in-doubt", "--data-dir", "kvs-data")).stdout).toContain("of the test");
+  expect((await run("txn", "list", "--data-dir", "kvs-data")).stdout).toContain("of the test");
 
   const committed = await run("txn", "commit", "one", "--data-dir", "kvs-data");
   expect(committed).toMatchObject({ exitCode: 0, stderr: "" });
@@ -96,7 +96,7 @@ test("prepared transactions are listed, and decided in place of their coordinato
   );
 
   expect(
-    (await run("txn", "in-doubt", "--data-dir", "kvs-data", "--json")).stdout.split("\n"),
+    (await run("txn", "list", "--data-dir", "kvs-data", "--json")).stdout.split("\n"),
   ).toHaveLength(2);
   expect([await read("one"), await read("two"), await read("three")]).toEqual([
     "written",
@@ -104,7 +104,7 @@ test("prepared transactions are listed, and decided in place of their coordinato
     undefined,
   ]);
   await run("txn", "rollback", "three", "--data-dir", "kvs-data");
-  expect((await run("txn", "in-doubt", "--data-dir", "kvs-data")).stdout).toBe(
+  expect((await run("txn", "list", "--data-dir", "kvs-data")).stdout).toBe(
     "no transaction is in doubt\n",
   );
 });

@@ -61,7 +61,7 @@ async function clusterIn(folder: string) {
   };
   const rewrap = async (at: number, source: string, other: string): Promise<string> => {
     const sources = ["--key-source", source, "--other-key-source", other];
-    const words = ["keys", "rewrap", "--data-dir", `n${at}`, ...sources];
+    const words = ["encryption-key", "rewrap", "--data-dir", `n${at}`, ...sources];
     const { stdout, stderr } = await runKvsctl(words, { cwd: folder });
     return stdout + stderr;
   };

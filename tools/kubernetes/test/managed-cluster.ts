@@ -125,7 +125,7 @@ export class ManagedCluster {
   /** Runs `kvsctl` in the first pod, as the administrator, and with time for a busy machine. */
   async kvsctl(words: string): Promise<string> {
     const { url } = await this.administrator();
-    const flags = `--url '${url}' --tls-authority /etc/kvs/nodes/ca.crt --timeout 120000`;
+    const flags = `--url '${url}' --tls-authority-file /etc/kvs/nodes/ca.crt --timeout 120000`;
     return this.#kubernetes.shell(`kubectl exec ${this.name}-0 -- kvsctl ${words} ${flags}`);
   }
 

@@ -330,7 +330,7 @@ describe.runIf(canUnshare)("the operator", { timeout: 900_000 }, () => {
     test("backs it up to S3, and makes another cluster from the backup at a moment", async () => {
       const load = await shop.startLoad();
       async function backedUpToMs(): Promise<number> {
-        const list = await shell(`kubectl exec shop-0 -- kvsctl backups list --from '${TARGET}'`);
+        const list = await shell(`kubectl exec shop-0 -- kvsctl backup list --from '${TARGET}'`);
         return Date.parse(/ to (.*), the newest/.exec(list)![1]!);
       }
       await expect.poll(backedUpToMs, POLL).toBeGreaterThan(0);
@@ -361,7 +361,7 @@ describe.runIf(canUnshare)("the operator", { timeout: 900_000 }, () => {
       });
       await shop.kvsctl("put news late");
       const { url } = await shop.access();
-      const flags = `--url ${url.replace("@shop.", "@reader.")} --tls-authority /etc/kvs/nodes/ca.crt`;
+      const flags = `--url ${url.replace("@shop.", "@reader.")} --tls-authority-file /etc/kvs/nodes/ca.crt`;
 
       await expect
         .poll(
@@ -374,7 +374,7 @@ describe.runIf(canUnshare)("the operator", { timeout: 900_000 }, () => {
 
     test("gives applications an account that cannot manage the cluster", async () => {
       const { url } = await shop.access();
-      const flags = `--url '${url}' --tls-authority /etc/kvs/nodes/ca.crt`;
+      const flags = `--url '${url}' --tls-authority-file /etc/kvs/nodes/ca.crt`;
       const run = (words: string) => shell(`kubectl exec shop-0 -- kvsctl ${words} ${flags} 2>&1`);
 
       expect(await run("whoami")).toContain("readWrite@default");
@@ -393,7 +393,7 @@ describe.runIf(canUnshare)("the operator", { timeout: 900_000 }, () => {
 
         await expect.poll(async () => (await access()).url, POLL).not.toBe(before.url);
         const { url } = await access();
-        const flags = `--url '${url}' --tls-authority /etc/kvs/nodes/ca.crt`;
+        const flags = `--url '${url}' --tls-authority-file /etc/kvs/nodes/ca.crt`;
         await expect
           .poll(() => shell(`kubectl exec shop-0 -- kvsctl whoami ${flags}`), POLL)
           .toContain(new URL(url).username);
@@ -476,7 +476,7 @@ describe.runIf(canUnshare)("the operator", { timeout: 900_000 }, () => {
       await shop.kvsctl(`tenant move mover --to '${(await east.administrator()).url}'`);
       // Each change of the resource makes the operator look at once.
       await applyDatabase("mover", { cluster: "shop", quotas: { connections: 50 } }, "Moved");
-      await shop.kvsctl("tenant drop mover --yes");
+      await shop.kvsctl("tenant delete mover --yes");
       await applyDatabase("mover", { cluster: "shop" }, "TenantGone");
       await applyDatabase("mover", { cluster: "east" }, "Active");
 

@@ -18,7 +18,7 @@ const CLEAR_LINE = "\r\u001B[K";
 
 /**
  * Copies a running server with all its databases into one file, from whatever machine. The file has its name once it is
- * whole, checked and on the disk. `-` writes to standard output; a pipe that breaks leaves what `restore` refuses.
+ * whole, checked and on the disk. `-` writes to standard output; a pipe that breaks leaves what `backup restore` refuses.
  *
  * The copy travels through a cursor of the ordinary protocol. An HTTP route would need its own login, deadlines and limits,
  * and a web page could trigger it. Each MiB costs a round trip, so 50 ms between the machines allow 20 MB a second.

@@ -290,7 +290,7 @@ async function describe(old: Database, name: string, restored: RestoredBackup): 
   );
   const databases = (await old.databases()).filter((each) => each !== "_cluster");
   const others = databases.filter((each) => each !== old.name);
-  // `backups log` prints both names with a dot between them.
+  // `backup log` prints both names with a dot between them.
   const prefix = databases.find((each) => name.startsWith(`${each}.`));
   const hints = [
     ...(prefix === undefined

@@ -103,7 +103,15 @@ async function backUpOrders(folder: string, target: string, count: number): Prom
 }
 
 async function restoreKvs(target: string, folder: string, count: number): ReturnType<Restore> {
-  const parameters = [builtFile("kvsctl.js"), "restore", "--from", target, "--data-dir", folder];
+  const parameters = [
+    builtFile("kvsctl.js"),
+    "backup",
+    "restore",
+    "--from",
+    target,
+    "--data-dir",
+    folder,
+  ];
   await runProgram(process.execPath, [...parameters, "--json"]);
   const server = await KvsServer.startProgram(folder);
   await using database = await connect(server.url("app"));

@@ -197,10 +197,12 @@ export const openTlsKvs: OpenKeyValues = async (context) => {
   const folder = join(context.folder, "kvs-tls");
   const certificates = `${folder}-certificates`;
   const isLoaded = existsSync(folder);
-  for (const words of existsSync(certificates) ? [] : [["authority"], ["node", "n1"]]) {
+  for (const words of existsSync(certificates)
+    ? []
+    : [["create-authority"], ["create-node", "n1"]]) {
     execFileSync(process.execPath, [
       builtFile("kvsctl.js"),
-      "certificates",
+      "certificate",
       ...words,
       "--dir",
       certificates,

@@ -219,7 +219,7 @@ class Run {
     const flags = [`--from=${sites.backupFolder}`, `--at=${copy.newestTs}`, `--data-dir=${folder}`];
     const restored = await until(`the backup reaches version ${copy.newestTs}`, async () => {
       rmSync(folder, { recursive: true, force: true });
-      await sites.kvsctl(["restore", ...flags]);
+      await sites.kvsctl(["backup", "restore", ...flags]);
       const found = await readReplica("the restore", folder);
       return found.newestTs >= copy.newestTs && found;
     });

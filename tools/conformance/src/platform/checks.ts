@@ -128,12 +128,12 @@ async function checkKvsctl(folder: string): Promise<void> {
   await kvsctl("import", "people", at("people.csv"), ...url);
   await kvsctl("export", "people", at("people.jsonl"), ...url);
   await kvsctl("backup", "create", at("monday.copy"), ...url);
-  while (!(await kvsctl("backups", "verify", "--from", at("backups")).catch(() => undefined))) {
+  while (!(await kvsctl("backup", "verify", "--from", at("backups")).catch(() => undefined))) {
     await setTimeout(1000);
   }
   await server.stop();
-  await kvsctl("restore", at("monday.copy"), "--data-dir", at("from copy"));
-  await kvsctl("restore", "--from", at("backups"), "--data-dir", at("from backups"));
+  await kvsctl("backup", "restore", at("monday.copy"), "--data-dir", at("from copy"));
+  await kvsctl("backup", "restore", "--from", at("backups"), "--data-dir", at("from backups"));
 
   const exported = await readFile(at("people.jsonl"), "utf8");
   assert.equal(exported, '{"_id":"ada","age":36}\n{"_id":"eve","age":7}\n');
