@@ -1,6 +1,5 @@
 import { statSync } from "node:fs";
-import { type Command, type CommandOptions, Option } from "commander";
-import { findCommand } from "./aliases.ts";
+import { type Command, Option } from "commander";
 import type { TargetFlags, VerifyFlags } from "./commands/backups.ts";
 import type { RestoreFlags } from "./commands/restore.ts";
 import { withHelpArgument } from "./help.ts";
@@ -29,7 +28,7 @@ const HELP_GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Commands for both (pass a file, or --from for a continuous backup):": ["verify", "restore"],
 };
 
-/** Adds `backup` and its subcommands, and the released `backups` and `restore`. */
+/** Adds `backup` and its subcommands. */
 export function addBackupCommands(program: Command, shared: Shared): void {
   const backup = program
     .command("backup")
@@ -40,16 +39,11 @@ export function addBackupCommands(program: Command, shared: Shared): void {
       (await import("./commands/backup.ts")).backup(shared.invocationOf(command), file),
     );
   addTargetCommands(backup, shared);
-  findCommand(backup, "list").alias("status");
   addVerifyCommand(backup, shared);
   addRestoreCommand(backup, shared);
   for (const [heading, names] of Object.entries(HELP_GROUPS))
-    for (const name of names) findCommand(backup, name).helpGroup(heading);
-
-  const backups = program.command("backups", { hidden: true });
-  addTargetCommands(backups.description("manage continuous backups"), shared);
-  addReleasedVerifyCommand(backups, shared);
-  addRestoreCommand(program, shared, { hidden: true });
+    for (const command of backup.commands)
+      if (names.includes(command.name())) command.helpGroup(heading);
 }
 
 /** Adds the commands for continuous backups: `list`, `log` and `take`. */
@@ -85,7 +79,10 @@ function addVerifyCommand(backup: Command, { invocationOf, keyOptions }: Shared)
     .description(
       "verify a backup file (- is standard input) or a continuous backup by restoring it into a scratch directory and checking the data; exit code 1 on failure",
     )
-    .addOption(scratchOption())
+    .option(
+      "--scratch-dir <folder>",
+      "restore into this directory, which needs space for twice the data (default: the system's temporary directory)",
+    )
     .action(async (file: string | undefined, flags: Partial<VerifyFlags>, command: Command) => {
       const mistake = verifyMistakeOf(file, flags.from);
       if (mistake !== undefined) command.error(`error: ${mistake}`);
@@ -94,25 +91,6 @@ function addVerifyCommand(backup: Command, { invocationOf, keyOptions }: Shared)
         return (await import("./commands/verify-file.ts")).verifyFile(invocation, file, flags);
       return (await import("./commands/backups.ts")).verify(invocation, flags as VerifyFlags);
     });
-}
-
-/** Adds the released `backups verify`, which takes no file. */
-function addReleasedVerifyCommand(backups: Command, { invocationOf, keyOptions }: Shared): void {
-  keyOptions(backups.command("verify").requiredOption("--from <url>", FROM))
-    .description(
-      "verify a continuous backup by restoring it into a scratch directory and comparing hashes; exit code 1 on failure",
-    )
-    .addOption(scratchOption())
-    .action(async (flags: VerifyFlags, command: Command) =>
-      (await import("./commands/backups.ts")).verify(invocationOf(command), flags),
-    );
-}
-
-function scratchOption(): Option {
-  return new Option(
-    "--scratch-dir <folder>",
-    "restore into this directory, which needs space for twice the data (default: the system's temporary directory)",
-  );
 }
 
 /** Returns what is wrong with the arguments that name the backup to verify, if anything. */
@@ -134,12 +112,11 @@ function isFile(path: string): boolean {
 }
 
 function addRestoreCommand(
-  parent: Command,
+  backup: Command,
   { invocationOf, keyOptions, defaultDataDir }: Shared,
-  options: CommandOptions = {},
 ): void {
-  const restore = parent
-    .command("restore [file]", options)
+  const restore = backup
+    .command("restore [file]")
     .description(
       "restore a data directory from a file (- is standard input), or a data directory or one collection from a continuous backup",
     )

@@ -1,6 +1,5 @@
 /** The shell, and the commands for queries, for changes, and for collections and databases as a whole. */
 import { type Command, Option } from "commander";
-import { movedCommand } from "./aliases.ts";
 import type { DeleteFlags } from "./commands/change-documents.ts";
 import type { CollectionFlags, RetentionFlags } from "./commands/catalog.ts";
 import type { QueryFlags } from "./commands/queries.ts";
@@ -172,34 +171,29 @@ export function addCatalogCommands(program: Command, invocationOf: InvocationOf)
 
 function addDatabaseCommands(program: Command, invocationOf: InvocationOf): void {
   const database = program.command("database").description("list and delete databases");
-  for (const list of movedCommand(database, "list", "databases")) {
-    readingAt(list)
-      .description("list the databases")
-      .action(async (_flags, command: Command) =>
-        (await load.catalog()).listDatabases(invocationOf(command)),
-      );
-  }
-  for (const drop of movedCommand(database, "delete <name>", "drop-database <name>")) {
-    drop
-      .description(
-        "delete all keys and collections of a database; --url must select the same database",
-      )
-      .option("--yes", "do not ask for confirmation")
-      .action(async (name: string, flags: { yes?: boolean }, command: Command) =>
-        (await load.catalog()).dropDatabase(invocationOf(command), name, flags),
-      );
-  }
+  readingAt(database.command("list"))
+    .description("list the databases")
+    .action(async (_flags, command: Command) =>
+      (await load.catalog()).listDatabases(invocationOf(command)),
+    );
+  database
+    .command("delete <name>")
+    .description(
+      "delete all keys and collections of a database; --url must select the same database",
+    )
+    .option("--yes", "do not ask for confirmation")
+    .action(async (name: string, flags: { yes?: boolean }, command: Command) =>
+      (await load.catalog()).dropDatabase(invocationOf(command), name, flags),
+    );
 }
 
 function addCollectionCommands(program: Command, invocationOf: InvocationOf): void {
   const collection = program.command("collection").description("manage collections");
-  for (const list of movedCommand(collection, "list", "collections")) {
-    readingAt(list)
-      .description("list the collections and their options")
-      .action(async (_flags, command: Command) =>
-        (await load.catalog()).listCollections(invocationOf(command)),
-      );
-  }
+  readingAt(collection.command("list"))
+    .description("list the collections and their options")
+    .action(async (_flags, command: Command) =>
+      (await load.catalog()).listCollections(invocationOf(command)),
+    );
   limitOptions(validatorOptions(collection.command("create <name>")))
     .description(
       "create a collection with options; a collection without options is created by its first write",
@@ -232,22 +226,20 @@ function addCollectionCommands(program: Command, invocationOf: InvocationOf): vo
     .action(async (name: string, to: string, flags: { dropTarget?: boolean }, command: Command) =>
       (await load.catalog()).renameCollection(invocationOf(command), name, to, flags),
     );
-  for (const empty of movedCommand(collection, "empty <name>", "empty <collection>")) {
-    empty
-      .description("delete all documents of a collection, but keep the collection")
-      .option("--yes", "do not ask for confirmation")
-      .action(async (name: string, flags: DeleteFlags, command: Command) =>
-        (await load.changeDocuments()).empty(invocationOf(command), name, flags),
-      );
-  }
-  for (const drop of movedCommand(collection, "delete <name>", "drop <collection>")) {
-    drop
-      .description("delete a collection and all its documents")
-      .option("--yes", "do not ask for confirmation")
-      .action(async (name: string, flags: DeleteFlags, command: Command) =>
-        (await load.changeDocuments()).drop(invocationOf(command), name, flags),
-      );
-  }
+  collection
+    .command("empty <name>")
+    .description("delete all documents of a collection, but keep the collection")
+    .option("--yes", "do not ask for confirmation")
+    .action(async (name: string, flags: DeleteFlags, command: Command) =>
+      (await load.changeDocuments()).empty(invocationOf(command), name, flags),
+    );
+  collection
+    .command("delete <name>")
+    .description("delete a collection and all its documents")
+    .option("--yes", "do not ask for confirmation")
+    .action(async (name: string, flags: DeleteFlags, command: Command) =>
+      (await load.changeDocuments()).drop(invocationOf(command), name, flags),
+    );
 }
 
 function addChangeLogCommands(program: Command, invocationOf: InvocationOf): void {

@@ -1,6 +1,5 @@
 /** The examples in the help of each command. */
 import type { Command } from "commander";
-import { visibleSubcommands } from "./help.ts";
 
 /** Each example appears in the help of the command that it runs. */
 const EXAMPLES: readonly string[] = `
@@ -146,10 +145,10 @@ completion bash
 
 /** Adds examples to the help of the commands below `parent`. A group shows one per subcommand. */
 export function addExamples(parent: Command, parentPath: string = ""): void {
-  for (const command of visibleSubcommands(parent)) {
+  for (const command of parent.commands) {
     const path = `${parentPath}${command.name()} `;
     command.addHelpText("after", () => {
-      const names = visibleSubcommands(command).map((each) => each.name());
+      const names = command.commands.map((each) => each.name());
       const examples =
         names.length === 0
           ? examplesOf(path)

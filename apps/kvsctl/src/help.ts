@@ -1,5 +1,5 @@
 /** The help of kvsctl: a summary for `--help`, and every command for `--help-all`. */
-import { type Command, Help } from "commander";
+import type { Command } from "commander";
 
 /** The commands that `--help` lists, by heading. Each line must fit in 80 columns. */
 const COMMON_COMMANDS: Readonly<Record<string, readonly (readonly [string, string])[]>> = {
@@ -67,12 +67,6 @@ function shortHelp(program: Command): string {
   });
   const usage = `Usage: ${program.name()} <command> [options]`;
   return `${[usage, program.description(), ...groups, OPTIONS_AND_EXAMPLES].join("\n\n")}\n`;
-}
-
-/** Returns the subcommands that help and completion offer, which excludes hidden aliases. */
-export function visibleSubcommands(command: Command): Command[] {
-  const visible = new Help().visibleCommands(command);
-  return command.commands.filter((each) => visible.includes(each));
 }
 
 /**

@@ -1,6 +1,5 @@
 import { durationMsOf } from "@kvs/env";
 import { type Command, InvalidArgumentError } from "commander";
-import { findCommand, movedCommand } from "./aliases.ts";
 import type { DiagnoseFlags } from "./commands/diagnose.ts";
 import type * as Commands from "./commands/operations.ts";
 import { withHelpArgument } from "./help.ts";
@@ -16,32 +15,30 @@ export function addOperationCommands(
 ): void {
   addListAndKill(program, invocationOf, count);
   const connection = program.command("connection").description("list a node's connections");
-  for (const list of movedCommand(connection, "list", "connections")) {
-    list
-      .description("list the open connections to a node")
-      .action(async (_flags, command: Command) =>
-        (await load()).listConnections(invocationOf(command)),
-      );
-  }
+  connection
+    .command("list")
+    .description("list the open connections to a node")
+    .action(async (_flags, command: Command) =>
+      (await load()).listConnections(invocationOf(command)),
+    );
   program
     .command("top")
     .description("show the duration and number of a node's requests, by collection")
     .action(async (_flags, command: Command) => (await load()).showTop(invocationOf(command)));
   const slowQuery = program.command("slow-query").description("list a node's slow queries");
-  for (const list of movedCommand(slowQuery, "list", "slow-queries")) {
-    list
-      .description(
-        "list a node's slow queries, grouping those that differ only in their values, and suggest indexes",
-      )
-      .option(
-        "--threshold <time>",
-        "set the slow query threshold, such as 20ms, or off; it applies until the node restarts",
-        threshold,
-      )
-      .action(async (flags: { threshold?: number | "off" }, command: Command) =>
-        (await load()).listSlowQueries(invocationOf(command), flags.threshold),
-      );
-  }
+  slowQuery
+    .command("list")
+    .description(
+      "list a node's slow queries, grouping those that differ only in their values, and suggest indexes",
+    )
+    .option(
+      "--threshold <time>",
+      "set the slow query threshold, such as 20ms, or off; it applies until the node restarts",
+      threshold,
+    )
+    .action(async (flags: { threshold?: number | "off" }, command: Command) =>
+      (await load()).listSlowQueries(invocationOf(command), flags.threshold),
+    );
   withHelpArgument(program.command("diagnose [file]"))
     .description(
       "write a diagnostic archive of all nodes for a bug report, without data or secrets",
@@ -60,22 +57,19 @@ function addListAndKill(
   count: (text: string) => number,
 ): void {
   const operation = program.command("operation").description("list and stop a node's operations");
-  for (const list of movedCommand(operation, "list", "operations")) {
-    list
-      .description("list a node's running requests, cursors and transactions, and what blocks them")
-      .action(async (_flags, command: Command) =>
-        (await load()).listOperations(invocationOf(command)),
-      );
-  }
-  for (const parent of [operation, findCommand(program, "operations")]) {
-    parent
-      .command("kill")
-      .description("stop an operation; a write that is already committing will still complete")
-      .argument("<id>", "the id that `operation list` prints", count)
-      .action(async (id: number, _flags, command: Command) =>
-        (await load()).killOperation(invocationOf(command), id),
-      );
-  }
+  operation
+    .command("list")
+    .description("list a node's running requests, cursors and transactions, and what blocks them")
+    .action(async (_flags, command: Command) =>
+      (await load()).listOperations(invocationOf(command)),
+    );
+  operation
+    .command("kill")
+    .description("stop an operation; a write that is already committing will still complete")
+    .argument("<id>", "the id that `operation list` prints", count)
+    .action(async (id: number, _flags, command: Command) =>
+      (await load()).killOperation(invocationOf(command), id),
+    );
 }
 
 function threshold(text: string): number | "off" {

@@ -1,6 +1,5 @@
-import { Argument, Command, InvalidArgumentError, Option } from "commander";
+import { Argument, type Command, InvalidArgumentError, Option } from "commander";
 import { addAccountCommands } from "./account-commands.ts";
-import { addAliases } from "./aliases.ts";
 import { addTenantCommands } from "./tenant-commands.ts";
 import { addAuditCommands } from "./audit-commands.ts";
 import { addBackupCommands } from "./backup-commands.ts";
@@ -28,7 +27,7 @@ import {
 import type { DemoOptions } from "./demo/demo-cluster.ts";
 import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "@kvs/transfer";
 import { addExamples } from "./examples.ts";
-import { addHelp, visibleSubcommands, withHelpArgument } from "./help.ts";
+import { addHelp, withHelpArgument } from "./help.ts";
 import { type GlobalOptions, type Invocation, newInvocation } from "./invocation.ts";
 import { addLoginCommands, addLoginOptions, credentialsOf } from "./login-commands.ts";
 import { addOperationCommands } from "./operation-commands.ts";
@@ -47,6 +46,7 @@ import {
 import { addQueueCommands } from "./queue-commands.ts";
 import { addRulesCommands } from "./rules-commands.ts";
 import { addStandbyCommands } from "./standby-commands.ts";
+import { SuggestingCommand } from "./suggestions.ts";
 import { addCertificateCommands, addTlsOptions, tlsOf } from "./tls-commands.ts";
 import type { JsonFlags } from "./output.ts";
 
@@ -82,13 +82,13 @@ const DEFAULT_DATA_DIR = "./kvs-data";
 
 /** Every command of kvsctl. */
 export function createProgram(version: string): Command {
-  const program = new Command("kvsctl")
+  const program = new SuggestingCommand("kvsctl")
     .description("Reads and writes a KVS server's data, administers it, and inspects its files.")
     .version(version)
     .showHelpAfterError("(run kvsctl --help for usage)")
     .showSuggestionAfterError()
-    .configureOutput({ outputError: (text, write) => write(explainUsage(text, true)) })
-    .configureHelp({ subcommandTerm, commandUsage })
+    .configureOutput({ outputError: (text, write) => write(text.replace(/^error:/, "kvsctl:")) })
+    .configureHelp({ subcommandTerm })
     .enablePositionalOptions()
     .exitOverride();
   program.commandsGroup("Data:");
@@ -127,46 +127,14 @@ export function createProgram(version: string): Command {
   addCompletionCommand(program);
   for (const command of [program, ...allCommands(program)]) addGlobalOptions(command);
   for (const command of allCommands(program)) {
-    const below = visibleSubcommands(command)
-      .map((each) => each.name())
-      .join("|");
+    const below = command.commands.map((each) => each.name()).join("|");
     const words = [...parentsOf(command).map((each) => each.name()), subcommandTerm(command)];
     if (below !== "") words.push(`<${below}>`);
     command.showHelpAfterError(`(usage: ${words.join(" ")}; add --help for details)`);
-    command.configureOutput({ outputError: (text, write) => write(explainUsage(text, false)) });
   }
-  addAliases(program);
   addExamples(program);
   addHelp(program);
   return program;
-}
-
-/** Maps the names that other programs use to the top-level commands of kvsctl. */
-const OTHER_WORDS: Readonly<Record<string, string>> = {
-  set: "put",
-  rm: "del or delete",
-  remove: "del or delete",
-  ls: "scan or find",
-  list: "scan or find",
-  query: "find",
-  select: "find",
-  dbs: "database list",
-  tables: "collection list",
-  rename: "collection rename",
-  tail: "watch",
-  dump: "export or backup create",
-  load: "import",
-  ping: "stats",
-  status: "cluster status",
-};
-
-/** What commander says of a wrong command line, as kvsctl says it. */
-function explainUsage(text: string, isTopLevel: boolean): string {
-  const [, word = ""] = /unknown command '([^']*)'/.exec(text) ?? [];
-  const meant = Object.hasOwn(OTHER_WORDS, word) ? OTHER_WORDS[word] : undefined;
-  const message = text.replace(/^error:/, "kvsctl:");
-  if (meant === undefined || !isTopLevel) return message;
-  return `${message.split("\n", 1)[0]}\n(Did you mean ${meant}?)\n`;
 }
 
 /** The program, and the groups of commands that a command is in. */
@@ -174,15 +142,9 @@ function parentsOf({ parent }: Command): Command[] {
   return parent === null ? [] : [...parentsOf(parent), parent];
 }
 
-/** Returns the usage line of a command's help. Commander's own would show hidden aliases. */
-function commandUsage(command: Command): string {
-  const names = [...parentsOf(command), command].map((each) => each.name());
-  return [...names, command.usage()].join(" ");
-}
-
 /** Returns a command's name and arguments. It omits `[options]`, which every command has. */
 function subcommandTerm(command: Command): string {
-  if (visibleSubcommands(command).length > 0) return command.name();
+  if (command.commands.length > 0) return command.name();
   const words = command.registeredArguments.map((argument) => {
     const name = `${argument.name()}${argument.variadic ? "…" : ""}`;
     return argument.required ? `<${name}>` : `[${name}]`;
@@ -627,7 +589,7 @@ function addOfflineCommands(program: Command): void {
 function addTransactionCommands(program: Command): void {
   const txn = program.command("txn").description("list and resolve prepared transactions");
   reading(txn.command("list"))
-    .description("list the prepared transactions that are waiting for their coordinator's decision")
+    .description("list the prepared transactions that are in doubt until their coordinator decides")
     .action(async (_flags, command: Command) =>
       (await load.inDoubt()).listInDoubt(invocationOf(command)),
     );

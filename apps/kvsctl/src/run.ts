@@ -12,7 +12,7 @@ const DASH_HINT = "(put -- before a key or value that starts with a dash: kvsctl
 
 /** Commands that write their output when they have done their work: to repeat them may do it twice. */
 const CHANGING: ReadonlySet<string> = new Set(
-  "put del insert replace update delete empty import restore add remove repair transfer commit rollback rotate rewrap create change rename drop drop-database set grant revoke password set-password".split(
+  "put del insert replace update delete empty import restore add remove repair transfer commit rollback rotate rewrap create rename set grant revoke set-password".split(
     " ",
   ),
 );

@@ -4,7 +4,6 @@ import { isIP } from "node:net";
 import type { ClientOptions } from "@kvs/client";
 import type { ClientTlsFiles } from "@kvs/node";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { ReleasedOption } from "./aliases.ts";
 import type { CertificateFlags } from "./commands/certificates.ts";
 import { CommandFailure, type Invocation, callersPath, unreadable } from "./invocation.ts";
 import { durationIn } from "./quantity-arguments.ts";
@@ -75,9 +74,6 @@ export function addTlsOptions(command: Command): void {
     "expect this name in the servers' certificates, instead of the host (KVS_TLS_SERVER_NAME)";
   options.push(new Option("--tls-server-name <name>", nameHelp));
   for (const option of options) command.addOption(option.hideHelp(command.parent !== null));
-  // The released flags lack the suffix `-file`, which the flags of kvs-server have.
-  for (const [name, what] of Object.entries(FILES))
-    command.addOption(new ReleasedOption(`--tls-${name} <file>`, what).hideHelp());
 }
 
 /**
@@ -105,13 +101,12 @@ export function tlsOf(command: Command): (url: string) => Promise<ClientOptions[
   };
 }
 
-/** Returns the given flag `--tls-NAME-file` or `--tls-NAME`. A subcommand's flag overrides its parent's. */
+/** Returns the flag with this name, if it was given. A subcommand's flag overrides its parent's. */
 function tlsFlagOf(command: Command, name: string): { flag: string; value: string } | undefined {
-  for (const flag of [`--tls-${name}-file`, `--tls-${name}`]) {
-    const option = command.options.find(({ long }) => long === flag);
-    const value = option && (command.getOptionValue(option.attributeName()) as string | undefined);
-    if (value !== undefined) return { flag, value };
-  }
+  const flag = name in FILES ? `--tls-${name}-file` : `--tls-${name}`;
+  const option = command.options.find(({ long }) => long === flag);
+  const value = option && (command.getOptionValue(option.attributeName()) as string | undefined);
+  if (value !== undefined) return { flag, value };
   return command.parent === null ? undefined : tlsFlagOf(command.parent, name);
 }
 

@@ -1,17 +1,16 @@
 import type { Command } from "commander";
 import { expect, test } from "vitest";
-import { visibleSubcommands } from "../src/help.ts";
 import { createProgram } from "../src/program.ts";
 import { parseOnly } from "./parse-only.ts";
 
-function visiblePaths(parent: Command): string[] {
-  return visibleSubcommands(parent).flatMap((command) => [
+function pathsBelow(parent: Command): string[] {
+  return parent.commands.flatMap((command) => [
     command.name(),
-    ...visiblePaths(command).map((path) => `${command.name()} ${path}`),
+    ...pathsBelow(command).map((path) => `${command.name()} ${path}`),
   ]);
 }
 
-test.each(visiblePaths(createProgram("0")))(
+test.each(pathsBelow(createProgram("0")))(
   "`%s --help` has valid examples of that command",
   (path) => {
     const { output } = parseOnly(`${path} --help`);

@@ -1,11 +1,10 @@
 import { expect, test } from "vitest";
 import { completionScript } from "../src/commands/completion.ts";
-import { visibleSubcommands } from "../src/help.ts";
 import { createProgram } from "../src/program.ts";
 import { parseOnly } from "./parse-only.ts";
 
 const program = createProgram("0");
-const commandNames = visibleSubcommands(program).map((command) => command.name());
+const commandNames = program.commands.map((command) => command.name());
 const help = parseOnly("--help").output;
 
 test("--help fits in 50 lines of 80 columns, and names --help-all", () => {
@@ -39,30 +38,32 @@ test("--help-all lists every command and global option", () => {
   for (const { flags, hidden } of program.options) expect(output.includes(flags)).toBe(!hidden);
 });
 
-test("a command's --help lists its own options, but no hidden aliases", () => {
+test("a command's --help lists its own options", () => {
   const { output } = parseOnly("index delete --help");
 
   expect(output).toMatch(/^Usage: kvsctl index delete \[options\] <collection> <name>\n/);
   expect(output).toContain("--url <url>");
-  expect(output).not.toContain("drop");
 });
 
 test.each([
   ["bash", /^ +'kvsctl[^']*'\) commands=.*? options='([^']*)'/gm],
   ["zsh", /^ +_arguments (.*)/gm],
-] as const)("%s completion offers --tls-*-file, but not the hidden old flags", (shell, offers) => {
-  const flags = [...completionScript(program, shell).matchAll(offers)].flatMap(
-    ([, options]) => options!.match(/--tls-[a-z-]+/g) ?? [],
-  );
+] as const)(
+  "%s completion offers the TLS flags, which a command's --help omits",
+  (shell, offers) => {
+    const flags = [...completionScript(program, shell).matchAll(offers)].flatMap(
+      ([, options]) => options!.match(/--tls-[a-z-]+/g) ?? [],
+    );
 
-  expect([...new Set(flags)].toSorted()).toEqual([
-    "--tls-authority-file",
-    "--tls-certificate-file",
-    "--tls-key-file",
-    "--tls-revoked-file",
-    "--tls-server-name",
-  ]);
-});
+    expect([...new Set(flags)].toSorted()).toEqual([
+      "--tls-authority-file",
+      "--tls-certificate-file",
+      "--tls-key-file",
+      "--tls-revoked-file",
+      "--tls-server-name",
+    ]);
+  },
+);
 
 test.each([
   [

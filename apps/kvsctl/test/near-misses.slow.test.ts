@@ -17,7 +17,7 @@ function hasFile(name: string): boolean {
   return existsSync(join(kvsctl.folder, name));
 }
 
-test.each(["list", "status", "log"])(
+test.each(["list", "log"])(
   "`backup %s` without --from asks for the option and writes no file",
   async (verb) => {
     const ending = await run(`backup ${verb}`);
@@ -28,16 +28,7 @@ test.each(["list", "status", "log"])(
   },
 );
 
-test.each(["list --from none", "log --from none", "verify --from none", "--json take"])(
-  "`backup %s` has the same result as the subcommand of `backups`",
-  async (rest) => {
-    const intended = await run(`backups ${rest}`);
-
-    expect(await run(`backup ${rest}`)).toEqual(intended);
-  },
-);
-
-test.each(["create", "verify", "show", "check", "delete", "verfy", "validate", "test"])(
+test.each(["create", "verify", "status", "show", "check", "delete", "verfy", "validate", "test"])(
   "`backup %s` fails and writes no file",
   async (verb) => {
     expect(await run(`backup ${verb}`)).toMatchObject({ exitCode: 2 });
@@ -49,19 +40,10 @@ test("`backup create FILE` writes the file, and `backup FILE` names that command
   expect(await run("backup create monday")).toMatchObject({ exitCode: 0 });
   expect(await run("backup tuesday")).toMatchObject({
     exitCode: 2,
-    stderr: expect.stringContaining("usage: kvsctl backup <create|"),
+    stderr: expect.stringContaining("Did you mean backup create,"),
   });
 
   expect(["monday", "tuesday", "create"].filter(hasFile)).toEqual(["monday"]);
-});
-
-test("`collection list` prints the same as the released `collections`", async () => {
-  await run("insert people {}");
-
-  const ending = await run("collection list");
-
-  expect(ending.stdout).toContain("people");
-  expect(ending).toEqual(await run("collections"));
 });
 
 test("`collection ls` does not suggest top-level commands", async () => {

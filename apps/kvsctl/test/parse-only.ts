@@ -16,7 +16,7 @@ export function parseOnly(line: string): Parsed {
   let output = "";
   const disarm = (command: Command): void => {
     command.configureOutput({ writeOut: (text) => (output += text), writeErr: () => undefined });
-    if (command.parent !== null) command.action(() => void (chosen = command));
+    if (command.commands.length === 0) command.action(() => void (chosen = command));
     for (const subcommand of command.commands) disarm(subcommand);
   };
   const program = createProgram("0");

@@ -3,8 +3,6 @@
  * starts no process. A value is completed with its choices, or with files or folders if its name in the help says so.
  */
 import { type Argument, type Command, Help, type Option } from "commander";
-import { ReleasedOption } from "../aliases.ts";
-import { visibleSubcommands } from "../help.ts";
 
 type Value = readonly string[] | "file" | "folder" | "text";
 
@@ -75,11 +73,7 @@ function bashCase(command: Command): string {
   const kinds = command.registeredArguments.map((each) => kindOf(valueOfArgument(each)));
   const rest = command.registeredArguments.at(-1)?.variadic === true ? kinds.at(-1)! : "";
   const settings = [
-    `commands=${quoted(
-      visibleSubcommands(command)
-        .map((each) => each.name())
-        .join(" "),
-    )}`,
+    `commands=${quoted(command.commands.map((each) => each.name()).join(" "))}`,
     `options=${quoted(
       optionsOf(command)
         .map(({ long }) => long)
@@ -107,13 +101,13 @@ function zshFunction(command: Command): string {
     if (!option.required) return `${option.long}${help}`;
     return `*${option.long}=${help}:${valueNameOf(option)}:${zshAction(valueOfOption(option))}`;
   });
-  if (visibleSubcommands(command).length === 0) {
+  if (command.commands.length === 0) {
     const words = command.registeredArguments.map(
       (each) => `${each.variadic ? "*" : ""}:${each.name()}:${zshAction(valueOfArgument(each))}`,
     );
     return `${name}() {\n  _arguments -S ${[...specs, ...words].map(quoted).join(" ")}\n}`;
   }
-  const commands = visibleSubcommands(command).map((each) =>
+  const commands = command.commands.map((each) =>
     quoted(`${each.name()}:${each.summary() || each.description()}`),
   );
   return `${name}() {
@@ -134,7 +128,7 @@ function zshAction(value: Value): string {
 }
 
 function treeOf(command: Command): Command[] {
-  return [command, ...visibleSubcommands(command).flatMap(treeOf)];
+  return [command, ...command.commands.flatMap(treeOf)];
 }
 
 function wordsOf(command: Command): string[] {
@@ -143,8 +137,7 @@ function wordsOf(command: Command): string[] {
 
 /** Returns the options to offer, including `--help` and those that only `--help-all` lists. */
 function optionsOf(command: Command): Option[] {
-  const options = new Set([...command.options, ...new Help().visibleOptions(command)]);
-  return [...options].filter((option) => !(option instanceof ReleasedOption));
+  return [...new Set([...command.options, ...new Help().visibleOptions(command)])];
 }
 
 function valueNameOf({ flags }: Option): string {
