@@ -42,13 +42,7 @@ function valueOfWord(word: string): DocumentValue | undefined {
 }
 
 export async function hasId(documents: Documents, id: DocumentValue): Promise<boolean> {
-  try {
-    return (await documents.count(filterOf(id))) > 0;
-  } catch (error) {
-    // A server of the first release cannot read the type, and so has no such document.
-    if (isKvsError(error, "CODEC_MALFORMED", "CODEC_TRUNCATED")) return false;
-    throw error;
-  }
+  return (await documents.count(filterOf(id))) > 0;
 }
 
 /** Finds the document with this id, also if the id looks like a condition. */
@@ -86,7 +80,7 @@ export async function deleteById(documents: Documents, id: DocumentValue): Promi
   return (await documents.deleteOne(filterOf(id))).deletedCount > 0;
 }
 
-/** `undefined` if the collection is not described: a server of the first releases describes none, and a role may lack the right. */
+/** `undefined` if the collection does not exist, or the caller lacks the right to list it. */
 export async function descriptionOf(
   database: Database,
   name: string,

@@ -11,7 +11,7 @@ export function uniqueClientName(command: string): string {
 /**
  * Kills what the client of this name is running. Its idle cursors and transactions stay.
  *
- * @returns `false` if the server is too old for that, or cannot be asked.
+ * @returns `false` if the server refuses, or cannot be reached.
  */
 export async function killOwnOperations(
   database: ConnectedDatabase,

@@ -34,6 +34,7 @@ import {
   type SiteState,
   TRACE_NOTES_MAX,
   type TraceNotes,
+  type Welcome,
   helloDocument,
   protocolError,
   readError,
@@ -47,9 +48,8 @@ import { type HostAddress, describeHost, wireUrl } from "./connection-url.ts";
 
 /** The most bytes that operating systems buffer on the way to a server. */
 const IN_FLIGHT_BYTES_MAX: number = 4 << 20;
-/** The lowest assumed rate of their arrival. It is lower for older servers, which do not report a partly received frame. */
+/** The lowest assumed rate of their arrival. */
 const BYTES_PER_MS = 1000;
-const BYTES_PER_MS_UNTOLD = 50;
 
 /** A longer round trip comes from a busy node, not from its distance. */
 const DISTANCE_MS_MAX = 700;
@@ -108,7 +108,8 @@ export interface ChannelHandlers {
 /**
  * Connects and performs the handshake.
  *
- * @throws {KvsError} `CONNECTION_FAILED`; the server's error if it refuses the HELLO.
+ * @throws {KvsError} `CONNECTION_FAILED`; `PROTOCOL_VERSION` if the server is too old; the server's
+ *   error if it refuses the HELLO.
  */
 export async function openChannel(
   environment: Environment,
@@ -179,7 +180,6 @@ export class Channel extends ManyFields implements SiteState {
   #isBlocked = false;
   #isProven = false;
   /** As in the server's `Welcome`. */
-  takesAtCommit = false;
   transactionPrefix: string | undefined;
   /** The unanswered AT_COMMITs. */
   atCommitCount = 0;
@@ -310,8 +310,7 @@ export class Channel extends ManyFields implements SiteState {
     if (!this.isAlive) return 0;
     this.#look(nowMs);
     if (this.#askedMs === undefined) return 0;
-    const bytesPerMs = this.#connectionId === undefined ? BYTES_PER_MS_UNTOLD : BYTES_PER_MS;
-    const onTheWayMs = Math.min(this.#unheardBytes, IN_FLIGHT_BYTES_MAX) / bytesPerMs;
+    const onTheWayMs = Math.min(this.#unheardBytes, IN_FLIGHT_BYTES_MAX) / BYTES_PER_MS;
     const { unseenFrameMs } = this.#target!;
     const answerMs = unseenFrameMs > 0 && this.#handlers.isBusy(this) ? unseenFrameMs : 0;
     return Math.max(0, nowMs - this.#askedMs - onTheWayMs - answerMs);
@@ -450,8 +449,7 @@ export class Channel extends ManyFields implements SiteState {
     const silentMs = nowMs - this.#lastHeardMs;
     if (this.#askedMs !== undefined) {
       // Counted from the ping: a pause of this process may have caused the silence.
-      const owedMs = this.#connectionId === undefined ? nowMs - this.#askedMs : this.muteMs(nowMs);
-      if (owedMs < pingTimeoutMs) return;
+      if (this.muteMs(nowMs) < pingTimeoutMs) return;
       const message = `the server has sent nothing for ${Math.round(silentMs)} ms`;
       this.abandon(new KvsError("NET_TIMEOUT", message, { outcome: "none" }));
     } else if (silentMs >= askAfterMs) this.ask(nowMs);
@@ -528,10 +526,16 @@ export class Channel extends ManyFields implements SiteState {
       );
       return;
     }
+    // Such a server would commit a transaction without its writes of `atCommit`.
+    if (welcome.takesAtCommit !== true) throw serverTooOld(describeHost(this.address));
     login.welcomed(welcome.login);
+    this.#open(welcome);
+    if (reader.remaining > 0) this.#handlers.answered(reader, this);
+  }
+
+  #open(welcome: Welcome): void {
     this.#expect(welcome.login);
     this.#hasSessions = welcome.hasSessions === true;
-    this.takesAtCommit = welcome.takesAtCommit === true;
     this.transactionPrefix = welcome.transactionPrefix;
     this.#takesTraces = welcome.takesTraces === true;
     this.isStandby = welcome.isStandby;
@@ -547,7 +551,6 @@ export class Channel extends ManyFields implements SiteState {
     this.#connection.keepProcess(false); // PendingRequests keeps the process alive
     this.#greeting?.welcomed();
     this.#greeting = undefined;
-    if (reader.remaining > 0) this.#handlers.answered(reader, this);
   }
 
   #closed(reason: CloseReason): void {
@@ -566,6 +569,13 @@ function notWelcomed(): Error {
     "PROTOCOL_HANDSHAKE",
     "the server's first message was not a handshake response",
   );
+}
+
+function serverTooOld(address: string): Error {
+  const message =
+    `the server at ${address} runs a release before 0.2.0, which this client does not support; ` +
+    "upgrade the server, or connect with a client of release 0.2.0";
+  return protocolError("PROTOCOL_VERSION", message, { details: { address } });
 }
 
 function brokenBy(reason: CloseReason): KvsError {

@@ -40,8 +40,6 @@ const LATE_MS = 300;
 const MUTE_MS = 1000;
 /** Caps `MUTE_MS` at this share of the request timeout, which leaves time to retry elsewhere. */
 const MUTE_SHARE = 0.2;
-/** A server without connection ids gets more time: it cannot report that it has paused reading under load. */
-const MUTE_UNKNOWN_FACTOR = 3;
 /** The interval between checks. */
 const LOOK_MS = 150;
 /** The timeout of a status request, and the shortest interval between two of them to one node. */
@@ -199,8 +197,7 @@ export class LeaderScout {
 
   /** Whether a ping has been unanswered for so long that the channel may be dead. */
   #isMute(channel: Channel, nowMs: number): boolean {
-    const factor = channel.connectionId === undefined ? MUTE_UNKNOWN_FACTOR : 1;
-    return channel.muteMs(nowMs) >= this.#muteMs * factor;
+    return channel.muteMs(nowMs) >= this.#muteMs;
   }
 
   #leaveDeposed(nowMs: number): void {

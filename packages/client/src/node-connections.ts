@@ -144,7 +144,7 @@ export class NodeConnections {
     this.#handlers.askStatus(channel).then(
       (status) => this.#learn(status, channel.address),
       (error: unknown) => {
-        if (!isKvsError(error)) throw error; // an older server does not know the request
+        if (!isKvsError(error)) throw error; // otherwise the node is unreachable, or refuses
         if (!channel.isAlive) this.#learntFrom = undefined; // the next sweep asks another
       },
     );

@@ -106,8 +106,7 @@ export interface Cluster {
    * Writes a full backup to the leader's continuous backup target, and waits until it is complete.
    *
    * @throws {KvsError} `BAD_OPTION` if the leader has no target; errors of the target, after which
-   *   the leader keeps retrying; `NOT_LEADER` or `CONNECTION_LOST` if the leader changes meanwhile;
-   *   `PROTOCOL_UNKNOWN_CODE` if the server is too old for this call.
+   *   the leader keeps retrying; `NOT_LEADER` or `CONNECTION_LOST` if the leader changes meanwhile.
    */
   takeBackup(): Promise<TakenBackup>;
   /**

@@ -14,7 +14,6 @@ import {
   type RequestContext,
   type TransactionExecutor,
   requestKind,
-  protocolError,
   transactionOptionsDocument,
   isLive,
   polledQueries,
@@ -35,9 +34,6 @@ import { send } from "./send-request.ts";
 
 const BEGIN = requestKind(RequestCode.BEGIN)!;
 const BEGIN_AHEAD = { ...requestKind(RequestCode.BEGIN_AHEAD)!, name: BEGIN.name };
-/** How older releases refuse LIVE and LIVE_ALL: as an unknown code, or within RELAXED as a bad request. */
-const UNKNOWN_LIVE = /^PROTOCOL_.* request with code 9[68]\b/;
-const VERIFYING: ReadonlySet<string> = new Set(["verify", "verifyStatus", "repairNode"]);
 
 /** Answers requests by asking a server, or a cluster. */
 export class RemoteExecutor implements DatabaseExecutor {
@@ -60,7 +56,11 @@ export class RemoteExecutor implements DatabaseExecutor {
     const path = shutdown === undefined ? ruled : this.#pathUntil(ruled, shutdown);
     if (at !== undefined) return send(pathWithin(pathAt(path, at), span), request);
     if (isLive(request)) return this.#poll(path, request) as Promise<AnswerTo<R>>;
-    if (scope === "cluster" && VERIFYING.has(request.type)) return this.#verify(path, request);
+    if (request.type === "verify")
+      return send<R>(path, {
+        ...request,
+        waitMs: Math.min(request.waitMs, this.dispatcher.pollMs),
+      });
     return send(pathWithin(path, span), request);
   }
 
@@ -72,19 +72,6 @@ export class RemoteExecutor implements DatabaseExecutor {
     };
   }
 
-  async #verify<R extends DataRequest>(path: RequestPath, request: R): Promise<AnswerTo<R>> {
-    const wait = request.type === "verify" && {
-      waitMs: Math.min(request.waitMs, this.dispatcher.pollMs),
-    };
-    try {
-      return await send<R>(path, { ...request, ...wait });
-    } catch (error) {
-      if (!isKvsError(error, "PROTOCOL_UNKNOWN_CODE")) throw error;
-      const message = "the server is too old to verify or repair its data; upgrade it";
-      throw protocolError("PROTOCOL_UNKNOWN_CODE", message, { cause: error });
-    }
-  }
-
   /** A reader that has a result keeps it while no node answers: after a pause, it hears of no difference and asks again. */
   async #poll(path: RequestPath, request: LiveRequest | LiveAllRequest): Promise<unknown> {
     const { dispatcher } = this;
@@ -93,12 +80,6 @@ export class RemoteExecutor implements DatabaseExecutor {
       return await send(path, { ...request, waitMs });
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      if (UNKNOWN_LIVE.test(error.message)) {
-        const message =
-          `the server does not support ${request.type === "live" ? "" : "groups of "}live queries; ` +
-          "upgrade the server";
-        throw protocolError("PROTOCOL_UNKNOWN_CODE", message);
-      }
       // `TXN_CLOSED` is about the node's store, not about this handle.
       const isAway = error.retryable || ["DEADLINE_EXCEEDED", "TXN_CLOSED"].includes(error.code);
       if (!isAway || polledQueries(request).some(({ since }) => since === undefined)) throw error;

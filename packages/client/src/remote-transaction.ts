@@ -120,7 +120,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   }
 
   get takesAtCommit(): boolean {
-    return this.#channel.takesAtCommit;
+    return true;
   }
 
   get isCongested(): boolean {
@@ -165,7 +165,6 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     const head = [this.#number];
     let outer = isData(kind) ? WITHIN : kind;
     if (afterWrites !== undefined) {
-      this.#requireAtCommit();
       head.push(afterWrites);
       outer = AT_COMMIT;
     }
@@ -173,17 +172,6 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     const frame = this.#dispatcher.beginAdmittedOn(this.#channel, outer, head.length + fields);
     for (const field of head) frame.uint(field);
     return frame;
-  }
-
-  /** A begin that was repeated may have reached an older node, which would commit without the writes. */
-  #requireAtCommit(): void {
-    if (this.takesAtCommit) return;
-    this.#letGo();
-    throw transactionLost(
-      this.id,
-      undefined,
-      `transaction ${this.id} was moved to an older server that does not support atCommit`,
-    );
   }
 
   #pathAfter(writes: number): RequestPath {
@@ -307,7 +295,6 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     const dispatcher = this.#dispatcher;
     const { session, hasSessions } = dispatcher;
     dispatcher.requireOpen(); // or its connection could close before the answer
-    if (afterWrites > 0) this.#requireAtCommit();
     const fields = afterWrites === 0 ? [this.#number] : [this.#number, afterWrites];
     if (!hasSessions) {
       const frame = dispatcher.beginAdmittedOn(this.#channel, COMMIT, fields.length);

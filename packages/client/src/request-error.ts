@@ -36,23 +36,20 @@ export function lossOf(
   return connectionLost(kind.name, outcome, cause);
 }
 
-/** How a server refuses a request that it does not know, if that comes as a numbered write or within a transaction. */
-const UNKNOWN_INNER = /a request with code (\d+) is (?:no write|not made within a transaction)/;
-/** AS may also come alone, or within RELAXED. */
-const UNKNOWN_AS = /^PROTOCOL_.* request with code 77\b/;
+/** How a server refuses a request that it does not know: alone, or inside another request. */
+const UNKNOWN_REQUEST =
+  /^PROTOCOL_.* request with code (\d+)(?:;| is no write| is not made within| is not read-only)/;
 
-/** A server's refusal as its caller gets it. An older server takes a newer request for a damaged one, and names no remedy. */
+/**
+ * Returns a server's error as the caller gets it. A server knows only the number of a request that is
+ * newer than itself, and takes it for a malformed field if another request wraps it.
+ */
 export function explained(error: KvsError): KvsError {
-  if (UNKNOWN_AS.test(error.message)) {
-    const message =
-      "the server does not support document rules, which db.as requires; upgrade the server";
-    return protocolError("PROTOCOL_UNKNOWN_CODE", message, { cause: error });
-  }
-  const found = error.code === "PROTOCOL_BAD_REQUEST" && UNKNOWN_INNER.exec(error.message);
-  const kind = found ? requestKind(Number(found[1])) : undefined;
+  const found = UNKNOWN_REQUEST.exec(error.message);
+  const kind = found === null ? undefined : requestKind(Number(found[1]));
   if (kind === undefined) return error;
   const message = `the server is too old for the request "${kind.name}"; upgrade it, or all nodes of its cluster`;
-  return protocolError("PROTOCOL_BAD_REQUEST", message, { details: error.details, cause: error });
+  return protocolError("PROTOCOL_UNKNOWN_CODE", message, { details: error.details, cause: error });
 }
 
 /** The error of a request whose answer cannot be decoded. */

@@ -64,19 +64,6 @@ test.each([false, true])(
   },
 );
 
-test("the view that the transactionAcross of an older release makes refuses noted writes", () =>
-  withServer({}, async ({ connect }) => {
-    const db = await connect();
-    const tx = await db.begin();
-    const view = Reflect.construct(tx.constructor, [Reflect.get(tx, "executor")]) as Transaction;
-
-    expect(() => view.atCommit.put("noted", 1)).toThrow(/BAD_OPTION.*older/);
-    await view.put("plain", 1);
-    await tx.commit();
-
-    expect(await keysOf(db)).toEqual(["plain"]);
-  }));
-
 test.each([false, true])(
   "close waits for a commit of 300 noted writes; under rules: %s",
   (isRuled) =>

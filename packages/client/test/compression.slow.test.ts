@@ -183,7 +183,9 @@ test("a compressed request waits for the memory of its plain length, and gives i
 test("a client closes the connection over a bad piece", async () => {
   const welcome = new FrameWriter();
   welcome.beginResponse(1, HELLO_ID);
-  welcome.message(welcomeDocument({ version: 1, nodeId: "n", compression: "fast" }));
+  welcome.message(
+    welcomeDocument({ version: 1, nodeId: "n", takesAtCommit: true, compression: "fast" }),
+  );
   welcome.end();
   const greeting = welcome.take();
   const bomb = Uint8Array.of(0xc1, 1, 0, 0, 0xc1, 0, 0, 0, 0xff, 0, 0, 0, 0, 1, 0, 0, 0, 7);

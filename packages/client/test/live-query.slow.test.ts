@@ -1,11 +1,7 @@
-import { type Connection } from "@kvs/env";
-import { type Database, type LiveResult, protocolError, writeError } from "@kvs/protocol";
+import { type Database, type LiveResult } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { connectWith } from "../src/connect-with.ts";
 import { codeOf } from "./access/access-world.ts";
 import { NODES, withReplicas } from "./replicated-world.ts";
-import { idOf, message, welcome } from "./script.ts";
-import { SERVER_URL, withScript } from "./world.ts";
 
 type Results = AsyncGenerator<LiveResult<{ _id: string }>, void>;
 
@@ -104,25 +100,3 @@ test("close does not wait for a poll, and ends the query", () =>
     expect((await waiting).done).toBe(true);
     expect(clock.monotonicMs() - startMs).toBeLessThan(100);
   }));
-
-test.each([
-  ["PROTOCOL_UNKNOWN_CODE", "the server knows no request with code 96; use a newer server"],
-  ["PROTOCOL_BAD_REQUEST", "message 1: a request with code 96 does not only read"],
-] as const)("a server that refuses the request with %s is named as too old", async (code, text) => {
-  const refuse = (connection: Connection, frame: Uint8Array, count: number): void => {
-    const error = protocolError(code, text);
-    const refusal = (): Uint8Array => message((writer) => writeError(writer, idOf(frame), error));
-    connection.send(count === 0 ? welcome(frame) : refusal());
-  };
-
-  await withScript(refuse, async (environment) => {
-    const db = await connectWith(environment, SERVER_URL, {});
-
-    await expect(db.collection("c").find().live().next()).rejects.toThrow(
-      "PROTOCOL_UNKNOWN_CODE: the server does not support live queries; upgrade the server",
-    );
-    await expect(db.live({ c: db.collection("c").find() }).next()).rejects.toThrow(
-      "PROTOCOL_UNKNOWN_CODE: the server does not support groups of live queries",
-    );
-  });
-});

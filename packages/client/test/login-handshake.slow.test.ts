@@ -210,7 +210,7 @@ const challengeOf = (first: string, iterations = 4096): Partial<Welcome> => ({
 });
 
 test.each<[string, (text: string, count: number) => Partial<Welcome>, RegExp]>([
-  ["ignores the credentials, as the first release", () => ({}), /did not check/],
+  ["ignores the credentials", () => ({}), /did not check/],
   ["skips the challenge", () => ({ login: { ...LOGIN, method: "token" } }), /did not prove/],
   [
     "does not know the password",
@@ -227,7 +227,12 @@ test.each<[string, (text: string, count: number) => Partial<Welcome>, RegExp]>([
     (connection, frame, count) => {
       const [[, , , document]] = decodeDocument(frame) as [Message];
       const { text } = readHello(document as Uint8Array).credentials!;
-      const welcome = welcomeDocument({ version: 1, nodeId: "n", ...answer(text, count) });
+      const welcome = welcomeDocument({
+        version: 1,
+        nodeId: "n",
+        takesAtCommit: true,
+        ...answer(text, count),
+      });
       connection.send(encodeDocument([[HELLO_ID, 0, encodeDocument(welcome)]]));
     },
     async (environment) => {

@@ -248,7 +248,8 @@ test("a refusal that comes after its node has said that it does not lead goes to
       if (count > 0 && asked.get(connection)!.push(reader.id) > 1 && asked.size === 1) continue;
       const answer = new FrameWriter();
       answer.beginResponse(1, reader.id);
-      if (count === 0) answer.message(welcomeDocument({ version: 1, nodeId: "n1" }));
+      if (count === 0)
+        answer.message(welcomeDocument({ version: 1, nodeId: "n1", takesAtCommit: true }));
       else answer.bool(true);
       answer.end();
       connection.send(answer.take());
@@ -292,7 +293,10 @@ test("a refused write stays before a later one whose refusal is lost with the co
       if (code === RequestCode.ONCE) executed.push(id);
       answer.beginResponse(1, id);
       if (code !== RequestCode.HELLO) answer.uint(1);
-      else answer.message(welcomeDocument({ version: 1, nodeId: "n1", hasSessions: true }));
+      else
+        answer.message(
+          welcomeDocument({ version: 1, nodeId: "n1", hasSessions: true, takesAtCommit: true }),
+        );
       answer.end();
       connection.send(answer.take());
     }

@@ -44,14 +44,9 @@ async function* copyOf(database: Database): AsyncGenerator<Uint8Array, void, und
   try {
     yield* wholeCopy(database.backup().copy());
   } catch (error) {
-    if (isKvsError(error, ...CUT_OFF_CODES)) {
-      const message = `lost the connection to the server before the backup was complete (${error.code})`;
-      throw new CommandFailure(`${message}; run the command again`, { cause: error });
-    }
-    if (!isKvsError(error, "PROTOCOL_UNKNOWN_CODE")) throw error;
-    const advice = "upgrade it, or stop it and run kvsctl copy on its data directory";
-    const message = `the server is too old to be backed up while it is running; ${advice}`;
-    throw new CommandFailure(message, { cause: error });
+    if (!isKvsError(error, ...CUT_OFF_CODES)) throw error;
+    const message = `lost the connection to the server before the backup was complete (${error.code})`;
+    throw new CommandFailure(`${message}; run the command again`, { cause: error });
   }
 }
 

@@ -136,22 +136,8 @@ export function drop(
     const found = { collection, filter: undefined };
     if (!(await isConfirmed(database, found, flags))) return;
     const count = await database.collection(collection).count();
-    try {
-      await database.collection(collection).drop();
-      await sayDeleted(invocation, count);
-      return await invocation.output.say(`dropped ${collection}`);
-    } catch (error) {
-      // With a node of the first release, the documents must go first, which may take longer than one request may.
-      if (!isKvsError(error, "PROTOCOL_UNKNOWN_CODE", "DEADLINE_EXCEEDED")) throw error;
-    }
-    if (!(await deleteConfirmed(invocation, database, found))) return;
-    try {
-      await database.collection(collection).drop();
-    } catch (error) {
-      if (!isKvsError(error, "PROTOCOL_UNKNOWN_CODE")) throw error;
-      const message = `the server is too old to drop ${collection}; the collection was emptied, but still exists`;
-      throw new CommandFailure(message, { cause: error });
-    }
+    await database.collection(collection).drop();
+    await sayDeleted(invocation, count);
     await invocation.output.say(`dropped ${collection}`);
   });
 }
@@ -189,12 +175,11 @@ async function isConfirmed(
   return yes || (await isWanted(database, found));
 }
 
-/** Returns whether all of it was deleted. */
 async function deleteConfirmed(
   invocation: Invocation,
   database: Database,
   found: Found,
-): Promise<boolean> {
+): Promise<void> {
   const deletion = new Deletion(database, found);
   const stop = (): void => deletion.stop();
   process.on("SIGINT", stop);
@@ -207,10 +192,9 @@ async function deleteConfirmed(
     process.off("SIGINT", stop);
   }
   await sayDeleted(invocation, deletion.count);
-  if (!deletion.isStopped) return true;
+  if (!deletion.isStopped) return;
   process.stderr.write(`kvsctl: stopped; ${howFar(deletion)}\n`);
   process.exitCode = EXIT_INTERRUPTED;
-  return false;
 }
 
 function howFar({ count }: Deletion): string {

@@ -1,8 +1,8 @@
 import type { ConnectedDatabase } from "@kvs/client";
-import { type AnyDocument, entriesOf, isDocument, memberOf } from "@kvs/codec";
+import { type AnyDocument, entriesOf } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import type { UpdateResult } from "@kvs/protocol";
-import { type Documents, documentsOf, filterOf, idAsText, resolveId } from "../document-ids.ts";
+import { documentsOf, filterOf, idAsText, resolveId } from "../document-ids.ts";
 import {
   CommandFailure,
   EXIT_INTERRUPTED,
@@ -16,9 +16,6 @@ import { counted } from "../output.ts";
 import { killOwnOperations, uniqueClientName } from "../own-operations.ts";
 import { parseFilter, reportById } from "./change-documents.ts";
 import { type QueryFlags, queryOptionsOf } from "./queries.ts";
-
-/** How often a change is made again because others changed the document meanwhile. */
-const ATTEMPTS_MAX = 100;
 
 export interface UpdateFlags extends QueryFlags {
   readonly filter?: string;
@@ -62,15 +59,7 @@ export function update(
       return reportCounts(invocation, result);
     }
     const named = await resolveId(documents, id!);
-    const result = await documents
-      .updateOne(filterOf(named), change, options)
-      .catch(async (error: unknown) => {
-        // The first release takes a numbered write that it does not know for a malformed request.
-        const isOld = isKvsError(error, "PROTOCOL_UNKNOWN_CODE", "PROTOCOL_BAD_REQUEST");
-        const hasOptions = Object.keys(options).length > 0;
-        if (!isOld || hasOptions || typeof named !== "string" || !isOfMembers(change)) throw error;
-        return { matchedCount: await replaceMembers(documents, named, change), upsertedCount: 0 };
-      });
+    const result = await documents.updateOne(filterOf(named), change, options);
     const done = result.upsertedCount > 0 ? "inserted" : "updated";
     const isDone = result.matchedCount + result.upsertedCount > 0;
     return reportById(invocation, isDone, { collection, id: id!, done });
@@ -122,37 +111,4 @@ async function reportCounts({ output }: Invocation, result: UpdateResult<unknown
   const { matchedCount, modifiedCount, upsertedCount, upsertedId } = result;
   if (upsertedCount > 0) return output.say(`inserted ${idAsText(upsertedId as never)}`);
   return output.say(`matched ${counted(matchedCount, "document")}, changed ${modifiedCount}`);
-}
-
-/** Whether a change only sets and removes members at the top level. */
-function isOfMembers(change: Change): change is AnyDocument {
-  if (Array.isArray(change)) return false;
-  return entriesOf(change).every(
-    ([operator, members]) =>
-      (operator === "$set" || operator === "$unset") &&
-      isDocument(members) &&
-      entriesOf(members).every(([name]) => !/^\$|\./.test(name)),
-  );
-}
-
-/** For a server of the first release, which can only replace documents. @returns How many had the id. */
-async function replaceMembers(
-  documents: Documents,
-  id: string,
-  change: AnyDocument,
-): Promise<number> {
-  const membersOf = (operator: string) =>
-    entriesOf((memberOf(change, operator) ?? {}) as AnyDocument);
-  for (let attempts = 1; ; attempts++) {
-    const found = await documents.getDocument(id, { exact: true });
-    if (found === undefined) return 0;
-    const members = new Map<string, unknown>(entriesOf(found.data as AnyDocument));
-    for (const [name] of membersOf("$unset")) members.delete(name);
-    for (const [name, value] of membersOf("$set")) members.set(name, value);
-    try {
-      return Number(await documents.update(id, members, { ifVersion: found._version }));
-    } catch (error) {
-      if (!isKvsError(error, "VERSION_MISMATCH") || attempts === ATTEMPTS_MAX) throw error;
-    }
-  }
 }

@@ -327,8 +327,7 @@ export interface Database extends AsyncDisposable, HasCollections {
    * checks all indexes against their documents. In a cluster, it also compares the nodes' copies.
    * Damage is reported in the result, not thrown.
    *
-   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` if the server is too old for this call;
-   *   `TXN_CLOSED`; the signal's reason if it is aborted.
+   * @throws {KvsError} `TXN_CLOSED`; the signal's reason if it is aborted.
    *
    * @example
    * ```ts
@@ -362,8 +361,8 @@ export interface Backups {
    * Leaving the loop cancels the copy. Discard the copy unless the loop ran to its end.
    *
    * @throws {KvsError} `TXN_COPY_OUTDATED` (retryable) if you must start again; `CONNECTION_LOST`;
-   *   `CURSOR_EXPIRED` after an idle minute; `PROTOCOL_UNKNOWN_CODE` if the server is too old for
-   *   this call; `PAGER_CORRUPT_PAGE` if the store is damaged; disk errors.
+   *   `CURSOR_EXPIRED` after an idle minute; `PAGER_CORRUPT_PAGE` if the store is damaged; disk
+   *   errors.
    */
   copy(): AsyncIterable<Uint8Array>;
 }

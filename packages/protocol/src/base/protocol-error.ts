@@ -8,7 +8,7 @@ import { type KvsErrorOptions, KvsError, isKvsError } from "@kvs/env";
  * - `PROTOCOL_MALFORMED`: a frame violates the protocol: it is not MessagePack, is truncated, is
  *   nested too deeply, or has too many messages. The connection closes.
  * - `PROTOCOL_HANDSHAKE`: a connection did not begin with a HELLO, or sent a second one. The connection closes.
- * - `PROTOCOL_VERSION`: client and server have no version of the protocol in common; upgrade the older one.
+ * - `PROTOCOL_VERSION`: the releases of client and server are too far apart; upgrade the older one.
  * - `PROTOCOL_UNKNOWN_CODE`: the server does not support this kind of request; upgrade the server.
  * - `PROTOCOL_BAD_REQUEST`: a field of a request is missing, or has a wrong type or value; nothing happened.
  *

@@ -280,27 +280,17 @@ test.for([errorOf("DISK_FULL"), new Error(REASON.message)])(
     }),
 );
 
-test.for([
-  ["the server does not know", "PROTOCOL_UNKNOWN_CODE", "there is no request with code 78"],
-  ["the client finds too new", "PROTOCOL_UNKNOWN_CODE", 'it is too old for the request "fenced"'],
-] as const)("step.alter checks the lease before a write whose fence %s", ([, code, message]) =>
+test("step.alter writes nothing on a server that cannot fence the write", () =>
   withLink(async ({ database, link }) => {
-    const refusal = new KvsError(code, message, { outcome: "none" });
+    const message = 'the server is too old for the request "fenced"';
+    const refusal = new KvsError("PROTOCOL_UNKNOWN_CODE", message, { outcome: "none" });
     link.fault = (_request, send, { lease }) => (lease ? Promise.reject(refusal) : send());
-    const app = appOf((step) =>
-      step.alter(async (db) => {
-        await db.kv.put("k", "held");
-        await database.collection("_kvs.leases").deleteMany({});
-        await migrate(database, appOf(idle));
-        await db.kv.put("k", "lost");
-      }),
-    );
+    const app = appOf((step) => step.alter((db) => db.kv.put("k", "unfenced")));
 
-    await migrate(link.database, app);
+    await expect(migrate(link.database, app)).rejects.toThrow(message);
 
-    expect(await database.kv.get("k")).toBe("held");
-  }),
-);
+    expect(await database.kv.get("k")).toBeUndefined();
+  }));
 
 test("a write of step.alter that fails for another reason is not sent again without its fence", () =>
   withLink(async ({ link }) => {

@@ -10,8 +10,7 @@ import type {
 
 /**
  * Lists and stops the operations on the node that the client is connected to, across all protocols.
- * A server that is too old for these calls throws `PROTOCOL_UNKNOWN_CODE`. See
- * docs/operating/operations.md.
+ * See docs/operating/operations.md.
  *
  * @example
  * ```ts

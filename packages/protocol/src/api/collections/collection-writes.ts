@@ -175,7 +175,7 @@ export class CollectionWrites<T extends object, Id> {
       return listed.some((each) => each.name === name && each.options.timeseries !== undefined);
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      return true; // a role may lack the right to ask, and an old server the request
+      return true; // a role may lack the right to ask
     }
   }
 

@@ -151,8 +151,7 @@ export interface CollectionOptions<_T extends object, Id = string> extends Valid
  * and semantics. Each call is one serializable transaction, unless it says otherwise.
  *
  * If the collection has a schema, any write but a delete can throw `SCHEMA_VIOLATION`. If it has
- * indexes, any write can throw `DUPLICATE_KEY` or `INDEX_BAD_DOCUMENT`. Methods that take a filter
- * or manage indexes throw `PROTOCOL_UNKNOWN_CODE` if the server is too old for them.
+ * indexes, any write can throw `DUPLICATE_KEY` or `INDEX_BAD_DOCUMENT`.
  *
  * @typeParam Id The type of `_id`, if your ids are not strings.
  */
@@ -229,8 +228,7 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
    * the documents are removed in batches instead.
    *
    * @returns Whether the collection existed.
-   * @throws {KvsError} `BAD_OPTION` within a transaction; `PROTOCOL_UNKNOWN_CODE` if the server is
-   *   too old for this call.
+   * @throws {KvsError} `BAD_OPTION` within a transaction.
    */
   drop(): Promise<boolean>;
   /**
@@ -279,7 +277,7 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
    * element of an array counts as a value.
    *
    * @param field A field name or a dotted path.
-   * @throws {KvsError} `QUERY_…`; `PROTOCOL_UNKNOWN_CODE` if the server is too old for this call.
+   * @throws {KvsError} `QUERY_…`.
    *
    * @example
    * ```ts
@@ -297,7 +295,7 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
    *
    * @typeParam R The type of the results, which is not checked.
    * @throws {KvsError} When the cursor is used: `QUERY_…`, `MEMORY_LIMIT`; the errors of writes for
-   *   `$out` and `$merge`; `PROTOCOL_UNKNOWN_CODE` if the server is too old for this call.
+   *   `$out` and `$merge`.
    *
    * @example
    * ```ts
@@ -314,8 +312,7 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
    * own writes.
    *
    * @throws {KvsError} `INDEX_NOT_FOUND`, `INDEX_NOT_READY` or `INDEX_AMBIGUOUS` if it cannot
-   *   choose a usable index; `BAD_OPTION`, `QUERY_…`; `PROTOCOL_UNKNOWN_CODE` if the server is too
-   *   old for this call.
+   *   choose a usable index; `BAD_OPTION`, `QUERY_…`.
    *
    * @example
    * ```ts

@@ -61,8 +61,7 @@ export interface Cursor<T> extends AsyncIterable<T> {
    * pages.
    *
    * @throws {KvsError} `BAD_OPTION` for a token that is damaged or belongs to another collection,
-   *   sort or collation, and for `skip`, `$near` and a time series; `PROTOCOL_UNKNOWN_CODE` if the
-   *   server is too old for this call.
+   *   sort or collation, and for `skip`, `$near` and a time series.
    *
    * @example
    * ```ts
@@ -74,8 +73,6 @@ export interface Cursor<T> extends AsyncIterable<T> {
   count(): Promise<number>;
   /**
    * Runs the query, discards its results, and returns its plan and the work that it did.
-   *
-   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` if the server is too old for this call.
    *
    * @example
    * ```ts
@@ -109,8 +106,7 @@ export interface Cursor<T> extends AsyncIterable<T> {
    * yields one result for all the commits that it missed.
    *
    * @throws {KvsError} The errors of `find`; `FORBIDDEN` once the permission to read is revoked;
-   *   `BAD_OPTION` within a transaction; `PROTOCOL_UNKNOWN_CODE` if the server is too old for this
-   *   call.
+   *   `BAD_OPTION` within a transaction.
    *
    * @example
    * ```ts

@@ -1,5 +1,5 @@
 /** The database handle through which a migration writes outside of `Lease.transaction`. */
-import { type CancelSignal, ignoreFailure, isKvsError, throwIfCanceled } from "@kvs/env";
+import { type CancelSignal, ignoreFailure, throwIfCanceled } from "@kvs/env";
 import type { BeginOptions } from "../../data/transaction-options.ts";
 import type {
   DatabaseExecutor,
@@ -10,9 +10,6 @@ import { type AnswerTo, type DataRequest, REQUEST_FORMATS } from "../../requests
 import { type ExecutorDatabase, handleOver } from "../database.ts";
 import type { HeldLease, Lease } from "../leases/lease.ts";
 import { ExecutorTransaction } from "../transactions/transaction.ts";
-
-/** How an older server refuses FENCED: alone, or within ONCE as the client rewords it. */
-const UNKNOWN_FENCED = /^PROTOCOL_.* (?:request with code 78\b|too old for the request "fenced")/;
 
 /**
  * Returns a handle whose writes fail with `LEASE_LOST` once the lease has another holder, however
@@ -66,18 +63,12 @@ class FencedExecutor implements DatabaseExecutor {
     }
   }
 
-  /** Each write tries the fence anew, because the next leader may be of another release. */
   async #write<R extends DataRequest>(request: R, context: RequestContext): Promise<AnswerTo<R>> {
     const { name, holder, signal } = this.#lease;
     throwIfCanceled(this.#signal);
     throwIfCanceled(signal);
-    if (canBeFenced(request)) {
-      try {
-        return await this.#inner.execute(request, { ...context, lease: { name, holder } });
-      } catch (error) {
-        if (!isKvsError(error) || !UNKNOWN_FENCED.test(error.message)) throw error;
-      }
-    }
+    if (canBeFenced(request))
+      return this.#inner.execute(request, { ...context, lease: { name, holder } });
     await this.#confirmHeld();
     return this.#inner.execute(request, context);
   }

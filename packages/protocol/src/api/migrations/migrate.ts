@@ -167,7 +167,7 @@ class Migrator {
   /** What is running, for the message of a failure. */
   #stage: { readonly place: string } = { place: "at its start" };
   #attempts = 0;
-  /** On a server that is too old to fence it, the last request may then have dropped an index of the successor. */
+  /** A migration that writes through a handle without the fence may then have dropped an index of the successor. */
   #wasInterrupted = false;
 
   constructor(database: AnyDatabase, definition: DatabaseDefinition, options: MigrateOptions) {

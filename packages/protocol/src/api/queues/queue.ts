@@ -30,8 +30,7 @@ export interface QueueWriter<Data = DocumentValue> {
    *
    * @returns `false` if the queue already has a waiting, running or failed job with this key. That
    *   job is not changed.
-   * @throws {KvsError} `BAD_OPTION`, `CODEC_…`; `PROTOCOL_UNKNOWN_CODE` if the server is too old
-   *   for queues.
+   * @throws {KvsError} `BAD_OPTION`, `CODEC_…`.
    *
    * @example
    * ```ts

@@ -8,7 +8,7 @@
  */
 import type { Key } from "@kvs/codec";
 import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
-import { badArgument, batchTooLarge } from "../../base/arguments.ts";
+import { batchTooLarge } from "../../base/arguments.ts";
 import { BATCH_OPERATIONS_MAX } from "../../base/limits.ts";
 import { checkCollectionName } from "../../base/names.ts";
 import {
@@ -121,7 +121,7 @@ export class NotedWrites implements Executor {
   /** Whether each write awaits the one before it. */
   sendsSingly = false;
   readonly #inner: TransactionExecutor;
-  readonly #commits: RunningCommits | undefined;
+  readonly #commits: RunningCommits;
   #writes: NotedWrite[] = [];
   #isClosed = false;
   /** Settles when each `rollbackTo` has dropped its writes, or has failed. */
@@ -129,19 +129,13 @@ export class NotedWrites implements Executor {
   /** Rule 3. */
   #ending: Promise<unknown> | undefined;
 
-  constructor(inner: TransactionExecutor, commits: RunningCommits | undefined) {
+  constructor(inner: TransactionExecutor, commits: RunningCommits) {
     this.#commits = commits;
     this.#inner = inner;
   }
 
-  /** @throws {KvsError} `TXN_ENDED`, `BATCH_TOO_LARGE`, `BAD_OPTION`. */
+  /** @throws {KvsError} `TXN_ENDED`, `BATCH_TOO_LARGE`. */
   note(method: string, collection: string | undefined, call: Call): void {
-    if (this.#commits === undefined)
-      throw badArgument(
-        "atCommit",
-        "the transaction was started by an older copy of this package, " +
-          "which does not support atCommit; upgrade that copy",
-      );
     if (this.#isClosed) {
       const transaction = this.#inner.id;
       const message = `transaction ${transaction} has ended; start a new transaction`;
@@ -178,11 +172,11 @@ export class NotedWrites implements Executor {
   }
 
   async #delayClose<T>(commit: Promise<unknown>): Promise<T> {
-    this.#commits?.add(commit);
+    this.#commits.add(commit);
     try {
       return (await commit) as T;
     } finally {
-      this.#commits?.delete(commit);
+      this.#commits.delete(commit);
     }
   }
 

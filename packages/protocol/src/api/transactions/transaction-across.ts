@@ -85,8 +85,7 @@ export type AcrossOptions = Omit<RetryOptions, "readOnly">;
  * Runs a body with a transaction in each database, and commits all of them or none. It retries as `Database.transaction` does.
  * When it resolves, every database shows the writes. See docs/transactions-across.md.
  *
- * @throws {KvsError} as `Database.transaction`; `TXN_IN_DOUBT`; `CLUSTER_VERSION` and `PROTOCOL_UNKNOWN_CODE` for a node
- *   that is too old.
+ * @throws {KvsError} as `Database.transaction`; `TXN_IN_DOUBT`.
  */
 export async function transactionAcross<const Databases extends readonly AnyDatabase[], R>(
   databases: Databases,
@@ -149,9 +148,7 @@ async function enlistAll(
       const enlistment = await transaction.executor.execute({ type: "enlist" }, PLAIN);
       return { ...enlistment, database: database.name, party, transaction };
     } catch (error) {
-      if (!isKvsError(error, "PROTOCOL_UNKNOWN_CODE")) throw beforeDecision(error);
-      const message = `the server of ${party.name} is too old for transactionAcross; upgrade it`;
-      throw protocolError("PROTOCOL_UNKNOWN_CODE", message, { cause: error });
+      throw beforeDecision(error);
     }
   };
   let participants: Participant[] = [];
@@ -224,8 +221,8 @@ class Attempt {
     try {
       const views = [...new Set(this.#transactions)];
       const result = await body(this.#transactions);
-      // One after the other, since no database sees a deadlock across several. An older copy of this package lacks the method.
-      for (const view of views) await view.finishWrites?.();
+      // One after the other, since no database sees a deadlock across several.
+      for (const view of views) await view.finishWrites();
       return result;
     } catch (error) {
       if (!isKvsError(error, "TXN_ENDED")) throw error;
@@ -235,7 +232,7 @@ class Attempt {
 
   sendSingly(): void {
     const begun = [this.#home, ...this.#others].map(({ transaction }) => transaction);
-    for (const each of [...this.#transactions, ...begun]) each.sendSingly?.();
+    for (const each of [...this.#transactions, ...begun]) each.sendSingly();
   }
 
   /** Ends an attempt that has prepared nothing. */

@@ -150,15 +150,7 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
     adviseOnMisnamedCalls(this.prototype, "tx");
   }
 
-  /**
-   * @param commits Without it, `atCommit` refuses writes. The `transactionAcross` of older releases makes such a handle, and
-   *   commits through another without calling `finishWrites`.
-   */
-  constructor(
-    executor: TransactionExecutor,
-    commits?: RunningCommits,
-    declarations?: Declarations,
-  ) {
+  constructor(executor: TransactionExecutor, commits: RunningCommits, declarations?: Declarations) {
     super(executor);
     this.declarations = declarations;
     this.notedWrites = new NotedWrites(executor, commits);
