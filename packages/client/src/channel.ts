@@ -21,6 +21,7 @@ import {
   assert,
   isKvsError,
 } from "@kvs/env";
+import { RELEASE } from "@kvs/env/internal";
 import {
   type Credentials,
   FrameReader,
@@ -358,6 +359,7 @@ export class Channel extends ManyFields implements SiteState {
       versions: [PROTOCOL_VERSION],
       database,
       client,
+      release: RELEASE,
       takesNotes: true,
       repeatsInOrder: true,
       isTraced: this.#environment.tracer?.isOn === true,

@@ -1,6 +1,7 @@
 import { encodeDocument } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
-import { FrameReader, RequestCode, writeError, writeGoodbye } from "@kvs/protocol";
+import { RELEASE } from "@kvs/env/internal";
+import { FrameReader, RequestCode, readHello, writeError, writeGoodbye } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { connectWith } from "../src/connect-with.ts";
 import { idOf, message, welcome } from "./script.ts";
@@ -224,6 +225,23 @@ test("several connections are kept, and share the requests", async () => {
       await db.close();
     },
   );
+});
+
+test("a client names its release in its HELLO", async () => {
+  const releases: unknown[] = [];
+
+  await withScript(
+    (connection, frame) => {
+      const reader = new FrameReader(frame);
+      reader.next();
+      reader.uint();
+      releases.push(readHello(reader.bytes()).release);
+      connection.send(welcome(frame));
+    },
+    async (environment) => void (await connectWith(environment, SERVER_URL)),
+  );
+
+  expect(releases).toEqual([RELEASE]);
 });
 
 test("a client that stood still does not blame the server", async () => {

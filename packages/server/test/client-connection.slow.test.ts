@@ -1,5 +1,6 @@
 import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
 import { type Connection, MemoryBudget, createRandom } from "@kvs/env";
+import { RELEASE } from "@kvs/env/internal";
 import { RequestCode } from "@kvs/protocol";
 import { expect, test, vi } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
@@ -25,6 +26,7 @@ test("a HELLO is answered with a version and a node", async () => {
     expect(decodeDocument(welcome as Uint8Array)).toEqual({
       version: 1,
       nodeId: "n7",
+      release: RELEASE,
       takesAtCommit: true,
       transactionPrefix: expect.stringMatching(/^t-[0-9a-f]{16}-$/u) as string,
       connectionId: expect.stringMatching(/^[0-9a-f]{24}$/u) as string,

@@ -15,6 +15,8 @@ export interface Hello {
   readonly database: string;
   /** Name and version of the client's software, for logs. */
   readonly client: string;
+  /** The client's release of KVS, such as "0.3.0". Clients of 0.2.0 and earlier omit it. */
+  readonly release?: string | undefined;
   /** Whether the client wants notes of the data's version with its answers. Default: false. */
   readonly takesNotes?: boolean;
   /** Whether the client repeats what is refused with `RATE_LIMITED` in order, under the same ids. Default: false. */
@@ -76,11 +78,13 @@ export interface Welcome extends SiteState {
   readonly version: number;
   /** Name of the node. */
   readonly nodeId: string;
+  /** The server's release of KVS, such as "0.3.0". Servers of 0.2.0 and earlier omit it. */
+  readonly release?: string | undefined;
   /** Whether the database supports sessions, so that writes may be sent again. Default: false. */
   readonly hasSessions?: boolean;
   /** Whether the server reads notes of which requests are traced. Default: false. */
   readonly takesTraces?: boolean;
-  /** Whether the server knows AT_COMMIT, and the count of writes in a COMMIT. Default: false. */
+  /** Whether the server knows AT_COMMIT, and the count of writes in a COMMIT. Clients refuse a server that does not. */
   readonly takesAtCommit?: boolean;
   /** Present if the server takes BEGIN_AHEAD. The id of such a transaction is this text and its serial. */
   readonly transactionPrefix?: string | undefined;
@@ -105,6 +109,7 @@ export function helloDocument(hello: Hello): DocumentObject {
     versions,
     database,
     client,
+    ...(hello.release === undefined ? {} : { release: hello.release }),
     credentials: hello.credentials === undefined ? null : definedMembers(hello.credentials),
     ...(takesNotes ? { takesNotes } : {}),
     ...(hello.repeatsInOrder === true ? { repeatsInOrder: true } : {}),
@@ -121,6 +126,7 @@ export function welcomeDocument(welcome: Welcome): DocumentObject {
   return {
     version,
     nodeId,
+    ...(welcome.release === undefined ? {} : { release: welcome.release }),
     ...(hasSessions ? { hasSessions } : {}),
     ...(welcome.takesTraces === true ? { takesTraces: true } : {}),
     ...transactionsDocument(welcome),
@@ -216,6 +222,7 @@ const HELLO = new MessageSchema<Hello>("a HELLO", HANDSHAKE, {
     z.string(),
     z.transform((name) => name.slice(0, CLIENT_NAME_MAX)),
   ),
+  release: ifKnown(z.string()),
   takesNotes: ifKnown(z.literal(true)),
   repeatsInOrder: ifKnown(z.literal(true)),
   isTraced: ifKnown(z.literal(true)),
@@ -233,6 +240,7 @@ const HELLO = new MessageSchema<Hello>("a HELLO", HANDSHAKE, {
 const WELCOME = new MessageSchema<Welcome>("the response to HELLO", HANDSHAKE, {
   version: z.number(),
   nodeId: z.string(),
+  release: ifKnown(z.string()),
   hasSessions: ifKnown(z.literal(true)),
   takesTraces: ifKnown(z.literal(true)),
   takesAtCommit: ifKnown(z.literal(true)),

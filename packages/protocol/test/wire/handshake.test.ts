@@ -30,6 +30,18 @@ test.each<[string, DocumentValue, string]>([
   expect(() => readHello(encodeDocument(document))).toThrow(message);
 });
 
+test("HELLO and its answer carry the release, and a release that is not a string counts as absent", () => {
+  const welcome = { version: 1, nodeId: "n1" };
+  const release = "0.3.0";
+
+  expect(readHello(encodeDocument(helloDocument({ ...hello, release }))).release).toBe(release);
+  expect(readWelcome(encodeDocument(welcomeDocument({ ...welcome, release }))).release).toBe(
+    release,
+  );
+  expect(readHello(encodeDocument({ ...hello, release: [0, 3] }))).toEqual(hello);
+  expect(readWelcome(encodeDocument({ ...welcome, release: 3 }))).toEqual(welcome);
+});
+
 test("a name of a client is cut", () => {
   const long = encodeDocument({ ...helloDocument({ ...hello, client: "x".repeat(1000) }) });
 

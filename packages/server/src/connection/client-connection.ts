@@ -30,6 +30,7 @@ import {
   assert,
   type TurnBudget,
 } from "@kvs/env";
+import { RELEASE } from "@kvs/env/internal";
 import {
   ExecutorDatabase,
   FrameReader,
@@ -501,7 +502,7 @@ export class ClientConnection extends ManyFields {
   #answerHello(id: number, answer: Welcome): void {
     const frame = this.#outbox.writer();
     frame.beginResponse(1, id);
-    frame.message(welcomeDocument(answer));
+    frame.message(welcomeDocument({ ...answer, release: RELEASE }));
     frame.end();
   }
 

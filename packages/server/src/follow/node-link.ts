@@ -14,6 +14,7 @@ import {
   isKvsError,
   scheduleUpkeep,
 } from "@kvs/env";
+import { RELEASE } from "@kvs/env/internal";
 import {
   type Credentials,
   DEFAULT_DATABASE,
@@ -118,7 +119,13 @@ export class NodeLink {
   /** Sends one HELLO of a login. @throws {KvsError} what the server refuses it with. */
   async hello(client: string, credentials: Credentials | undefined): Promise<Welcome> {
     const { clock } = this.#environment;
-    const hello = { versions: [PROTOCOL_VERSION], database: DEFAULT_DATABASE, client, credentials };
+    const hello = {
+      versions: [PROTOCOL_VERSION],
+      database: DEFAULT_DATABASE,
+      client,
+      release: RELEASE,
+      credentials,
+    };
     const beganMs = clock.monotonicMs();
     const welcome = await this.ask({
       code: RequestCode.HELLO,
