@@ -28,6 +28,13 @@ for (const release of RELEASES.filter((each) => each !== PREVIOUS_RELEASE)) {
       await olderClient.kv.put("before", release.name);
       await nodes.whenWhole();
 
+      // Servers send `takesAtCommit` since the release with format 22.
+      if (release.format < 22) {
+        await expect(connect(nodes.url, PATIENCE)).rejects.toThrow(
+          /^PROTOCOL_VERSION: .* runs a release before 0\.2\.0/,
+        );
+      }
+
       // A member and a joining node of the current release refuse to start among older nodes.
       await nodes.stop("n1", "SIGKILL");
       const files = digestsOf(nodes.pathOf("n1"));
