@@ -203,7 +203,7 @@ function addStoreCommands(program: Command): void {
   program
     .command("compact")
     .description("release unused disk space while the server runs")
-    .option("--convert", "also convert to data format 24, which earlier releases cannot open")
+    .option("--convert", "convert long values on a 0.2.0 server too; later releases always do")
     .action(async (flags: { convert?: boolean }, command: Command) =>
       (await load.compact()).compact(invocationOf(command), flags),
     );

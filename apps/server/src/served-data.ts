@@ -53,7 +53,6 @@ export async function nodeOptionsOf(
     cluster: clusterOf(config),
     join: await joinOf(environment, config, tls, sharedToken),
     ...(await locationOf(config, files)),
-    foundsWithNewestFormat: true,
     tls,
     backup: config.backupTo === "off" ? "off" : backup,
     compression: compressionOf(config),

@@ -12,10 +12,17 @@ import { runServer } from "../src/run-server.ts";
 const environment = createNodeEnvironment();
 const OPEN_PROXY = { trustedProxies: "127.0.0.1", login: "optional" };
 
-async function startServer(more: object, network = environment.network): Promise<number> {
+async function startServer(
+  more: object,
+  network = environment.network,
+  hooks = environment.hooks,
+): Promise<number> {
   const flags = { port: 0, memory: "4MB", walSegmentSize: "1MB", ...more };
   const config = loadConfig({ variables: {}, flags });
-  const server = await runServer({ ...environment, network, disk: new MemoryDisk() }, config);
+  const server = await runServer(
+    { ...environment, network, hooks, disk: new MemoryDisk() },
+    config,
+  );
   onTestFinished(() => server.close());
   return server.port;
 }
@@ -79,10 +86,10 @@ test("the clients of a proxy cannot open the paths of nodes", async () => {
 });
 
 /** Starts a server with an account, so that it requires a login. */
-async function startWithLogin({ hasNewestFormat = false } = {}): Promise<number> {
-  const port = await startServer({});
+async function startWithLogin({ hasNewestFormat = true } = {}): Promise<number> {
+  const hooks = { ...environment.hooks, furtherFormats: hasNewestFormat ? 0 : -1 };
+  const port = await startServer({}, environment.network, hooks);
   await using db = await connectWith(environment, `kvs://127.0.0.1:${port}`);
-  if (hasNewestFormat) await db.compact({ convert: true });
   await db.users().create("root", { password: "a long password", roles: ["admin"] });
   return port;
 }

@@ -210,7 +210,7 @@ test("a restore raises the format as the log did, and refuses one that it does n
     const { environment, reading, database } = scene;
     const writer = scene.start();
     await writer.flush();
-    await database.store.raiseFormat(3);
+    await database.store.raiseFormat(25);
     const version = await database.commit({ a: "1" });
     await writer.close();
     const newer = scene.start({ source: { ...database.source(), format: () => 1000 } });
@@ -220,7 +220,7 @@ test("a restore raises the format as the log did, and refuses one that it does n
     await restoreBackup(environment, { ...reading, path: "new", at: { version } });
 
     await using store = await Store.open(environment, { path: "new" });
-    expect([store.format, store.publishedTs]).toEqual([3, version]);
+    expect([store.format, store.publishedTs]).toEqual([25, version]);
     await expect(scene.restore()).rejects.toEqual(codeIs("ARCHIVE_UNKNOWN_VERSION"));
   }));
 

@@ -39,7 +39,14 @@ test("a token to join works for an hour", () =>
     for (const [at, ageMs] of [HOUR_MS + 10 * SECOND_MS, HOUR_MS - 10 * SECOND_MS].entries()) {
       const { token } = await world.root.cluster().addNode();
       world.simulation.host("n1").clock.jump(ageMs);
-      const request = { token, name: `m${at}`, address: `m${at}:5000`, attempt: "1", version: 1 };
+      const request = {
+        token,
+        name: `m${at}`,
+        address: `m${at}:5000`,
+        attempt: "1",
+        version: 1,
+        newestFormat: 25,
+      };
       outcomes.push(await codeOf(world.node("n1").joinCluster(request)));
     }
 

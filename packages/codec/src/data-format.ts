@@ -20,6 +20,8 @@ export interface Feature {
 
 /** That of commit 30e44e9. */
 export const FIRST_FORMAT = 1;
+/** The newest format of release 0.2.0. Every folder that is open for writing has at least this one. */
+export const BASELINE_FORMAT = 24;
 
 /** The types of values that commit 30e44e9 lacks (see `usesNewTypes`), and `_id`s that are no texts. */
 export const NEW_VALUES: Feature = { name: "BSON value types and non-string ids", format: 2 };

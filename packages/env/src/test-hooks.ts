@@ -28,6 +28,11 @@ export interface TestHooks {
    */
   readonly furtherFormats?: number;
   /**
+   * The data format with which a new store begins. Tests use it to get the pages of an earlier
+   * release. Default: the newest format, or the baseline for a replicated store.
+   */
+  readonly newStoreFormat?: number;
+  /**
    * Returns the minimum time between two scans for a collection's expired documents. With
    * `Infinity`, no document is removed. A server for application tests sets this hook, and may
    * change its result at any time. Default: 0.

@@ -117,8 +117,15 @@ export class StoreLevel<K = string, V = string> extends AbstractLevel<Uint8Array
     // A link on the way may be removed while the store is open.
     const lasting = this.#environment.canonicalPath?.(path) ?? path;
     const chosen = { ...this.#storeOptions, path: lasting, ...storeOptionsOf(options) };
-    this.#store = await Store.open(this.#environment, chosen);
-    this.#writes = new ExpiringWrites(this.#environment, this.#store);
+    const store = await Store.open(this.#environment, chosen);
+    try {
+      await store.upgrade();
+    } catch (error) {
+      await store.close().catch(() => undefined); // the first error is the one to report
+      throw error;
+    }
+    this.#store = store;
+    this.#writes = new ExpiringWrites(this.#environment, store);
   }
 
   async _close(): Promise<void> {

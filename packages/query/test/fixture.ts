@@ -5,11 +5,8 @@ import { Store, Transactions } from "@kvs/txn";
 import { openDatabase } from "../src/index.ts";
 import { RowStore } from "../src/rows/row-store.ts";
 
-/**
- * Few frames and short segments, so that a small store meets every limit. It begins with the first format, like a store of an
- * earlier release, so that tests see which formats the features turn on.
- */
-export const SMALL = { memoryBytes: 16 * 4096, segmentBytes: 64 << 10, initialFormat: 1 };
+/** Few frames and short segments, so that a small store meets every limit. */
+export const SMALL = { memoryBytes: 16 * 4096, segmentBytes: 64 << 10 };
 
 export function newStorage(seed = 1): SimStorage {
   return new SimStorage({ random: createRandom(seed) });

@@ -14,6 +14,7 @@ import { type Analysis, analyzeAndRedo } from "./recovery/recovery.ts";
 import { isRestoring, restoreIncomplete } from "./copies/restore-copy.ts";
 import { type ResolvedStoreOptions } from "./store-options.ts";
 import { makeDirectory, storePaths } from "./store-files.ts";
+import { newStoreFormat } from "./store-format.ts";
 import { txnError } from "./txn-error.ts";
 import { undoBatch } from "./recovery/undo.ts";
 
@@ -289,7 +290,7 @@ async function createFiles(
   options: ResolvedStoreOptions,
   found: PageFileHeader | undefined,
 ): Promise<PageFileHeader> {
-  const { disk, random } = environment;
+  const { disk, hooks, random } = environment;
   const { pages, log } = storePaths(options.path);
   const names = (await disk.stat(log))?.type === "directory" ? await disk.list(log) : [];
   const leftovers = names.filter((name) => LOG_FILE_NAME.test(name));
@@ -303,7 +304,7 @@ async function createFiles(
   if (found === undefined) await requireFreeNames(environment, options.path, names);
   await makeDirectory(environment, options.path);
   await disk.makeDirectory(log);
-  const header = newHeader(random, options.initialFormat);
+  const header = newHeader(random, newStoreFormat(hooks, options.isReplicated));
   if (found !== undefined) await replacePageFile(environment, options.path, header);
   for (const name of leftovers) await disk.unlink(`${log}/${name}`);
   await disk.syncDirectory(log);

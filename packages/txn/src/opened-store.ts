@@ -36,6 +36,7 @@ export async function openWithTransactions(
   const store = await Store.open(environment, { ...definedOptions(options), path });
   const closeFiles = store.close.bind(store);
   try {
+    await store.upgrade();
     const config = { source: uncheckedSourceOf(store), log: store.commitLog };
     const transactions = await Transactions.open(environment, config);
     const { directWrites } = transactions;

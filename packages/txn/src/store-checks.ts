@@ -95,7 +95,6 @@ export const checkOpenOptions: Check = optionsOf({
   commitStream: (name, value) => value === false || streamOptions(name, value),
   compression: optionsOf({ values: aBoolean, log: aBoolean }),
   mayBlock: aBoolean,
-  initialFormat: integerFrom(1),
   startPosition: integerFrom(0),
   startTimestamp: integerFrom(0, TIMESTAMP_MAX),
   onProgress: requireFunction,

@@ -175,6 +175,7 @@ function assembleWriting(
     isReplicated,
     segmentBytes,
     logsBatches: stream !== undefined,
+    checkpointer,
   };
   const space = new SpaceReservation({ ...reserving, pager, wal, onLogFull, onPagesFull });
 

@@ -1,11 +1,10 @@
-import { FIRST_FORMAT } from "@kvs/codec";
-import { SHARED_PAGES } from "@kvs/codec/internal";
 import { type KeyProvider } from "@kvs/env";
 import { aPositiveNumber, badArgument, requireInteger, requirePath } from "@kvs/env/internal";
 import { type WalArchive } from "@kvs/wal";
 import type { CommitStreamOptions } from "./commit/commit-stream.ts";
 import { HISTORY_MS_MAX } from "./history.ts";
 import { type RecoveryProgress } from "./recovery/recovery.ts";
+import { refuseInitialFormat } from "./store-format.ts";
 
 /** Page cache unless told: half of what a node of 512 MB has for pages. */
 const MEMORY_BYTES_DEFAULT: number = 128 << 20;
@@ -97,12 +96,6 @@ export interface StoreOptions {
    */
   readonly mayBlock?: boolean;
   /**
-   * The data format that a new store begins with. Choose 1 if releases of KVS that do not support
-   * format 24 must be able to open the store. In format 1, each long value occupies a whole number
-   * of pages. Default: 24, or 1 with `isReplicated`, where the nodes must agree on a format.
-   */
-  readonly initialFormat?: number;
-  /**
    * The position at which a new store's log begins. Tests use it to simulate a store that has
    * written a lot. Default: 0.
    */
@@ -159,7 +152,6 @@ export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions
     segmentBytes: 64 << 20,
     checkpointLogBytes: CHECKPOINT_LOG_BYTES_DEFAULT,
     checkpointIntervalMs: CHECKPOINT_INTERVAL_MS_DEFAULT,
-    initialFormat: options.isReplicated === true ? FIRST_FORMAT : SHARED_PAGES.format,
     startPosition: 0,
     startTimestamp: 0,
     readOnly: false,
@@ -173,7 +165,7 @@ export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions
     throw badArgument("memoryBytes", "a number of at least 16384", resolved.memoryBytes);
   const { historyMs = 0, historyBytes = "auto", commitStream } = options;
   requireInteger("historyMs", historyMs, 0, HISTORY_MS_MAX);
-  requireInteger("initialFormat", resolved.initialFormat, FIRST_FORMAT, SHARED_PAGES.format);
+  refuseInitialFormat(options);
   if (historyBytes !== "auto") aPositiveNumber("historyBytes", historyBytes);
   if (resolved.isReplicated && commitStream)
     throw badArgument("commitStream", "omitted when `isReplicated` is set", commitStream);

@@ -1,10 +1,11 @@
-import { ByteSlabs, ByteWriter } from "@kvs/codec";
+import { ByteSlabs, ByteWriter, newestFormat } from "@kvs/codec";
 import { type DrawnKey, type MapEntry } from "@kvs/btree";
 import { CopyOnWriteDisk, type Environment, type Random, TurnBudget, isKvsError } from "@kvs/env";
 import { requireArray } from "@kvs/env/internal";
 import { PAGE_BYTES, type Pager, type WalkedPages, toPageId } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { storePaths } from "./store-files.ts";
+import { isOnlyReading } from "./store-format.ts";
 import {
   BatchMemory,
   MAIN_TREE,
@@ -164,13 +165,35 @@ export class Store implements AsyncDisposable {
 
   /**
    * Internal to KVS.
-   * Whether raising the format to 24 would help now. True if a value that format 24 stores in less
-   * space has been written since the store was opened, and no hot copy is in progress. Raising the
-   * format would abort such a copy.
+   * Whether a full disk has kept `upgrade` from raising the format so far.
    */
-  get wantsSharedPages(): boolean {
-    const { application, engine } = this.#deps;
-    return application.hasPaddedValue && !engine.holds.isHeld;
+  get isUpgradePending(): boolean {
+    return this.#deps.checkpointer.isUpgradePending;
+  }
+
+  /**
+   * Internal to KVS.
+   * Whether a hot copy is in progress. Raising the format would abort it.
+   */
+  get isBeingCopied(): boolean {
+    return this.#deps.engine.holds.isHeld;
+  }
+
+  /**
+   * Internal to KVS.
+   * Raises the format of a store that an application or a server has just opened, by default to the
+   * newest. It does nothing if the store is only read.
+   *
+   * On a full disk it succeeds without raising the format, and the next checkpoint does that. Until
+   * then, each batch with a put first tries a checkpoint, and fails if that does. For a replicated
+   * store, the caller must keep such batches out of the external log.
+   *
+   * @throws {KvsError} The errors of `checkpoint` that are not retryable.
+   */
+  async upgrade(format: number = newestFormat(this.#outside.hooks)): Promise<void> {
+    this.#requireOpen();
+    const { environment, checkpointer } = this.#deps;
+    if (!isOnlyReading(environment)) await checkpointer.upgrade(format);
   }
 
   /**
@@ -535,8 +558,8 @@ export class Store implements AsyncDisposable {
    * Shrinks the store as far as possible while it keeps running. It removes versions that no reader
    * needs, packs the leaf pages, moves pages to the start of the page file, and then truncates that
    * file and the log. A store also does this slowly in the background when much of its space is
-   * unused. After `raiseFormat(24)`, it also converts long values that were written in the earlier
-   * format.
+   * unused. From format 24 on, it also converts the long values that earlier formats have padded to
+   * whole pages.
    *
    * It reads every leaf and rewrites those that are half empty, in steps of a few milliseconds.
    *

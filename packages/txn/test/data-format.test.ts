@@ -1,12 +1,14 @@
 import { newestFormat } from "@kvs/codec";
 import { noTestHooks } from "@kvs/env";
+import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { openWithTransactions } from "../src/opened-store.ts";
 import { copyOf, restored } from "./copy-fixture.ts";
 import { bytes, codeIs, contentOf, newStorage, put, text, withStore } from "./fixture.ts";
 
 /** A format of data that this program does not know, and a program that does. */
 const NEXT = newestFormat(noTestHooks) + 1;
-const NEWER = { world: { hooks: { furtherFormats: 1 } } };
+const NEWER = { world: { hooks: { furtherFormats: 1, newStoreFormat: 24 } } };
 const nothing = (): Promise<void> => Promise.resolve();
 
 test("once its format is raised, a store opens only for programs that know it, also after a crash", async () => {
@@ -62,4 +64,20 @@ test("a copy says which format it has: one that began before is given up", async
     async (store) => expect(text((await store.get(bytes("key")))!)).toBe("value"),
     NEWER,
   );
+});
+
+test("openStore raises an old store to the newest format, unless it only reads", async () => {
+  const storage = newStorage();
+  await withStore(storage, (store) => store.close(), { world: { hooks: { newStoreFormat: 1 } } });
+
+  const formats = await new InstantWorld(storage).run(async (environment) => {
+    const found: number[] = [];
+    for (const readOnly of [true, false]) {
+      await using store = await openWithTransactions(environment, "store", { readOnly });
+      found.push(store.format);
+    }
+    return found;
+  });
+
+  expect(formats).toEqual([1, 25]);
 });

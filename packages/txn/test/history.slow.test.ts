@@ -157,7 +157,8 @@ test.each(["closes", "crashes"])(
   async (end) => {
     const [storage, model] = [newStorage(), new Model()];
     await withStore(storage, (store) => model.churn(store, createRandom(5), 20), {
-      store: { ...KEEPING.store, initialFormat: 1 },
+      store: KEEPING.store,
+      world: { hooks: { newStoreFormat: 1 } },
     });
     const headers = storage.readFile("store/pages.kvs").slice(0, 2 * PAGE_BYTES);
     const prune = async (store: Store, { disk }: Environment): Promise<void> => {

@@ -55,7 +55,8 @@ export const UPGRADE_DATA_MAKERS: Readonly<Record<string, (folder: string) => Pr
     const path = join(folder, "data");
     const formats: number[] = [];
     const step = async <T>(act: (database: Database) => Promise<T>): Promise<T> => {
-      const database = await open(path, { ...SMALL_FILES, history: "7d", initialFormat: 1 });
+      const options = { ...SMALL_FILES, history: "7d", initialFormat: 1 }; // an option of 0.2.0
+      const database = await open(path, options);
       const result = await act(database);
       await database.close();
       const opened = await openEngine(createNodeEnvironment(), { ...SMALL_FILES, path });

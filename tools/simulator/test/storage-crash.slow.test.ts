@@ -44,7 +44,12 @@ test(
   },
 );
 
-const OLD_STORE = { path: "store", memoryBytes: 48 * 4096, segmentBytes: 65_536, initialFormat: 1 };
+const OLD_STORE = {
+  path: "store",
+  memoryBytes: 48 * 4096,
+  segmentBytes: 65_536,
+  newStoreFormat: 1,
+};
 
 /** Converts values of each layout under a snapshot, then replaces, deletes and moves pieces. */
 const CONVERSION: readonly ScriptStep[] = [

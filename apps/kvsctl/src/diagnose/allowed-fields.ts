@@ -72,7 +72,7 @@ export const SLOW_QUERY_FIELDS: AllowedFields = [
 
 /** Of `node.json`. Its `attempt` proves who asked to join. */
 export const NODE_FILE_FIELDS: AllowedFields = [
-  "format isReadReplica isSeceded foundingFormat state",
+  "format isReadReplica isSeceded state",
   {
     identity: ["clusterId formerClusterId nodeId isWitness"],
     members: ["id name address"],

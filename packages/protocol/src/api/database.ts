@@ -317,9 +317,8 @@ export interface Database extends AsyncDisposable, HasCollections {
    *
    * If the call fails, its progress is kept and you can retry it.
    *
-   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` if the server is too old for this call or for
-   *   `convert`; `CLUSTER_VERSION` with `convert`, if a node is old or down; `CONNECTION_LOST`;
-   *   disk errors.
+   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` if the server is too old for this call;
+   *   `CONNECTION_LOST`; disk errors.
    */
   compact(options?: CompactOptions): Promise<CompactionResult>;
   /**

@@ -24,6 +24,8 @@ export type FollowRequest =
       readonly isConfirmed: boolean;
       /** Whether the change log is read on the follower. */
       readonly isWatched: boolean;
+      /** The newest data format that the follower and its own followers know. Release 0.2.0 omits it. */
+      readonly newestFormat?: number | undefined;
     }
   | {
       readonly type: "follow";
@@ -89,17 +91,19 @@ export const FOLLOW_ROWS: RequestRows<{ follow: 100; followHead: 101 }> = {
     scope: "cluster",
     targets: [{ scope: "server", operation: "follow" }],
     audit: { recorded: "ifDenied" },
-    fields: 4,
-    write(frame, { node, isConfirmed, isWatched }) {
+    fields: 5,
+    write(frame, { node, isConfirmed, isWatched, newestFormat }) {
       writeClaim(frame, node);
       frame.bool(isConfirmed);
       frame.bool(isWatched);
+      frame.uintIfAny(newestFormat);
     },
     read: (reader) => ({
       type: "followHead",
       node: readClaim(reader),
       isConfirmed: reader.bool(),
       isWatched: reader.bool(),
+      newestFormat: reader.uintIfAny(),
     }),
     answer: OPAQUE_ANSWER,
   },

@@ -29,8 +29,8 @@ export interface StoreAnswers {
 
 export interface CompactOptions {
   /**
-   * Converts a database of an earlier release to data format 24, in which values above 1.3 KB take less space. Earlier
-   * releases cannot open it afterwards. In a cluster, every node must be upgraded and reachable. Default: false.
+   * Makes a server of release 0.2.0 convert values above 1.3 KB to the layout of data format 24, which takes less space.
+   * Later releases convert them in every compaction. Default: false.
    */
   readonly convert?: boolean | undefined;
 }
@@ -126,7 +126,7 @@ export const STORE_ROWS: RequestRows<{
     read: () => ({ type: "compact" }),
     answer: COMPACTED,
   },
-  // Turns on format 24, to which a compaction then converts. A repeated request changes nothing.
+  // Makes a server of release 0.2.0 turn on format 24. Later releases have that format from their start.
   raiseFormat: {
     code: 6,
     access: "admin",

@@ -64,7 +64,6 @@ export async function withThings<T>(
         path: "data",
         memoryBytes: 256 << 10,
         segmentBytes: 256 << 10,
-        initialFormat: 1, // so that tests see which formats the features turn on
       });
       const database = engine.database("default");
       return body({

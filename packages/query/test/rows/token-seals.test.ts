@@ -67,7 +67,8 @@ type OpenEngine = (changes?: Partial<EngineDependencies>) => Promise<DatabaseEng
 function withStore(
   body: (open: OpenEngine, store: Store, environment: Environment) => Promise<void>,
 ): Promise<void> {
-  return new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (environment) => {
+  const hooks = { newStoreFormat: 24 };
+  return new InstantWorld(newStorage(), { answers: "in-turn", hooks }).run(async (environment) => {
     const store = await Store.open(environment, { path: "data", ...SMALL });
     const deps = await engineDependenciesOf(environment, store, "data");
     const open: OpenEngine = (changes) => DatabaseEngine.open(environment, { ...deps, ...changes });

@@ -42,7 +42,7 @@ export interface AccountView {
 export interface Accounts extends AccountView {
   /** Grows with every change. */
   readonly revision: number;
-  /** The data format that every member of the cluster has confirmed, as far as this node knows. */
+  /** The data format of this node. It exceeds the baseline only once every member knows that format. */
   readonly enabledFormat: number;
   /** Whether this node leads, so that no other has newer accounts. */
   readonly isLeading: boolean;

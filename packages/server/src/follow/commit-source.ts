@@ -34,8 +34,9 @@ export interface CommitSource {
    * head. A backup target cannot know that, so it lacks this method.
    *
    * @param isWatched Whether somebody reads the change log on the stream reader, so that the primary should keep it on.
+   * @param newestFormat As `ReaderFormats.commonFormat`. Default: the newest format of this program.
    */
-  confirm?(isWatched: boolean): Promise<SourceHead>;
+  confirm?(isWatched: boolean, newestFormat?: number): Promise<SourceHead>;
   /** Releases connections and timers. A later call may open them again. */
   close(): Promise<void>;
 }

@@ -17,6 +17,7 @@
  * 3. A stream reads only commits that are applied. No write waits for it.
  * 4. A withdrawn node serves no stream and no copy.
  */
+import { BASELINE_FORMAT } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   CancelSource,
@@ -66,7 +67,7 @@ const COPY_LOG_BYTES: number = 1 << 30;
 
 /** The node whose commits are streamed: a member of the Raft group, or a node that is itself a stream reader. */
 export interface StreamOrigin {
-  readonly state: Pick<ReplicaState, "store" | "path" | "condition">;
+  readonly state: Pick<ReplicaState, "store" | "path" | "condition" | "readers">;
   readonly history: History;
   /** The timestamp of the newest commit that `openReader` can deliver, or 0 while the node has no data. */
   readonly newestTs: Timestamp;
@@ -94,7 +95,7 @@ export type CommitReader = (
   bytes: number,
 ) => Promise<CommitsAfter | { readonly type: "behind" }>;
 
-/** A copy for a repair is not followed by a stream. So the cluster keeps no log for it, and does not raise its format. */
+/** A copy for a repair is not followed by a stream. So the cluster keeps no log for it. */
 type Admission = "reader" | "repair";
 
 type Messages = AsyncGenerator<FeedMessage, void, undefined>;
@@ -124,6 +125,7 @@ export class CommitStreamServer {
 
   async head(request: RequestOf<"followHead">, principal?: Principal): Promise<Uint8Array> {
     this.#admit(request, principal);
+    this.#origin.state.readers.note(request.newestFormat ?? BASELINE_FORMAT);
     await this.#origin.prepare();
     if (request.isConfirmed) await this.#origin.confirm(request.isWatched);
     return encodeHead(this.#head("head"));

@@ -1,4 +1,5 @@
 import { FOLLOWERS } from "@kvs/codec";
+import { BASELINE_FORMAT } from "@kvs/codec/internal";
 import { type CancelSignal, type Environment, ignoreFailure } from "@kvs/env";
 import { type FollowRequest, notLeader } from "@kvs/protocol";
 import { type RaftNode } from "@kvs/raft";
@@ -53,6 +54,8 @@ export function openHold(deps: StreamHoldDependencies, rows: ClusterRows): Strea
   };
   rows.onChange(look);
   look();
+  // A standby of the previous release needs a moment to find a node that has just started.
+  if (hold.isOn) deps.state.readers.note(BASELINE_FORMAT);
   return hold;
 }
 

@@ -125,8 +125,8 @@ export class NodeSource implements CommitSource {
     return this.#head(false, false);
   }
 
-  confirm(isWatched: boolean): Promise<SourceHead> {
-    return this.#head(true, isWatched);
+  confirm(isWatched: boolean, knownFormat?: number): Promise<SourceHead> {
+    return this.#head(true, isWatched, knownFormat);
   }
 
   async commitsAfter(position: Position, signal: CancelSignal): Promise<SourceAnswer> {
@@ -167,9 +167,13 @@ export class NodeSource implements CommitSource {
     this.#link?.close();
   }
 
-  async #head(isConfirmed: boolean, isWatched: boolean): Promise<SourceHead> {
-    const node = this.#claim;
-    return decodeHead(await this.ask({ type: "followHead", node, isConfirmed, isWatched }));
+  async #head(
+    isConfirmed: boolean,
+    isWatched: boolean,
+    knownFormat: number = newestFormat(this.#environment.hooks),
+  ): Promise<SourceHead> {
+    const fields = { node: this.#claim, isConfirmed, isWatched, newestFormat: knownFormat };
+    return decodeHead(await this.ask({ type: "followHead", ...fields }));
   }
 
   async #follow(

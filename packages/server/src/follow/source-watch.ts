@@ -101,7 +101,7 @@ export class SourceWatch {
     this.#isWatched = false;
     let head: SourceHead;
     try {
-      head = await source.confirm(isWatched);
+      head = await source.confirm(isWatched, data.state.readers.commonFormat);
       this.#failures = 0;
     } catch (cause) {
       this.#failures++;

@@ -5,6 +5,7 @@ import {
   type KvsError,
   TurnBudget,
   assert,
+  ignoreFailure,
   isKvsError,
   sleep,
   throwIfCanceled,
@@ -134,14 +135,15 @@ export class StreamReaderStore {
 
   /** @throws {KvsError} `CLUSTER_VERSION`, `PROTOCOL_MALFORMED`; as `ReplicatedWrites.apply`; the reason of the signal. */
   async apply(page: CommitPage, options: ApplyOptions): Promise<void> {
-    const { environment, file } = this.#deps;
+    const { environment } = this.#deps;
     const { store, condition } = this.state;
     if (condition.isStalled) throw condition.damage!;
     const commits = commitsOf(page, this.version, options.untilTs);
     if (page.format > store.format) {
       if (page.format > newestFormat(environment.hooks)) throw unknownFormat(page.format);
-      await file.raiseFormat(page.format);
-      await store.raiseFormat(page.format);
+      await this.state.raiseFormat(page.format);
+    } else if (this.state.isRaiseUnfinished) {
+      await this.state.raiseFormat().catch(ignoreFailure); // these commits do not need it
     }
     const budget = TurnBudget.of(environment.clock);
     for (let at = 0; at < commits.length;) {

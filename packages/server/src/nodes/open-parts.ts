@@ -71,11 +71,6 @@ export interface ReplicatedNodeOptions {
   /** Lets a new node join a cluster instead; one that is a member already only asks whether it still is. */
   readonly join?: JoinOptions | undefined;
   /**
-   * Whether a cluster that this node founds takes the newest format of data as soon as it has several members, unless one of them
-   * is too old. Default: false; then a feature's first use raises the format, and needs every member to answer.
-   */
-  readonly foundsWithNewestFormat?: boolean;
-  /**
    * The region and zone of this node, and the region that it prefers for the leader. With a region, the default timing fits
    * links of 80 ms. Default: none.
    */
@@ -277,7 +272,7 @@ async function found(
   const { identity, known, state, options } = founder;
   const hasStore = hasOwnData(state.store);
   if (known.length > 1 && hasStore) throw hasData(options.store.path);
-  await file.found(identity, known, hasStore, options.foundsWithNewestFormat);
+  await file.found(identity, known, hasStore);
 }
 
 /**

@@ -124,6 +124,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
         await openParts(amongNodes(environment, options.tls), options, opened),
         options,
       );
+      await node.#deps.members.formats.raiseIfAlone();
       if (node.#deps.roster.members.length === 1) await node.verifier.load();
       return node;
     } catch (error) {

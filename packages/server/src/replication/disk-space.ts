@@ -50,7 +50,7 @@ export interface DiskSpaceDependencies {
  * is free for new ones; all writes in flight count against it.
  *
  * A leader without space first truncates the logs, then transfers leadership, then refuses the write. Deletes may use
- * the reserve of both logs.
+ * the reserve of both logs. A store whose upgrade is pending counts as full, and the checkpoint of a truncation ends that.
  *
  * Keeping a fixed share of the disk free would be too much or too little on a small disk. Another program can still fill the
  * disk between the check and the write. That write then waits, and its outcome may be unknown.
@@ -144,23 +144,34 @@ export class DiskSpace extends ManyFields {
 
   /** Whether there is space for entries from the leader. If not, they are dropped and the leader sends them again. */
   hasSpaceForEntries(bytes: number): boolean {
-    if (this.#isPlenty(bytes)) return true;
     const { store, log } = this.#deps;
+    if (store().isUpgradePending) return this.#refuseEntries();
+    if (this.#isPlenty(bytes)) return true;
     const missing = log.missingBytes(bytes) + store().replicated.missingBytes(bytes);
     if (missing === 0) return true;
     // Refresh the figure of free space for later entries.
     void this.#look();
-    if (missing + MARGIN_BYTES <= this.#freeBytes) return true;
-    this.#noteFull();
-    if (this.#mayClearUp) void this.#clearUp();
-    return false;
+    return missing + MARGIN_BYTES <= this.#freeBytes || this.#refuseEntries();
   }
 
   close(): void {
     this.#isClosed = true;
   }
 
+  #refuseEntries(): false {
+    this.#noteFull();
+    if (this.#mayClearUp) void this.#clearUp();
+    return false;
+  }
+
+  /** Whether the batch has a put, and a full disk has kept the store in a format that older releases open. */
+  #awaitsUpgrade(batch: Uint8Array): boolean {
+    const store = this.#deps.store();
+    return store.isUpgradePending && !store.replicated.makesRoom(batch);
+  }
+
   #hasSpace(batch: Uint8Array): boolean {
+    if (this.#awaitsUpgrade(batch)) return false;
     return this.#isPlenty(batch.length) || this.#missingFor(batch) === 0;
   }
 
@@ -180,6 +191,7 @@ export class DiskSpace extends ManyFields {
   }
 
   async #fits(batch: Uint8Array): Promise<boolean> {
+    if (this.#awaitsUpgrade(batch)) return false;
     // A file allocated during the check is no longer missing, but its space may still be reported as free.
     const before = this.#missingFor(batch);
     await this.#look();

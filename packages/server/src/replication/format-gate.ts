@@ -1,10 +1,11 @@
 import { type Feature, FIRST_FORMAT, newestFormat } from "@kvs/codec";
-import { SHARED_PAGES } from "@kvs/codec/internal";
-import { type Environment, Mutex, isKvsError, sleep } from "@kvs/env";
+import { BASELINE_FORMAT } from "@kvs/codec/internal";
+import { type Environment, Mutex, ignoreFailure, isKvsError, sleep } from "@kvs/env";
 import { type NodeRecord, notLeader, protocolError } from "@kvs/protocol";
 import { type NodeId, type RaftNode, membersOf } from "@kvs/raft";
+import { isOnlyReading } from "@kvs/txn/internal";
+import { type Fence } from "./fence.ts";
 import { type MembershipStore } from "./membership/membership-store.ts";
-import { type NodeFile } from "./membership/node-file.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { type Roster } from "./membership/roster.ts";
 
@@ -18,31 +19,31 @@ export interface FormatGateDependencies {
   readonly node: RaftNode;
   readonly roster: Roster;
   readonly book: MembershipStore;
-  readonly file: NodeFile;
+  readonly fence: Pick<Fence, "isRaised">;
   readonly state: ReplicaState;
 }
 
 /**
- * Turns on a feature that an earlier release would break or ignore, once no member can run such a release again. The
- * questions and answers travel in Raft's heartbeats:
+ * Takes a cluster to the newest data format, once no member can run the previous release again. Each node raises its
+ * own directory to the baseline when it starts, so only the step beyond the baseline has to wait. The leader begins it
+ * by itself, and the questions and answers travel in Raft's heartbeats:
  *
  *   leader                                             every other member
- *   all know the format? ◀─────────────────────────── answers: the newest format that its program knows
+ *   all know the format? ◀─────────────────────────── answers: the newest format that it and its readers know
  *   raises node.json, then the page file's header
  *   heartbeats: the format of its data ──────────────▶ raises its own, likewise
  *   all have raised? ◀─────────────────────────────── answers: the format of its data
- *   writes one entry into the log: the feature is on
+ *   writes one entry into the log: the format is on
  *
  * 1. A program that does not know the format refuses a directory that was raised. So a member that has confirmed the
  *    raise cannot restart as an older release, and its answer stays true.
  * 2. The entry is written in the transaction that reads the member list. A node that joins later is checked as it
  *    joins.
  * 3. No step is undone. A crash or a change of leader in between is harmless: the next call continues.
- * 4. A cluster that this program founded has no earlier release to go back to. It takes these steps as soon as it has
- *    several members, so that the first use of a feature does not depend on a node that may be down by then. A single
- *    server waits until it stores a value that gains from format 24. Until then a node of an earlier release can join it.
- * 5. A running read replica of an older release also keeps a feature off. The gate does not wait for a silent replica.
- *    No write depends on that replica, and it stops by itself when it meets a format that it does not know.
+ * 4. A running read replica or standby of the previous release also holds the format back. The gate does not wait for a
+ *    silent one. No write depends on it, and it stops by itself when it meets a format that it does not know.
+ * 5. While a member runs the previous release, the same steps record the baseline in the log. That release turns its
+ *    features on by this entry.
  */
 export class FormatGate {
   /** Gives the running read replicas whose program does not know a format. They would stop following at it. */
@@ -50,8 +51,6 @@ export class FormatGate {
   readonly #deps: FormatGateDependencies;
   readonly #newest: number;
   readonly #enabling = new Mutex();
-  /** One entry for each call of `enable` that has not ended. */
-  readonly #waiting = new Set<Feature>();
   /** The format that the log has turned on, permanently. */
   #enabled = FIRST_FORMAT;
   /**
@@ -61,6 +60,7 @@ export class FormatGate {
   readonly #silences = new Map<NodeId, Silence>();
   /** The refusal that was logged last. It is not logged again, because a busy application meets it with every write. */
   #logged = "";
+  #isClosed = false;
 
   constructor(deps: FormatGateDependencies) {
     this.#deps = deps;
@@ -75,14 +75,52 @@ export class FormatGate {
    *   `NOT_LEADER`; errors of the disk. Nothing of the feature may be written then.
    */
   async enable(feature: Feature): Promise<void> {
-    if (feature.format <= this.#enabled) return;
-    const request = { ...feature };
-    this.#waiting.add(request);
+    if (feature.format <= Math.max(this.#enabled, BASELINE_FORMAT)) return;
+    await this.#enabling.run(() => this.#turnOn(feature));
+  }
+
+  /** Begins to raise the cluster in the background, as far as all members are ready. The leader calls it periodically. */
+  advance(): void {
+    if (this.#isClosed || this.#enabled >= this.#newest) return;
+    if (this.#enabling.isHeld || !this.#mayRaiseUnasked) return;
+    const { members } = this.#deps.roster;
+    const known = members.map(({ id }) => this.#formatsOf(id, 0).newest);
+    const format = Math.min(
+      ...known,
+      ...this.#replicasBelow(this.#newest).map(({ newest }) => newest),
+    );
+    if (format <= this.#enabled) return;
+    const feature = { name: `data format ${format}`, format };
+    this.#enabling.run(() => this.#turnOn(feature)).catch(ignoreFailure); // the next call retries
+  }
+
+  /**
+   * Raises the directory of a single server at its start, unless an older program may follow it. `advance` writes the
+   * entry of the log, and retries after a full disk.
+   *
+   * @throws {KvsError} errors of the disk that are not retryable.
+   */
+  async raiseIfAlone(): Promise<void> {
+    const { node, roster } = this.#deps;
+    const isAlone = roster.members.length === 1 && node.core.state.isSoleVoter;
+    this.#tell();
+    if (!isAlone || !this.#mayRaiseUnasked || this.#unreadyFor(this.#newest).length > 0) return;
     try {
-      await this.#enabling.run(() => this.#turnOn(feature));
-    } finally {
-      this.#waiting.delete(request);
+      await this.#raise(this.#newest);
+    } catch (error) {
+      if (!isKvsError(error) || !error.retryable) throw error;
     }
+  }
+
+  /** Ends the waits for other members. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /** A raise would abort a backup that is running, and could stop the standby for which the cluster is fenced. */
+  get #mayRaiseUnasked(): boolean {
+    const { environment, fence, state } = this.#deps;
+    return !isOnlyReading(environment) && !state.store.isBeingCopied && !fence.isRaised;
   }
 
   async #turnOn(feature: Feature): Promise<void> {
@@ -90,61 +128,26 @@ export class FormatGate {
     if (feature.format <= this.#enabled) return;
     const old = this.#replicasBelow(feature.format);
     if (old.length > 0) throw this.#refuse(feature, old);
-    const since = await this.#untilAll(feature, ({ newest }) => newest);
-    // Each raise waits for the followers' next check, so one raise serves all waiting features that every node knows.
-    let goal = feature;
-    for (const other of this.#waiting)
-      if (other.format > goal.format && this.#unreadyFor(other.format, since).length === 0)
-        goal = other;
-    await this.#raise(goal.format);
-    await this.#untilAll(goal, ({ current }) => current);
-    await this.#record(goal);
+    await this.#untilAll(feature, ({ newest }) => newest);
+    await this.#raise(feature.format);
+    await this.#untilAll(feature, ({ current }) => current);
+    await this.#record(feature);
   }
 
   /** Whether this node has applied the entry that turns a feature on. It turns nothing on. */
   async isEnabled({ format }: Feature): Promise<boolean> {
-    return format <= this.#enabled || format <= (await this.#deps.book.format());
+    return (
+      format <= Math.max(this.#enabled, BASELINE_FORMAT) ||
+      format <= (await this.#deps.book.format())
+    );
   }
 
   /** As `LocalReplica.isKnownToAll`. It turns nothing on, so the cluster can still be downgraded. */
   isKnownToAll({ format }: Feature): boolean | undefined {
-    if (this.#deps.file.format >= format) return true; // it was raised after all had reported that they know it
+    if (this.#deps.state.store.format >= format) return true; // it was raised after all had reported that they know it
     const unready = this.#unreadyFor(format);
     if (unready.some((member) => isTooOld(member, format))) return false;
     return unready.length === 0 || undefined;
-  }
-
-  /**
-   * Takes the next step towards the format of the program that founded the cluster (rule 4), without waiting for any
-   * member. The leader calls it periodically.
-   */
-  async raiseNewCluster(): Promise<void> {
-    const { book, file, roster, state } = this.#deps;
-    const format = Math.min(file.foundingFormat ?? 0, this.#newest);
-    if (format <= this.#enabled) return;
-    // After a restart the store has forgotten its wish, but a raise that was begun is finished.
-    const isWanted = file.format >= SHARED_PAGES.format || state.store.wantsSharedPages;
-    if (roster.members.length === 1 && !(isWanted && format >= SHARED_PAGES.format)) return;
-    this.#enabled = Math.max(this.#enabled, await book.format());
-    if (format <= this.#enabled) return;
-    const unready = this.#unreadyFor(format);
-    // A member of an earlier release has joined. Stop raising the format unasked, so that the cluster can be downgraded
-    // like one that was upgraded.
-    if (unready.some((member) => isTooOld(member, format))) return file.forgetFoundingFormat();
-    if (unready.length > 0) return;
-    await this.#raise(format);
-    if (this.#membersBelow(format, roster.members, ({ current }) => current).length > 0) return;
-    await this.#record({ name: "the default data format for new clusters", format });
-  }
-
-  /** Lets a compaction of a new single server convert the values that it wrote before its next periodic check. */
-  async raiseBeforeCompaction(): Promise<void> {
-    if (this.#deps.roster.members.length > 1) return;
-    try {
-      await this.raiseNewCluster();
-    } catch (error) {
-      if (!isKvsError(error)) throw error; // On a full disk the compaction is needed all the more.
-    }
   }
 
   async #record(feature: Feature): Promise<void> {
@@ -156,35 +159,33 @@ export class FormatGate {
       await change.setFormat(feature.format);
     });
     this.#enabled = Math.max(this.#enabled, feature.format);
-    environment.trace.event("info", "server.cluster", "a feature was enabled", { ...feature });
+    environment.trace.event("info", "server.cluster", "the cluster has a new data format", {
+      format: feature.format,
+    });
   }
 
-  /** On a follower, raises the data format to the leader's. It is called periodically. */
+  /** Raises a follower to its leader's format, and retries a raise that has failed. Every member calls it periodically. */
   async follow(): Promise<void> {
-    const { leaderFormat, role, formats } = this.#deps.node.core.state;
-    // `node.json` may be ahead of what the leader was told: the store fails its part on a full disk, or while it is replaced.
-    const isBehind = leaderFormat > formats.current && leaderFormat <= this.#newest;
-    if (role !== "leader" && isBehind) await this.#raise(leaderFormat);
+    const { node, state } = this.#deps;
+    const { leaderFormat, role } = node.core.state;
+    const format = role !== "leader" && leaderFormat <= this.#newest ? leaderFormat : 0;
+    this.#tell();
+    if (format > state.store.format || state.isRaiseUnfinished) await this.#raise(format);
   }
 
-  /**
-   * Raises `node.json` first, because every release reads it first. After a crash in between, the next start finishes
-   * the job.
-   */
   async #raise(format: number): Promise<void> {
-    const { file, state } = this.#deps;
-    await file.raiseFormat(format);
-    await state.store.raiseFormat(file.format);
+    await this.#deps.state.raiseFormat(format);
     this.#tell();
   }
 
+  /** The store's header is raised last, so its format is the one that this node confirms. */
   #tell(): void {
-    const { node, file } = this.#deps;
-    node.tellFormats({ newest: this.#newest, current: file.format });
+    const { node, state } = this.#deps;
+    node.tellFormats({ newest: state.readers.commonFormat, current: state.store.format });
   }
 
-  /** Waits until every member has reported a format that is new enough. @returns The round after which all have reported. */
-  async #untilAll(feature: Feature, tell: (formats: Formats) => number): Promise<number> {
+  /** Waits until every member has reported a format that is new enough. */
+  async #untilAll(feature: Feature, tell: (formats: Formats) => number): Promise<void> {
     const { environment, node, roster } = this.#deps;
     const { clock } = environment;
     const { term } = node.core;
@@ -193,10 +194,10 @@ export class FormatGate {
     // one.
     const since = node.core.state.leading?.round ?? 0;
     for (;;) {
-      if (node.role !== "leader" || node.core.term !== term)
+      if (this.#isClosed || node.role !== "leader" || node.core.term !== term)
         throw notLeader(roster.hint(node.leader));
       const missing = this.#membersBelow(feature.format, roster.members, tell, since);
-      if (missing.length === 0) return since;
+      if (missing.length === 0) return;
       const isOld = missing.some((member) => isTooOld(member, feature.format));
       const nowMs = clock.monotonicMs();
       if (isOld || nowMs - startMs > SILENT_MS) throw this.#refuse(feature, missing);
@@ -275,7 +276,7 @@ export class FormatGate {
 }
 
 /**
- * The newest format that a member's program knows, and the format of its data. Both are 0 until the member has
+ * The newest format that a member's program and its stream readers know, and the format of its data. Both are 0 until the member has
  * answered.
  */
 interface Formats {
@@ -305,7 +306,8 @@ function refused({ name: feature, format }: Feature, missing: readonly MissingMe
   const names = (old.length > 0 ? old : missing).map(({ name }) => name).join(", ");
   const message =
     old.length > 0
-      ? `the version of KVS on ${names} is too old for ${feature}; upgrade every node first`
+      ? `the version of KVS on ${names} is too old for ${feature}, or that of a standby which follows it; ` +
+        "upgrade every node first"
       : `${names} did not answer, but every node must be up to enable ${feature}; ` +
         "start or remove the unreachable nodes, and try again";
   return protocolError("CLUSTER_VERSION", message, { details: { nodes: names, format } });

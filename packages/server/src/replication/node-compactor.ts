@@ -14,7 +14,6 @@ import { type CompactionResult } from "@kvs/protocol";
 import { type LogIndex, type RaftNode } from "@kvs/raft";
 import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
 import { IdleLog, RECLAIM_LOOK_MS, preferredSegmentBytes } from "@kvs/txn";
-import { type FormatGate } from "./format-gate.ts";
 import { type MembershipStore } from "./membership/membership-store.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { type Roster } from "./membership/roster.ts";
@@ -38,7 +37,6 @@ export interface NodeCompactorDependencies {
   readonly state: ReplicaState;
   readonly roster: Roster;
   readonly book: MembershipStore;
-  readonly formats: FormatGate;
   readonly logBytesMax: number | undefined;
   readonly backup: (LogReader & { holdsLongLog(): boolean }) | undefined;
   /** What the node keeps for its followers. */
@@ -77,7 +75,6 @@ export class NodeCompactor {
 
   /** Compacts the files of this node. A leader first asks the other nodes to do the same. @throws {KvsError} as `Store.compact`. */
   async compact(): Promise<CompactionResult> {
-    await this.#deps.formats.raiseBeforeCompaction();
     const askedNodes = await this.#askOthers();
     const bytesFreed = await this.#compactOwn();
     return { bytesFreed, node: this.#deps.roster.name, askedNodes };

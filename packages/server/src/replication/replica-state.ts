@@ -1,5 +1,6 @@
 import { type Environment, KvsError, assert, isKvsError, sleep } from "@kvs/env";
 import { Store, type StoreOptions, removeTree, restoreCopy, storePaths } from "@kvs/txn";
+import { baselineFormat, isOnlyReading } from "@kvs/txn/internal";
 import { serverError } from "../base/server-error.ts";
 import {
   TIMELINES_FILE,
@@ -9,6 +10,7 @@ import {
 } from "../timelines/timelines-file.ts";
 import { encryptEvidence, keepEvidence } from "./evidence.ts";
 import { type NodeFile } from "./membership/node-file.ts";
+import { ReaderFormats } from "./reader-formats.ts";
 import { SessionFile } from "./sessions/session-table.ts";
 import { StoreCondition } from "./store-condition.ts";
 
@@ -67,6 +69,7 @@ interface OpenedStore {
  */
 export class ReplicaState {
   readonly condition: StoreCondition;
+  readonly readers: ReaderFormats;
   /**
    * Is called when damage has kept the node from making a snapshot for the first, second, fourth, eighth time and so on.
    * Two damaged voters would otherwise hand leadership to each other after every attempt.
@@ -90,10 +93,15 @@ export class ReplicaState {
     this.#retire = opened.retire;
     this.#deps = deps;
     this.#store = opened.store;
+    this.readers = new ReaderFormats(deps.environment, () => this.#store.format);
     this.#timelinesNote = opened.timelinesNote;
   }
 
-  /** @throws {KvsError} `SERVER_LOST_DATA`; as `Store.open` and `NodeFile.otherStates`. */
+  /**
+   * Opens the node's store, and raises the directory to the baseline format, which the previous release reads too.
+   *
+   * @throws {KvsError} `SERVER_LOST_DATA`; as `Store.open` and `NodeFile.otherStates`.
+   */
   static async open(deps: ReplicaStateDependencies): Promise<ReplicaState> {
     const { environment, file } = deps;
     await requireStoreOrWholeLog(environment, file);
@@ -107,6 +115,7 @@ export class ReplicaState {
     try {
       for (const name of await file.otherStates())
         await removeStore(environment, file.pathOf(name));
+      await upgrade(deps, store);
       if (deps.options.encryption !== undefined) {
         await encryptEvidence(environment, file, deps.options);
         await removeTree(environment.disk, file.pathOf(BACKUP_CHECK_FOLDER));
@@ -131,6 +140,22 @@ export class ReplicaState {
   /** The store's directory. */
   get path(): string {
     return this.#deps.file.statePath;
+  }
+
+  /** Whether a full disk, a crash or a snapshot has left `node.json` or the store's header behind. */
+  get isRaiseUnfinished(): boolean {
+    const { environment, file } = this.#deps;
+    const store = this.#store;
+    return !isOnlyReading(environment) && (store.isUpgradePending || file.format !== store.format);
+  }
+
+  /**
+   * Raises the directory to at least this format, and finishes an earlier raise.
+   *
+   * @throws {KvsError} errors of the disk.
+   */
+  raiseFormat(format = 0): Promise<void> {
+    return raiseFormat(this.#deps, this.#store, format);
   }
 
   /** The content of the store's file `history`, or `undefined` if there is no such file. */
@@ -211,6 +236,7 @@ export class ReplicaState {
       return undefined;
     }
     try {
+      await raiseFormat(this.#deps, store, oldStore.format);
       await file.setState(name);
     } catch (error) {
       await store.close().catch(() => undefined); // the next try needs its lock
@@ -281,11 +307,38 @@ async function requireStoreOrWholeLog(environment: Environment, file: NodeFile):
 }
 
 /**
- * Opens a store, and makes its header and `node.json` agree on the data format. The header may lag after a crash or an
- * older snapshot; `node.json` may lag if a program opened the store directly.
+ * Raises `node.json` first, because every release reads it first, and then the store's header. The header may lag
+ * after a crash or an older snapshot, and `node.json` after a program has opened the store directly.
  */
+async function raiseFormat(
+  { environment, file }: ReplicaStateDependencies,
+  store: Store,
+  format: number,
+): Promise<void> {
+  await file.raiseFormat(Math.max(format, store.format, baselineFormat(environment.hooks)));
+  await store.raiseFormat(file.format);
+}
+
+/**
+ * Raises the format at a start, which must succeed on a full disk too. `node.json` needs a new file, whereas the
+ * header is overwritten in place. The header alone keeps older releases out, so it is raised even if `node.json` is not.
+ */
+async function upgrade(
+  { environment, file }: ReplicaStateDependencies,
+  store: Store,
+): Promise<void> {
+  if (isOnlyReading(environment)) return;
+  const format = Math.max(file.format, store.format, baselineFormat(environment.hooks));
+  try {
+    await file.raiseFormat(format);
+  } catch (error) {
+    if (!isKvsError(error) || !error.retryable) throw error;
+  }
+  await store.upgrade(format);
+}
+
 async function openStore(
-  { environment, options, file, copy }: ReplicaStateDependencies,
+  { environment, options, copy }: ReplicaStateDependencies,
   path: string,
   condition: StoreCondition,
 ): Promise<OpenedStore> {
@@ -296,8 +349,6 @@ async function openStore(
   };
   const store = await Store.open(environment, { ...options, path, isReplicated: true, onFailure });
   try {
-    await file.raiseFormat(store.format);
-    await store.raiseFormat(file.format);
     const timelinesNote = await readTimelinesFile(environment, path);
     return { store, timelinesNote, retire, useCopy: await copy?.load(store) };
   } catch (error) {

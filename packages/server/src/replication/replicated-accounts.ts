@@ -21,7 +21,7 @@ import { evaluateChange, storesRuled } from "../accounts/evaluate-change.ts";
 import { grantsOf } from "../accounts/rights.ts";
 import { type TenantRecord } from "../accounts/tenant-rows.ts";
 import { ClusterRows } from "./cluster-rows.ts";
-import { CLUSTER_DATABASE, FORMAT_KEY, listsMember } from "./membership/membership-store.ts";
+import { CLUSTER_DATABASE, listsMember } from "./membership/membership-store.ts";
 import { type Replica } from "./replica.ts";
 import { type StoreCopy } from "./replica-state.ts";
 
@@ -54,6 +54,7 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
   #rows = new AccountRows();
   #follower = new KeyFollower(CLUSTER_DATABASE);
   #replica: Replica | undefined;
+  #store: Store | undefined;
   #isComplete: boolean | undefined;
   /**
    * The request to the leader that is in flight, and the next one, which serves callers that arrived after the first
@@ -105,7 +106,7 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
   }
 
   get enabledFormat(): number {
-    return (this.clusterRows.get(FORMAT_KEY) as number | undefined) ?? FIRST_FORMAT;
+    return this.#store?.format ?? FIRST_FORMAT;
   }
 
   get isLeading(): boolean {
@@ -179,6 +180,7 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     // it as a member, which also holds if it restarts during the replay.
     this.#isComplete ??= isInvited ? isListed : store.publishedTs > 0;
     return () => {
+      this.#store = store;
       this.#rows = rows;
       this.#follower = follower;
       this.clusterRows.replace(others);

@@ -37,7 +37,6 @@ async function withCluster(
     names: ["n1", "n2"],
     spares: ["w"],
     membership: { replicationFactor: 2 },
-    foundsWithNewestFormat: true,
   };
   await withNodes({ ...options, tls: (host, given) => tlsOf(given, host) }, async (world) => {
     const { environment } = world;

@@ -282,13 +282,19 @@ describe("a follower with a fault", () => {
   });
 
   it("stops at a format that it does not know, and goes on after its upgrade", async () => {
-    await withFollowers({ ...ONE, newer: new Set(["n1"]) }, async (world) => {
+    const newer = new Set<string>();
+    await withFollowers({ ...ONE, newer }, async (world) => {
       await write(world, 1);
       await world.start("f1", { of: ["n1"] });
       await until(world, "f1", { lagMs: 0 });
       const format = newestFormat({ ...world.environment.hooks, furtherFormats: 1 });
 
-      await world.node("n1").enable({ name: "news", format });
+      await world.follower("f1").pause();
+      newer.add("n1");
+      world.kill("n1");
+      await world.restart("n1");
+      await world.until(() => world.node("n1").store.format === format);
+      await world.follower("f1").resume();
       await write(world, 1);
 
       await until(world, "f1", { state: "outdated" });

@@ -1,4 +1,3 @@
-import { FOLLOWERS, newestFormat } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { expect, test } from "vitest";
 import { ReadReplica } from "../../src/nodes/read-replica.ts";
@@ -172,22 +171,26 @@ test("a replica is refused with a bad token, or the name or address of a node at
     await world.until(async () => (await world.listed())[0]?.address === "r2:5000");
   }));
 
-test("a replica of an older release keeps a feature off while it runs, and not once it is dead", () =>
-  withReplicas({ ...ALONE, newer: new Set(["n1"]) }, async (world) => {
-    const format = Math.max(newestFormat(world.environment.hooks), FOLLOWERS.format) + 1;
-    const feature = { name: "a later feature", format };
+test("a replica of the previous release holds the format back while it runs, and not once it is dead", () => {
+  const older = new Map([
+    ["n1", 1],
+    ["r1", 1],
+  ]);
+  return withReplicas({ ...ALONE, older }, async (world) => {
     await world.start("r1");
     await world.untilListed({ r1: "n1" });
+    older.delete("n1");
+    world.kill("n1");
+    await world.restart("n1");
 
-    await expect(world.node("n1").enable(feature)).rejects.toThrow(
-      "the version of KVS on r1 is too old",
-    );
+    await world.sleep(30_000);
+    expect(world.node("n1").store.format).toBe(24);
     world.simulation.host("r1").kill();
-    await world.sleep(4000);
-    await world.node("n1").enable(feature);
+    await world.until(() => world.node("n1").store.format === 25);
 
     await expect(world.start("r1")).rejects.toThrow("CLUSTER_VERSION");
-  }));
+  });
+});
 
 test("a recovered cluster lists none of the replicas that came with its data", () =>
   withReplicas({}, async (world) => {

@@ -6,6 +6,7 @@ import { Server } from "../../src/server/server.ts";
 import {
   type ClusterWorld,
   type ClusterWorldOptions,
+  programOf,
   withNodes,
 } from "../replication/cluster-world.ts";
 
@@ -101,11 +102,12 @@ export function withReplicas(
 }
 
 async function serve(
-  environment: Environment,
+  world: Environment,
   host: string,
   { region, ...setup }: ReplicaSetup,
-  { tls: tlsOf }: ClusterWorldOptions,
+  { tls: tlsOf, older }: ClusterWorldOptions,
 ): Promise<{ replica: ReadReplica; server: Server }> {
+  const environment = programOf(world, -(older?.get(host) ?? 0));
   const tls = tlsOf?.(host, environment);
   const replica = await ReadReplica.open(environment, {
     name: host,

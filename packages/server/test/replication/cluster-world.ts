@@ -34,7 +34,6 @@ export interface ClusterWorldOptions extends Partial<SimulationOptions> {
   readonly membership?: ReplicatedNodeOptions["membership"];
   /** By host; read at each start. */
   readonly locations?: Readonly<Record<string, ReplicatedNodeOptions["location"]>>;
-  readonly foundsWithNewestFormat?: boolean;
   /** Asked before each call of a node's disk. */
   readonly onDiskCall?: (host: string, call: DiskCall) => DiskVerdict | undefined;
   /** Hosts whose program knows a format of data that the others do not; as of their next start. */
@@ -110,7 +109,6 @@ export async function withNodes(
     timing = {},
     membership = {},
     locations,
-    foundsWithNewestFormat,
     onDiskCall = () => undefined,
     newer,
     older,
@@ -146,7 +144,6 @@ export async function withNodes(
       membership,
       location: locations?.[host],
       backup: backup?.(host, environment),
-      foundsWithNewestFormat: foundsWithNewestFormat === true,
       onFailure: (error) => {
         environment.clock.defer(() => {
           throw error;

@@ -1,26 +1,29 @@
 import { newestFormat } from "@kvs/codec";
+import { FORMAT_25 } from "@kvs/codec/internal";
 import { KvsError, noTestHooks } from "@kvs/env";
 import { type SimHost } from "@kvs/sim";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 import { grow, join, roleOf } from "./growth.ts";
 
 /** A feature that only tests know. */
 const FEATURE = { name: "tested things", format: newestFormat(noTestHooks) + 1 };
+const NAMES = ["n1", "n2", "n3"];
 const RAISED = [FEATURE.format, FEATURE.format, FEATURE.format];
 
 test("a feature stays off while a member does not know it, and the error names that one", async () => {
   const newer = new Set(["n1", "n2"]);
   await withNodes({ newer }, async (world) => {
     const { node, leader, kill, restart } = world;
+    await world.sleep(3000);
 
     await expect(node(await leader()).enable(FEATURE)).rejects.toMatchObject({
       code: "CLUSTER_VERSION",
       outcome: "none",
       details: { nodes: "n3" },
     });
-    expect(formatsOf(world)).toEqual([1, 1, 1]); // the way back is open
+    expect(formatsOf(world)).toEqual([25, 25, 25]);
 
     newer.add("n3");
     kill("n3");
@@ -32,37 +35,23 @@ test("a feature stays off while a member does not know it, and the error names t
   });
 });
 
-test("features that wait together are turned on at once, as far as all members know them", async () => {
-  await withNodes({ newer: new Set(["n1", "n2"]) }, async (world) => {
-    const node = world.node(await world.leader());
-
-    const first = node.enable({ name: "early things", format: 3 });
-    const others = Promise.allSettled([
-      node.enable(FEATURE),
-      node.enable({ name: "later things", format: 5 }),
-    ]);
-    await first;
-
-    expect(formatsOf(world)).toEqual([5, 5, 5]);
-    expect(await others).toMatchObject([
-      { reason: { code: "CLUSTER_VERSION" } },
-      { status: "fulfilled" },
-    ]);
-  });
-});
-
-test("a follower that cannot raise its format still learns of new members", async () => {
-  await withNodes({ spares: ["n4"] }, async (world) => {
+test("a follower that cannot raise its format still learns of new members, and raises it later", async () => {
+  const older = previousRelease("n3");
+  await withNodes({ spares: ["n4"], older }, async (world) => {
+    await world.sleep(2000);
     const leader = await world.leader();
     const follower = leader === "n1" ? "n2" : "n1";
     const full = new KvsError("DISK_FULL", "the disk is full", { outcome: "none" });
-    world.node(follower).store.raiseFormat = () => Promise.reject(full);
-    const enabling = world.node(leader).enable({ name: "early things", format: 3 });
-    await expect(enabling).rejects.toMatchObject({ details: { nodes: follower } });
+    const raising = vi.spyOn(world.node(follower).store, "raiseFormat").mockRejectedValue(full);
+    await upgrade(world, older, "n3");
+    await world.until(() => raising.mock.calls.length > 1);
 
     await join(world, "n4");
-
     await world.until(() => roleOf(world, follower, "n4") !== undefined);
+
+    expect(loggedFormat(world, follower)).toBe(24);
+    raising.mockRestore();
+    await world.until(() => loggedFormat(world, follower) === 25);
   });
 });
 
@@ -131,91 +120,99 @@ test("who joins later must know the format, a witness too", async () => {
   );
 });
 
-test("a new cluster takes its program's format, so that a feature's first use needs only a majority", async () => {
-  const newer = new Set(["n1", "n2", "n3"]);
-  await withNodes({ newer, foundsWithNewestFormat: true }, async (world) => {
+test("a new cluster takes the newest format by itself, and then needs only a majority for it", async () => {
+  await withNodes({}, async (world) => {
     const first = await world.leader();
-    await world.sleep(1000);
+    await world.until(() => NAMES.every((name) => loggedFormat(world, name) === 25));
 
     world.kill(first);
 
-    await world.node(await world.leader(first)).enable(FEATURE);
+    await world.node(await world.leader(first)).enable(FORMAT_25);
   });
 });
 
-test("a server keeps its first format while it is alone, and takes the newest when others have joined", async () => {
-  const newer = new Set(["n1", "n2", "n3"]);
-  const options = { names: ["n1"], spares: ["n2", "n3"], newer, foundsWithNewestFormat: true };
-  await withNodes(options, async (world) => {
+test("a cluster stays on the baseline until its last member is upgraded, and then takes format 25", async () => {
+  const older = previousRelease(...NAMES);
+  await withNodes({ older }, async (world) => {
+    for (const name of NAMES) {
+      await world.sleep(5000);
+      expect(formatsOf(world)).toEqual([24, 24, 24]);
+      expect(loggedFormat(world, name)).toBe(24);
+      await upgrade(world, older, name);
+    }
+
+    await world.until(() => NAMES.every((name) => loggedFormat(world, name) === 25));
+
+    expect(NAMES.map((name) => world.node(name).store.format)).toEqual([25, 25, 25]);
+  });
+});
+
+test("a member that is down holds format 25 back, because it may return with the previous release", async () => {
+  const older = previousRelease("n3");
+  await withNodes({ older }, async (world) => {
+    await world.sleep(2000);
+    const down = (await world.leader()) === "n1" ? "n2" : "n1";
+    world.kill(down);
+    await upgrade(world, older, "n3");
+    await world.sleep(30_000);
+
+    older.set(down, 1);
+    await world.restart(down);
     await world.sleep(5000);
-    expect(world.node("n1").store.format).toBe(1);
 
-    await grow(world, "n2");
-    await grow(world, "n3");
-    world.kill("n3");
-
-    await world.node("n1").enable(FEATURE);
+    expect(formatsOf(world)).toEqual([24, 24, 24]);
   });
 });
 
-test.each([
-  ["that this program founded takes", true, 25],
-  ["of an earlier release does not take", false, 1],
-])("a single server %s the newest format with its first long value", async (_, isNew, format) => {
-  await withNodes({ names: ["n1"], foundsWithNewestFormat: isNew }, async (world) => {
-    const database = await world.app(await world.leader());
+test("members that are upgraded together from format 1 have the baseline at once, and convert their values", async () => {
+  const older = new Map(NAMES.map((name) => [name, 24]));
+  await withNodes({ older }, async (world) => {
+    const before = await world.app(await world.leader());
+    for (let key = 0; key < 90; key++) await before.kv.put(`${key}`, "x".repeat(1400));
+    await world.sleep(1000);
+    for (const name of NAMES) expect(dataPages(world, name)).toBeGreaterThan(90);
+    for (const name of NAMES) world.crash(name);
+    older.clear();
 
-    await database.kv.put("long", "x".repeat(1400));
+    await world.restart("n1");
+    expect(world.node("n1").store.format).toBe(24);
+    await Promise.all([world.restart("n2"), world.restart("n3")]);
     await world.sleep(5000);
-
-    expect(world.node("n1").store.format).toBe(format);
-  });
-});
-
-test("a compaction of a new single server converts the values that it has just written", async () => {
-  await withNodes({ names: ["n1"], foundsWithNewestFormat: true }, async (world) => {
     const database = await world.app(await world.leader());
-    const documents = Array.from({ length: 90 }, () => ({ body: "x".repeat(1400) }));
-    await database.collection("posts").insertMany(documents);
-
     await database.compact();
-
-    expect(world.node("n1").store.stats().dataBytes).toBeLessThan(55 * 4096);
-  });
-});
-
-test("compact with convert raises the format of every node, and each converts its values", async () => {
-  await withNodes({}, async (world) => {
-    const leader = await world.leader();
-    const names = ["n1", "n2", "n3"];
-    const database = await world.app(leader);
-    for (let key = 0; key < 90; key++) await database.kv.put(`${key}`, "x".repeat(1400));
-    await database.compact();
-    const stores = names.map((name) => world.node(name).store);
-    expect(stores.map((store) => store.format)).toEqual([1, 1, 1]);
-    expect(world.node(leader).store.stats().dataBytes).toBeGreaterThan(90 * 4096);
-
-    await database.compact({ convert: true });
     await world.sleep(10_000);
 
-    expect(stores.map((store) => store.format)).toEqual([24, 24, 24]);
-    for (const store of stores) expect(store.stats().dataBytes).toBeLessThan(50 * 4096);
+    expect(formatsOf(world)).toEqual([25, 25, 25]);
+    for (const name of NAMES) expect(dataPages(world, name)).toBeLessThan(50);
     expect(await database.kv.get("7")).toBe("x".repeat(1400));
   });
 });
 
-test("a cluster that began with a node of an earlier release keeps its way back after that node's upgrade", async () => {
-  const newer = new Set(["n1"]);
-  const options = { names: ["n1"], spares: ["n2"], newer, foundsWithNewestFormat: true };
-  await withNodes(options, async (world) => {
-    await grow(world, "n2");
+test("a single server has format 25 from its start, and refuses a node of the previous release", async () => {
+  await withNodes(
+    { names: ["n1"], spares: ["n2"], older: previousRelease("n2") },
+    async (world) => {
+      await world.leader();
+      expect(world.node("n1").store.format).toBe(25);
 
-    newer.add("n2");
-    world.kill("n2");
-    await world.restart("n2");
+      await expect(join(world, "n2")).rejects.toThrow(/CLUSTER_VERSION.*n2 .* too old.*upgrade it/);
+    },
+  );
+});
+
+test("the automatic raise waits for a backup that is running on the leader", async () => {
+  const older = previousRelease("n3");
+  await withNodes({ older }, async (world) => {
+    if ((await world.leader()) === "n3") await world.node("n3").transferLeadership("n1");
+    const { store } = world.node(await world.leader("n3"));
+    const copy = store.hotCopy()[Symbol.asyncIterator]();
+    await copy.next();
+
+    await upgrade(world, older, "n3");
     await world.sleep(5000);
+    while ((await copy.next()).done !== true);
 
-    expect(["n1", "n2"].map((name) => world.node(name).store.format)).toEqual([1, 1]);
+    await world.until(() => store.format === 25);
   });
 });
 
@@ -239,6 +236,29 @@ test("requests that wait for a silent member fail together, and work once it is 
     await node(await world.leader()).enable(FEATURE);
   });
 });
+
+/** Hosts whose program knows only the formats up to 24. */
+function previousRelease(...hosts: readonly string[]): Map<string, number> {
+  return new Map(hosts.map((host) => [host, 1]));
+}
+
+async function upgrade(
+  world: ClusterWorld,
+  older: Map<string, number>,
+  name: string,
+): Promise<void> {
+  older.delete(name);
+  world.kill(name);
+  await world.restart(name);
+}
+
+function loggedFormat({ node }: ClusterWorld, name: string): unknown {
+  return node(name).clusterRows.get("format");
+}
+
+function dataPages({ node }: ClusterWorld, name: string): number {
+  return node(name).store.stats().dataBytes / 4096;
+}
 
 /** What the data of the nodes may have, as each durably says. */
 function formatsOf({ node }: ClusterWorld): number[] {

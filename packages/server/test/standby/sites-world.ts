@@ -25,6 +25,7 @@ import { type SiteControl } from "../../src/standby/site-control.ts";
 import { FIRST_EPOCH } from "../../src/timelines/site-record.ts";
 import { NetworkTls } from "../../src/tls/network-tls.ts";
 import { amongNodes } from "../../src/tls/node-network.ts";
+import { programOf } from "../replication/cluster-world.ts";
 
 const PORT = 5000;
 const LOGIN = { user: "root", password: "correct horse battery" };
@@ -39,6 +40,8 @@ export interface SitesOptions {
   /** Whether there are accounts, and whether nodes have certificates. Default: neither. */
   readonly hasAccounts?: boolean;
   readonly hasTls?: boolean;
+  /** Hosts whose program knows only the data formats of the previous release; as of their next start. */
+  readonly older?: ReadonlySet<string>;
   readonly backup?: (host: string, environment: Environment) => ReplicatedNodeOptions["backup"];
 }
 
@@ -328,7 +331,8 @@ export class Sites {
     return this.hosts(site).filter((host) => this.#running.has(host));
   }
 
-  async #main(host: string, environment: Environment): Promise<void> {
+  async #main(host: string, world: Environment): Promise<void> {
+    const environment = programOf(world, this.#options.older?.has(host) === true ? -1 : 0);
     const [own, other] = host.startsWith("a") ? ["a", "b"] : ["b", "a"];
     const nodes = this.hosts(own).map((name) => ({ name, host: name, port: PORT }));
     const addresses = this.hosts(other).map((name) => `${name}:${PORT}`);
@@ -345,7 +349,6 @@ export class Sites {
       node: {
         cluster: { nodeName: host, nodes },
         store: { path: "data", memoryBytes: 1 << 20, segmentBytes: 1 << 20 },
-        foundsWithNewestFormat: true,
         tls,
         backup: this.#options.backup?.(host, environment),
         onFailure: (error) =>

@@ -1,5 +1,5 @@
 import { ByteWriter } from "@kvs/codec";
-import { SHARED_PAGES } from "@kvs/codec/internal";
+import { BASELINE_FORMAT } from "@kvs/codec/internal";
 import { ManyFields, type Shortcuts, assert } from "@kvs/env";
 import {
   BULK_ROWS_MIN,
@@ -14,7 +14,6 @@ import {
   wordsOf,
   writeOverflow,
 } from "@kvs/btree";
-import { planPiece } from "@kvs/btree/internal";
 import { type Wal } from "@kvs/wal";
 import { BatchReader, MUTATION_DELETE } from "./batch-format.ts";
 import type { CommitStream } from "./commit-stream.ts";
@@ -65,8 +64,6 @@ export interface ApplicationDependencies {
  * when called again.
  */
 export class BatchApplication extends ManyFields {
-  /** Whether a value that format 24 would store in less space has been written since the store was opened. */
-  hasPaddedValue = false;
   readonly #deps: ApplicationDependencies;
   readonly #overflow: OverflowWriter;
   readonly #descriptor = new ByteWriter();
@@ -235,8 +232,7 @@ export class BatchApplication extends ManyFields {
     const keyBytes = batch.keyTo - batch.keyFrom;
     if (!isLongValue(keyBytes, value.to - value.from)) return this.#beginInsert();
     const bytes = batch.bytes.subarray(value.from, value.to);
-    const sharesPages = this.#deps.checkpointer.format >= SHARED_PAGES.format;
-    this.hasPaddedValue ||= !sharesPages && planPiece(keyBytes, bytes.length) !== undefined;
+    const sharesPages = this.#deps.checkpointer.format >= BASELINE_FORMAT;
     this.#overflow.begin(bytes, sharesPages ? keyBytes : undefined);
     this.#phase = "value";
   }

@@ -41,6 +41,7 @@ export interface SpaceReservationDependencies {
   readonly segmentBytes: number;
   readonly pager: Pager;
   readonly wal: Wal;
+  readonly checkpointer: { readonly isUpgradePending: boolean; run(): Promise<void> };
   /** Told when the log could not get its next segment: a checkpoint may set old ones free. */
   readonly onLogFull: () => void;
   /** Told when the page file could not grow. */
@@ -75,6 +76,7 @@ export class SpaceReservation {
    */
   isAvailable(batchBytes: number, rows: number, splits: number = rows): boolean {
     const { pager, wal, isReplicated } = this.#deps;
+    if (this.#awaitsUpgrade) return false;
     if (pager.space.freePages < pagesFor(batchBytes, splits) + PAGES_URGENT) return false;
     const logBytes = logBytesFor(batchBytes, rows) + this.#recordBytes(batchBytes);
     const mustAsk = this.#overwritingTakesSpace && !isReplicated;
@@ -142,6 +144,11 @@ export class SpaceReservation {
     this.#overwritableUntilMs = environment.clock.monotonicMs() + LOOK_MS;
   }
 
+  /** Whether a put could store what the release that the header still admits would misread. See `Store.upgrade`. */
+  get #awaitsUpgrade(): boolean {
+    return this.#deps.checkpointer.isUpgradePending && !this.#deps.isReplicated;
+  }
+
   #recordBytes(batchBytes: number): number {
     return this.#deps.logsBatches ? batchBytes : 0;
   }
@@ -163,8 +170,9 @@ export class SpaceReservation {
 
   /** Space in the log for the next slice of a batch. @throws {KvsError} as `reserve`. */
   async reserveSlice({ batchBytes, rows, isUrgent }: Demand, furtherBytes = 0): Promise<void> {
-    const { wal, onLogFull } = this.#deps;
+    const { wal, checkpointer, onLogFull } = this.#deps;
     try {
+      if (!isUrgent && this.#awaitsUpgrade) await checkpointer.run();
       await wal.room();
       const wanted = logBytesFor(batchBytes, rows) + furtherBytes;
       await (isUrgent ? ensureUrgentLog(wal, wanted) : wal.ensureSpace(wanted));

@@ -10,7 +10,7 @@ import {
   ValueMove,
 } from "@kvs/btree";
 import { TailMove } from "@kvs/btree/internal";
-import { SHARED_PAGES } from "@kvs/codec/internal";
+import { BASELINE_FORMAT } from "@kvs/codec/internal";
 import { type Environment, Mutex, isKvsError, scheduleUpkeep, yieldTurn } from "@kvs/env";
 import { NO_PAGE, PAGE_BYTES, type PageId, type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
@@ -188,7 +188,7 @@ export class Compactor {
   async #rearrange(): Promise<number> {
     const { forest, pager, checkpointer } = this.#deps;
     const mayMove = pager.frameCount >= FRAMES_MIN;
-    const sharesPages = checkpointer.format >= SHARED_PAGES.format;
+    const sharesPages = checkpointer.format >= BASELINE_FORMAT;
     for (const tree of forest.all()) {
       await this.#prune(tree);
       // Converted values may split their leaves, so those are filled afterwards.

@@ -68,6 +68,8 @@ export class Checkpointer {
   #count = 0;
   /** The next header has it at least. */
   #nextFormat = 0;
+  /** The format that the store's writers assume. See `Store.upgrade`. */
+  #requiredFormat = 0;
   /** Called when `neededFrom` has moved, before the log is cut: whoever retains it may let go. */
   beforeTruncation: (() => void) | undefined;
 
@@ -117,6 +119,24 @@ export class Checkpointer {
   async raiseFormat(format: number): Promise<void> {
     this.#nextFormat = Math.max(format, this.#nextFormat);
     if (format > this.format) await this.run();
+  }
+
+  /** As `Store.isUpgradePending`. */
+  get isUpgradePending(): boolean {
+    return this.format < this.#requiredFormat;
+  }
+
+  /** As `Store.upgrade`. Every later checkpoint retries a raise that has failed. */
+  async upgrade(format: number): Promise<void> {
+    this.#requiredFormat = format;
+    try {
+      await this.raiseFormat(format);
+    } catch (error) {
+      if (!isKvsError(error) || !error.retryable) throw error;
+      const message =
+        "could not raise the data format: reads and deletes work, but other writes need free disk space";
+      this.#deps.environment.trace.event("warn", "txn.store", message, { code: error.code });
+    }
   }
 
   /**

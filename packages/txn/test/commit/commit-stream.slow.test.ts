@@ -1,4 +1,3 @@
-import { COMMIT_STREAM } from "@kvs/codec";
 import { createRandom, sleep, writeFullyAt } from "@kvs/env";
 import { SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
@@ -15,7 +14,7 @@ function withStream<T>(
 ): Promise<T> {
   const started = (opened: Store): Promise<T> =>
     opened.commitStream!.start().then(() => body(opened));
-  return withStore(storage, started, { store: { ...STREAMING, initialFormat: 1, ...store } });
+  return withStore(storage, started, { store: { ...STREAMING, ...store } });
 }
 
 /** What the commits after a timestamp have put, read in small pieces; or why the stream ends early. */
@@ -71,7 +70,6 @@ test.each([
       async (store) => {
         await write(store, "b", 10);
         expect(await streamed(store, startTs)).toEqual(await contentOf(store));
-        expect(store.format).toBe(COMMIT_STREAM.format);
       },
       options,
     );

@@ -7,7 +7,7 @@ import { type ValueParts } from "../../src/scan.ts";
 import { bytes, contentOf, del, newStorage, put, text, withStore } from "../fixture.ts";
 
 const STORE = { memoryBytes: 64 * 4096, segmentBytes: 256 << 10 };
-const OLD_STORE = { ...STORE, initialFormat: 1 };
+const OLD_PAGES = { hooks: { newStoreFormat: 1 } };
 /** Longer than the vacuum waits. */
 const VACUUM_MS = 200;
 
@@ -147,7 +147,7 @@ test("a store of an older format keeps whole pages until its format is raised an
       expect((await store.compact()).pagesAfter).toBeLessThan(55);
       expect(await contentOf(store)).toEqual(rows);
     },
-    { store: OLD_STORE },
+    { store: STORE, world: OLD_PAGES },
   );
 });
 
@@ -165,7 +165,7 @@ test("a compaction converts the values even if one from before the format was ra
       expect((await store.compact()).pagesAfter).toBeLessThan(55);
       await earlier;
     },
-    { store: OLD_STORE },
+    { store: STORE, world: OLD_PAGES },
   );
 });
 
@@ -191,7 +191,7 @@ test("readers and a snapshot see whole values while a conversion moves their tai
       };
       await Promise.all([compaction, read(false), read(true)]);
     },
-    { store: OLD_STORE },
+    { store: STORE, world: OLD_PAGES },
   );
 });
 
@@ -216,7 +216,7 @@ test("a power cut at any disk call of a conversion loses nothing, and the next o
       isWatched = true;
       return convert(store).finally(() => (isWatched = false));
     },
-    { store: OLD_STORE, world: { disk: { onCall } } },
+    { store: STORE, world: { ...OLD_PAGES, disk: { onCall } } },
   );
 
   expect(images.length).toBeGreaterThan(20);
@@ -228,7 +228,7 @@ test("a power cut at any disk call of a conversion loses nothing, and the next o
         expect(await convert(store)).toBeLessThanOrEqual(pages + 2);
         expect(await contentOf(store)).toEqual(rows);
       },
-      { store: OLD_STORE },
+      { store: STORE, world: OLD_PAGES },
     );
   }
 });

@@ -19,6 +19,7 @@ import {
   storePaths,
   simpleCommitLog,
 } from "@kvs/txn";
+import { NO_INITIAL_FORMAT } from "@kvs/txn/internal";
 import {
   type OpenBackupOptions,
   type RunningBackup,
@@ -58,30 +59,33 @@ export interface OpenOptions
   readonly shortcutsOff?: readonly string[] | undefined;
 }
 
-const OPEN_OPTIONS: KnownOptions<OpenOptions> = new KnownOptions("open", {
-  database: { ifUndefined: 'omit it to open the database "default"' },
-  shared: true,
-  readOnly: true,
-  history: true,
-  historyBytes: true,
-  shortcutsOff: true,
-  memoryBytes: true,
-  segmentBytes: true,
-  checkpointLogBytes: true,
-  checkpointIntervalMs: true,
-  encryption: true,
-  backupTo: true,
-  backup: true,
-  archive: true,
-  compression: true,
-  isReplicated: true,
-  mayBlock: true,
-  initialFormat: true,
-  startPosition: true,
-  startTimestamp: true,
-  onProgress: true,
-  onFailure: true,
-});
+const OPEN_OPTIONS: KnownOptions<OpenOptions> = new KnownOptions(
+  "open",
+  {
+    database: { ifUndefined: 'omit it to open the database "default"' },
+    shared: true,
+    readOnly: true,
+    history: true,
+    historyBytes: true,
+    shortcutsOff: true,
+    memoryBytes: true,
+    segmentBytes: true,
+    checkpointLogBytes: true,
+    checkpointIntervalMs: true,
+    encryption: true,
+    backupTo: true,
+    backup: true,
+    archive: true,
+    compression: true,
+    isReplicated: true,
+    mayBlock: true,
+    startPosition: true,
+    startTimestamp: true,
+    onProgress: true,
+    onFailure: true,
+  },
+  (name) => (name === "initialFormat" ? NO_INITIAL_FORMAT : undefined),
+);
 
 const COMPRESSION: KnownOptions<CompressionOptions> = new KnownOptions("compression", {
   values: true,
@@ -234,7 +238,7 @@ export interface BackupPlan {
 }
 
 /**
- * Opens a store and serves its databases.
+ * Opens a store and serves its databases. A store that is opened for writing gets the newest data format.
  *
  * It takes over the folder of a server that was always alone and has stopped cleanly: see server-folder.ts. With `readOnly`,
  * it reads such a folder as it is. Any other server's store may lack acknowledged writes, and is refused. A tool that accepts
@@ -330,6 +334,7 @@ async function openOn(
   if (store.isReadOnly) return openToRead(environment, store, path, verifier);
   // A node's store may lie below its folder. Only the cluster's log writes there, not even the expiry of keys.
   if (isReplicated !== true && (await takeOverFolder(environment, path))) {
+    await store.upgrade();
     await noteProgramFork(environment, store, path);
     const deps = { ...(await engineDependenciesOf(environment, store, path)), verifier };
     await startBackup?.(); // after the new tree, which would be a gap, and before the engine's first write

@@ -2,6 +2,7 @@ import { type Environment, ignoreFailure } from "@kvs/env";
 import { type NetworkTransport, type NodeId, type RaftNode } from "@kvs/raft";
 import { askNode } from "../../calls/ask-node.ts";
 import { type ClusterOptions, addressOf } from "../cluster-options.ts";
+import { type Fence } from "../fence.ts";
 import { FormatGate } from "../format-gate.ts";
 import { type JoinOptions } from "./identify.ts";
 import { moveLeader } from "./leader-placement.ts";
@@ -28,6 +29,7 @@ export interface MemberServiceDependencies {
   readonly replica: ReplicaAccess;
   readonly state: ReplicaState;
   readonly file: NodeFile;
+  readonly fence: Fence;
   readonly transport: Pick<NetworkTransport, "reaches" | "send">;
   /** What the node was told at its start. */
   readonly options: {
@@ -63,7 +65,7 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
   const settings = { ...DEFAULT_MEMBERSHIP, ...options.membership };
   const { clock } = environment;
   const book = openBook(deps);
-  const formats = new FormatGate({ environment, node, roster, book, file, state });
+  const formats = new FormatGate({ ...deps, book });
   connectFormats(replica, formats);
   const quorum = new Quorum(clock, node, roster, settings);
   const locations = new MemberLocations(environment, node, roster);
@@ -95,7 +97,7 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
     handOver,
     moveLeader: (list) => moveLeader({ environment, node, roster, steady, transfer }, list),
     follow: () => formats.follow(),
-    raiseNewCluster: () => formats.raiseNewCluster(),
+    advanceFormat: () => formats.advance(),
     read: () => (file.identity?.isWitness === true ? witnessList.read() : book.read()),
     isLeading: () => replica.leadership.engine !== undefined,
     isBeginning: () => file.isSeceded,
@@ -120,6 +122,7 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
     },
     close: async () => {
       lostDisk.close();
+      formats.close();
       await finder.close();
       await keeper.close();
     },

@@ -64,10 +64,10 @@ export interface MembershipReconcilerDependencies {
   readonly changed: (list: MemberList) => Promise<void>;
   /** Whether the membership store is out of date because it comes from another cluster. */
   readonly isBeginning: () => boolean;
-  /** Raises this node's data format to the leader's. */
+  /** As `FormatGate.follow`. */
   readonly follow: () => Promise<void>;
-  /** Raises the format of a new cluster, a step at each call. */
-  readonly raiseNewCluster: () => Promise<void>;
+  /** As `FormatGate.advance`. */
+  readonly advanceFormat: () => void;
   /** This node's own name and address, if known. They override the membership store while it leads. */
   readonly self: () => Partial<Pick<MemberEntry, "name" | "address">>;
 }
@@ -175,7 +175,7 @@ export class MembershipReconciler {
       (await this.#promoteSuccessor(list, configuration)) ||
       (await this.#changeVoters(list, configuration));
     if (!isDone) await this.#removeSilentMember(list);
-    await this.#deps.raiseNewCluster();
+    this.#deps.advanceFormat();
     if (!isDone) await this.#deps.moveLeader(list);
   }
 

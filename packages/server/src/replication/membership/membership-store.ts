@@ -17,7 +17,7 @@ export const CLUSTER_DATABASE = "_cluster";
 
 export const MEMBERS_KEY = "members";
 const TOKENS = "tokens";
-export const FORMAT_KEY = "format";
+const FORMAT_KEY = "format";
 const COMPACTION_KEY = "compaction";
 /** How long a used or expired token is remembered, so that a node that presents it learns why it is refused. */
 const TOKEN_MEMORY_MS: number = 7 * 24 * 3_600_000;

@@ -1,7 +1,8 @@
-import { FIRST_FORMAT, FOLLOWERS, crc32, decodeUtf8, encodeUtf8, newestFormat } from "@kvs/codec";
+import { FIRST_FORMAT, crc32, decodeUtf8, encodeUtf8, newestFormat } from "@kvs/codec";
 import { type Environment, KvsError, Mutex, assert, isKvsError } from "@kvs/env";
 import { type Founder, type NodeRecord } from "@kvs/protocol";
 import { type StoreOptions, makeDirectory, replaceFile } from "@kvs/txn";
+import { baselineFormat } from "@kvs/txn/internal";
 import * as z from "zod/mini";
 import { readSmallFile } from "../../base/read-small-file.ts";
 import { serverError } from "../../base/server-error.ts";
@@ -52,8 +53,6 @@ const CONTENT = z.object({
   diskId: z.optional(z.string()),
   /** The disks with which the cluster began. Absent until this node knows that it has begun. */
   founders: z.optional(z.readonly(z.array(z.object({ id: count, diskId: z.string() })))),
-  /** The newest format of the program that founded the cluster without data; see `FormatGate`. Only founders have it. */
-  foundingFormat: z.optional(count),
   /** The directory of the store below the data directory; "" if it is the data directory itself. */
   state: z.string(),
   copiedAtMs: z.optional(z.number()),
@@ -90,6 +89,8 @@ export class NodeFile {
   /** Whether the last save failed, so that the file may say something else than `#content`. */
   #isInDoubt = false;
   #isJustFounded = false;
+  /** True from `open` in a directory without the file, until the first save begins. */
+  #isUnsaved = false;
 
   private constructor(environment: Environment, directory: string, content: Content) {
     this.#environment = environment;
@@ -110,15 +111,17 @@ export class NodeFile {
       return new NodeFile(environment, directory, found);
     }
     await makeDirectory(environment, directory);
-    const { random } = environment;
-    return new NodeFile(environment, directory, {
-      format: FORMAT,
+    const { hooks, random } = environment;
+    const file = new NodeFile(environment, directory, {
+      format: FORMAT + baselineFormat(hooks) - FIRST_FORMAT,
       members: [],
       attempt: "",
       isSeceded: false,
       state: "",
       logId: [random.nextUint32(), random.nextUint32()],
     });
+    file.#isUnsaved = true;
+    return file;
   }
 
   /** Reads the file of a stopped node; `undefined` if the directory has none. @throws {KvsError} as `open`. */
@@ -142,12 +145,8 @@ export class NodeFile {
     return this.isReadReplica ? "read replica" : undefined;
   }
 
-  /**
-   * Marks the directory as a read replica's. A release without read replicas would found a cluster on these data, so
-   * the format is first raised to one that such a release refuses.
-   */
+  /** Marks the directory as a read replica's. */
   async becomeReadReplica(): Promise<void> {
-    await this.raiseFormat(FOLLOWERS.format);
     await this.#save({ isReadReplica: true });
   }
 
@@ -155,23 +154,20 @@ export class NodeFile {
     return this.#content.members;
   }
 
-  /** The newest format that the node's data may have; see `Feature` of `@kvs/codec`. */
+  /** The newest format that the node's data may have. */
   get format(): number {
     return this.#content.format - FORMAT + FIRST_FORMAT;
   }
 
-  /** Records durably that the data may have a newer format: older releases refuse the directory from now on. */
+  /**
+   * Records durably that the data may have a newer format: older releases refuse the directory from now on. It does
+   * not create the file, because that would claim the directory for a server. The first save has the format then.
+   */
   async raiseFormat(format: number): Promise<void> {
-    if (format > this.format) await this.#save({ format: FORMAT + format - FIRST_FORMAT });
-  }
-
-  /** The format that the cluster is to take before any feature asks for it. */
-  get foundingFormat(): number | undefined {
-    return this.#content.foundingFormat;
-  }
-
-  async forgetFoundingFormat(): Promise<void> {
-    await this.#save({ foundingFormat: undefined });
+    if (format <= this.format) return;
+    const change = { format: FORMAT + format - FIRST_FORMAT };
+    if (this.#isUnsaved) this.#content = { ...this.#content, ...change };
+    else await this.#save(change);
   }
 
   get isSeceded(): boolean {
@@ -226,11 +222,8 @@ export class NodeFile {
     identity: NodeIdentity,
     members: readonly NodeRecord[],
     hasData: boolean,
-    takesNewestFormat = false,
   ): Promise<void> {
     assert(this.identity === undefined, "a directory is claimed once");
-    const isNew = takesNewestFormat && !hasData;
-    const foundingFormat = isNew ? newestFormat(this.#environment.hooks) : undefined;
     const diskId = members.length === 1 ? undefined : this.#drawText();
     await this.#save({
       identity,
@@ -239,7 +232,6 @@ export class NodeFile {
       diskId,
       isSeceded: hasData,
       isFoundedEmpty: (members.length === 1 && !hasData) || undefined,
-      foundingFormat,
     });
     this.#isJustFounded = true;
   }
@@ -257,7 +249,6 @@ export class NodeFile {
       identity: undefined,
       diskId: undefined,
       members: [],
-      foundingFormat: undefined,
     });
   }
 
@@ -299,8 +290,7 @@ export class NodeFile {
   /** Saves the role that the node takes when it is next opened. Until then it keeps its present role. */
   async setNextRole(nextRole: NextRole): Promise<void> {
     assert(this.nextRole === undefined, "a saved role is taken before another is saved");
-    const format = FORMAT + Math.max(this.format, FOLLOWERS.format) - FIRST_FORMAT;
-    await this.#save({ nextRole, format });
+    await this.#save({ nextRole });
   }
 
   /** Makes the next role the present one. Call it while the node is closed and has no Raft log. */
@@ -320,7 +310,6 @@ export class NodeFile {
       ...(dropsStore === true && { state: this.nextStateName() }),
       isSeceded: false,
       isFoundedEmpty: undefined,
-      foundingFormat: undefined,
       nextRole: undefined,
     });
   }
@@ -438,6 +427,7 @@ export class NodeFile {
 
   /** Saves are serialized, because the members and the store's directory may change at the same time. */
   #save(change: Partial<Content>): Promise<void> {
+    this.#isUnsaved = false;
     return this.#saving.run(async () => {
       // A save that waited for its turn may name a lower format than the one before it has written.
       const format = Math.max(this.#content.format, change.format ?? 0);

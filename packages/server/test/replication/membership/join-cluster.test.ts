@@ -11,7 +11,14 @@ test("a token works once, in its time, in its cluster, for its name", async () =
     await join(world, "n2");
     const { token: late } = await node("n1").addNode({ ttlMs: 1000 });
     const { token: used } = await node("n1").addNode({ name: "n9" });
-    const request = { token: used, name: "x", address: "x:1", attempt: "1", version: 1 };
+    const request = {
+      token: used,
+      name: "x",
+      address: "x:1",
+      attempt: "1",
+      version: 1,
+      newestFormat: 25,
+    };
     expect(await node("n1").joinCluster(request)).toMatchObject({ nodeName: "n9", nodeId: 3 });
     await sleep(1001);
 
@@ -30,7 +37,14 @@ test("names and addresses in use, other versions and a full cluster are refused"
     await leader();
     const ask = async (change: object): Promise<unknown> => {
       const { token } = await node("n1").addNode({});
-      const request = { token, name: "n7", address: "n7:5000", attempt: token, version: 1 };
+      const request = {
+        token,
+        name: "n7",
+        address: "n7:5000",
+        attempt: token,
+        version: 1,
+        newestFormat: 25,
+      };
       const asked = node("n1").joinCluster({ ...request, ...change });
       return asked.then(
         () => undefined,

@@ -203,7 +203,13 @@ test("a leader that was just elected lets a node take the place of its dead pred
     const second = node(await leader(first));
 
     const asked = names.map((name, at) => {
-      const request = { name, address: `${name}:5000`, attempt: name, version: 1 };
+      const request = {
+        name,
+        address: `${name}:5000`,
+        attempt: name,
+        version: 1,
+        newestFormat: 25,
+      };
       return second.joinCluster({ ...request, token: tokens[at]!.token }).then(() => "in", codeOf);
     });
 
@@ -283,8 +289,22 @@ test("two nodes cannot join with one token", async () => {
   await withNodes({ names: ["n1"] }, async ({ node, leader }) => {
     await leader();
     const { token } = await node("n1").addNode({});
-    const one = { token, name: "n2", address: "n2:5000", attempt: "1", version: 1 };
-    const two = { token, name: "n3", address: "n3:5000", attempt: "2", version: 1 };
+    const one = {
+      token,
+      name: "n2",
+      address: "n2:5000",
+      attempt: "1",
+      version: 1,
+      newestFormat: 25,
+    };
+    const two = {
+      token,
+      name: "n3",
+      address: "n3:5000",
+      attempt: "2",
+      version: 1,
+      newestFormat: 25,
+    };
     await node("n1").joinCluster(one);
     const second = await node("n1").joinCluster(two).catch(codeOf);
 

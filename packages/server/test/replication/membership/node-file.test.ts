@@ -1,4 +1,4 @@
-import { MemoryDisk } from "@kvs/env";
+import { MemoryDisk, noTestHooks } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { expect, test } from "vitest";
 import { NodeFile } from "../../../src/replication/membership/node-file.ts";
@@ -17,11 +17,13 @@ test("a node whose file was removed before it got the store's lock does not star
 });
 
 test("the format stays at the higher of two raises that overlap", async () => {
-  const environment = { ...createNodeEnvironment(), disk: new MemoryDisk() };
+  const hooks = { ...noTestHooks, furtherFormats: 1 };
+  const environment = { ...createNodeEnvironment(), disk: new MemoryDisk(), hooks };
   const file = await NodeFile.open(environment, "data");
+  await file.becomeReadReplica();
 
-  await Promise.all([file.raiseFormat(5), file.raiseFormat(3)]);
+  await Promise.all([file.raiseFormat(26), file.raiseFormat(25)]);
 
-  expect(file.format).toBe(5);
-  expect((await NodeFile.open(environment, "data")).format).toBe(5);
+  expect(file.format).toBe(26);
+  expect((await NodeFile.open(environment, "data")).format).toBe(26);
 });

@@ -115,7 +115,6 @@ export class AcrossRun {
     const node = await ReplicatedNode.open(environment, {
       cluster: { nodeName: name, nodes: own.map((host) => ({ name: host, host, port: 5000 })) },
       store: { ...STORE, path: "data" },
-      foundsWithNewestFormat: true,
       acrossPeers: others.map((host) => new NodeSource(environment, { address: `${host}:5000` })),
     });
     const served = { databases: node, clusterControl: node, peers: node, nodeId: name };

@@ -127,7 +127,6 @@ export class Sites {
         },
         store: this.store,
         raft: { ...knobs.raft, ...(observer !== undefined && { observer }) },
-        foundsWithNewestFormat: true,
         backup:
           target !== undefined
             ? clusterBackup({ target: target.open(host, environment, () => false), keyProvider })

@@ -35,7 +35,7 @@ export function drawScript(random: Random, knobs: StoreKnobs): CrashSubject {
   const { store } = knobs;
   const loads = random.split("loads");
   const steps = loads.chance(LOAD_SHARE) ? drawLoadSteps(loads) : drawSteps(random);
-  if (store.initialFormat !== undefined) addConversion(random.split("conversion"), steps);
+  if (store.newStoreFormat !== undefined) addConversion(random.split("conversion"), steps);
   return {
     store,
     run: async (environment, model, hooks, more) => {

@@ -1,4 +1,4 @@
-import { type Environment, KvsError, assert, isKvsError } from "@kvs/env";
+import { type Environment, type TestHooks, KvsError, assert, isKvsError } from "@kvs/env";
 import { type Mutation, Store, type StoreOptions } from "@kvs/txn";
 import { type HotCopies } from "./hot-copies.ts";
 import { type ModelMutation, type StoreModel } from "./store-model.ts";
@@ -29,6 +29,9 @@ export interface LifeHooks {
   readonly onFailed?: (error: unknown, store: Store | undefined) => Promise<"go-on">;
 }
 
+/** The options of a store, and the hook that gives it the pages of an earlier release. */
+export type ModelledOptions = StoreOptions & Pick<TestHooks, "newStoreFormat">;
+
 /** A store whose writes are noted in a model. */
 export class ModelledStore {
   readonly store: Store;
@@ -43,11 +46,22 @@ export class ModelledStore {
 
   static async open(
     environment: Environment,
-    storeOptions: StoreOptions,
+    { newStoreFormat, ...storeOptions }: ModelledOptions,
     model: StoreModel,
     options: LifeHooks = {},
   ): Promise<ModelledStore> {
-    return new ModelledStore(await Store.open(environment, storeOptions), model, options);
+    const given = environment.hooks;
+    const hooks: TestHooks =
+      newStoreFormat === undefined
+        ? given
+        : {
+            buggify: (site) => given.buggify(site),
+            probe: (state) => given.probe(state),
+            hasMutant: (mutant) => given.hasMutant(mutant),
+            newStoreFormat,
+          };
+    const store = await Store.open({ ...environment, hooks }, storeOptions);
+    return new ModelledStore(store, model, options);
   }
 
   /** Whether a tree was made, or is being made. */

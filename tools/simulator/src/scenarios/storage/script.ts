@@ -1,4 +1,4 @@
-import { SHARED_PAGES } from "@kvs/codec/internal";
+import { BASELINE_FORMAT } from "@kvs/codec/internal";
 import { type Environment, isKvsError, sleep } from "@kvs/env";
 import { type Snapshot, type StoreOptions } from "@kvs/txn";
 import { StorageViolation, auditStore, compareContent, readContent } from "./audit.ts";
@@ -86,9 +86,9 @@ export class Script {
     await this.store.store.compact();
   }
 
-  /** Converts the values of an older format, as `kvsctl compact --convert` does. */
+  /** Converts the values of an older format, as a compaction after an upgrade does. */
   async convert(): Promise<void> {
-    await this.store.store.raiseFormat(SHARED_PAGES.format);
+    await this.store.store.raiseFormat(BASELINE_FORMAT);
     await this.compact();
   }
 

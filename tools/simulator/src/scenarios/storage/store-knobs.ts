@@ -1,7 +1,8 @@
 import { FIRST_FORMAT } from "@kvs/codec";
 import { type Random, pick } from "@kvs/env";
 import { SIM_EPOCH_MS } from "@kvs/sim";
-import { type StoreOptions, timestampToMs } from "@kvs/txn";
+import { timestampToMs } from "@kvs/txn";
+import { type ModelledOptions } from "./modelled-store.ts";
 import { toyKeyProvider } from "./toy-key-provider.ts";
 import { boundaryLengths } from "./values.ts";
 
@@ -19,7 +20,7 @@ const CONVERTING_FRAMES_MIN = 48;
 
 /** What differs between the stores of two seeds, and how they are used. */
 export interface StoreKnobs {
-  readonly store: StoreOptions;
+  readonly store: ModelledOptions;
   readonly frames: number;
   /** How far the wall clock is from the simulation's. */
   readonly clockOffsetMs: number;
@@ -54,7 +55,7 @@ export function drawStoreKnobs(random: Random): StoreKnobs {
   return {
     store: {
       path: "store",
-      ...(isOld ? { initialFormat: FIRST_FORMAT } : {}),
+      ...(isOld ? { newStoreFormat: FIRST_FORMAT } : {}),
       memoryBytes: frames * 4096,
       segmentBytes: pick(random, SEGMENTS),
       checkpointLogBytes: pick(random, [16_384, 65_536, 1 << 20]),
