@@ -321,18 +321,6 @@ export async function takeMemberInTurns(
   return { value: walk.value(), rest };
 }
 
-/**
- * The text of one member of bytes that nobody has checked; `undefined` if there is none, or it is no text.
- *
- * @throws {KvsError} `CODEC_…` for what is no document up to there.
- */
-export function textMember(bytes: Uint8Array, name: string): string | undefined {
-  if (!isEncodedObject(bytes)) return undefined;
-  const walk = new MemberWalk(bytes, new MemberNames(new Set([name])));
-  if (walk.find() !== "found" || SHAPE_OF[bytes[walk.from]!] !== Shape.STRING) return undefined;
-  return decodeUtf8(bytes, walk.to - readLength(bytes, walk.from), walk.to);
-}
-
 /** Whether what `checkDocument` accepted is an object, with names and values. */
 export function isEncodedObject(bytes: Uint8Array, offset = 0): boolean {
   return SHAPE_OF[bytes[offset]!] === Shape.MAP;

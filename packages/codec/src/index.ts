@@ -79,7 +79,6 @@ export {
   decodedSizeInTurns,
   takeMember,
   takeMemberInTurns,
-  textMember,
   writeWithoutMember,
 } from "./document-members.ts";
 export { encodedValueEnd } from "./value-skipper.ts";

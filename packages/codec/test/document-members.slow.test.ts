@@ -17,12 +17,11 @@ import {
   takeMember,
   takeMemberInTurns,
   writeWithoutMember,
-  textMember,
 } from "../src/document-members.ts";
 import { checkDocumentInTurns } from "../src/document-scan.ts";
 import { type DocumentObject } from "../src/document-value.ts";
 import { document } from "./arbitrary.ts";
-import { errorOf, feedDamaged, feedGarbage } from "./hostile.ts";
+import { errorOf } from "./hostile.ts";
 
 /** A clock on which each look finds its turn used up, so that whatever can be cut is cut. */
 function impatientBudget(): { readonly budget: TurnBudget; readonly turns: () => number } {
@@ -105,18 +104,6 @@ test("a document with very many values is checked and decoded over many turns", 
   const found = await decodeExactMembersInTurns(bytes, new MemberNames(new Set(["many"])), budget);
   expect(turns() - before).toBeGreaterThan(20);
   expect(found).toEqual({ many });
-});
-
-test("the text of a member is found in any bytes, or an error says why not", () => {
-  const bytes = encodeDocument({ a: [{ _id: "inner" }], _id: "x".repeat(300), b: 1 });
-
-  expect(textMember(bytes, "_id")).toBe("x".repeat(300));
-  expect(textMember(bytes, "b")).toBeUndefined();
-  expect(textMember(bytes, "c")).toBeUndefined();
-  expect(textMember(encodeDocument([1]), "_id")).toBeUndefined();
-  const decode = (damaged: Uint8Array): unknown => textMember(damaged, "_id");
-  feedDamaged({ valid: bytes, decode, refusesPrefixes: false });
-  feedGarbage((garbage) => textMember(garbage, "_id"), 5000);
 });
 
 test("damage that leads beyond the bytes is found", () => {

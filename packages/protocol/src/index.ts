@@ -327,7 +327,6 @@ export {
   checkOperation,
 } from "./api/call-options.ts";
 export {
-  BATCH_BYTES_MAX,
   BATCH_OPERATIONS_MAX,
   CURSORS_MAX,
   CURSOR_BATCH_BYTES,

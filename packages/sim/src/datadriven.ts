@@ -133,24 +133,6 @@ export function runDataDriven(
   return compare({ text, sections, outputs, rewrite: options.rewrite === true });
 }
 
-/** `runDataDriven` for handlers that wait: each directive begins after the last one ended. */
-export async function runDataDrivenAsync(
-  text: string,
-  handler: (directive: Directive) => Promise<string>,
-  options: DataDrivenOptions = {},
-): Promise<DataDrivenResult> {
-  const sections = parseSections(text, options.file ?? "datadriven");
-  const outputs: string[] = [];
-  for (const { directive } of sections) {
-    try {
-      outputs.push(await handler(directive));
-    } catch (cause) {
-      throw handlerFailure(directive, cause);
-    }
-  }
-  return compare({ text, sections, outputs, rewrite: options.rewrite === true });
-}
-
 /**
  * The directives of a text, in order.
  *

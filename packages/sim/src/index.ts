@@ -131,13 +131,6 @@ export {
   transactionsOf,
 } from "./check/serializability/transaction.ts";
 export {
-  type SetAnomaly,
-  type SetOperation,
-  type SetResult,
-  checkSet,
-  setOperations,
-} from "./check/set-checker.ts";
-export {
   type ReplayOptions,
   type ReplayResult,
   type ReplayViolation,
@@ -152,7 +145,6 @@ export {
   type DirectiveParts,
   parseDirectives,
   runDataDriven,
-  runDataDrivenAsync,
 } from "./datadriven.ts";
 export {
   type Choices,

@@ -1,12 +1,7 @@
 import { isKvsError } from "@kvs/env";
 import { readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import {
-  type Directive,
-  parseDirectives,
-  runDataDriven,
-  runDataDrivenAsync,
-} from "../src/datadriven.ts";
+import { type Directive, parseDirectives, runDataDriven } from "../src/datadriven.ts";
 
 /** Runs a file of directives; with KVS_REWRITE=1 it takes what is printed as expected. */
 function runFile(url: URL, handler: (directive: Directive) => string): readonly string[] {
@@ -182,25 +177,4 @@ test("what a handler throws is reported with file and line", () => {
     cause,
   });
   expect(failureOf("a text")).toMatchObject({ message: expect.stringContaining("threw: a text") });
-});
-
-test("handlers may wait, and run one after the other", async () => {
-  const log: string[] = [];
-  const handler = async ({ words }: Directive): Promise<string> => {
-    log.push(`begin ${words[0]}`);
-    await Promise.resolve();
-    log.push(`end ${words[0]}`);
-    if (words[0] === "3") throw new Error("three");
-    return words[0]!;
-  };
-
-  const result = await runDataDrivenAsync("go 1\n----\n1\n\ngo 2\n----\n?\n", handler);
-
-  expect(log).toEqual(["begin 1", "end 1", "begin 2", "end 2"]);
-  expect(result.failures.length).toBe(1);
-  const rewritten = await runDataDrivenAsync("go 1\n----", handler, { rewrite: true });
-  expect(rewritten.text).toBe("go 1\n----\n1");
-  await expect(runDataDrivenAsync("go 3\n----\n", handler, { file: "f" })).rejects.toThrow(
-    "f:1: go threw: three",
-  );
 });

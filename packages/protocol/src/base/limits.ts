@@ -22,8 +22,6 @@ export const HELLO_BYTES_MAX: number = 16 << 10;
 /** The longest message with all members of a cluster: a hundred of them take a fifth of it. */
 export const MEMBERS_BYTES_MAX: number = 256 << 10;
 
-/** The longest batch of writes, encoded: it has to fit one frame. */
-export const BATCH_BYTES_MAX: number = 64 << 20;
 /** Operations of one batch, documents of one `insertMany`: some 30 MB of objects when decoded. */
 export const BATCH_OPERATIONS_MAX = 100_000;
 /** The longest time to live: 34 years. A sum with any timestamp stays a safe integer. */
