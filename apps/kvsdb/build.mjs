@@ -106,6 +106,13 @@ async function bundle() {
     format: "esm",
     entryFileNames: "[name].js",
     chunkFileNames: "[name]-[hash].js",
+    // Each entry uses other parts of these packages, which would become some thirty tiny files to load.
+    codeSplitting: {
+      groups: ["env", "codec"].map((name) => ({
+        name: `${name}-shared`,
+        test: (id) => id.startsWith(join(root, "packages", name, "src")),
+      })),
+    },
     hashCharacters: "hex",
     comments: { legal: true, annotation: false, jsdoc: false },
     // Evaluated before the chunks that follow it. The import of the timers takes them before a test can fake them.
