@@ -8,7 +8,7 @@
  *    after a restore, a forced promotion or a rolled-back transaction. So its tag also has the commit that wrote it, and a
  *    checksum of its row's key, which differs for the same id in another collection.
  * 2. A write within a transaction has no commit yet. Its tag has 0 there, and holds only within that transaction.
- * 3. `If-Match` also takes a bare version, which is what programs of 3f42e9e0 give as the tag of a document.
+ * 3. `If-Match` also takes a bare version, such as a document's `_version`.
  * 4. The database shows a write its row under the row's lock, so nothing comes between the check and the write.
  */
 import { crc32, encodeUtf8 } from "@kvs/codec";
@@ -106,7 +106,7 @@ export class Condition {
     return isListed ? "If-None-Match" : undefined;
   }
 
-  /** For the fingerprint of an idempotency key. What programs of 3f42e9e0 take keeps their form, since they store it too. */
+  /** The condition as part of the fingerprint of an idempotency key. Fingerprints are stored, so this form must not change. */
   toJSON(): unknown {
     const [match, noneMatch] = [this.#match, this.#noneMatch];
     if (this.isAny) return "*";
@@ -180,13 +180,6 @@ export function unmetCondition(header: "If-Match" | "If-None-Match"): Error {
       ? "the stored value does not match If-Match, because it has been changed, replaced or removed"
       : "the stored value matches If-None-Match";
   return protocolError("VERSION_MISMATCH", `${cause}; read it again before retrying`);
-}
-
-/** The value of `If-Match` that a node of 3f42e9e0 takes in place of one tag of a document; `undefined` for any other value. */
-export function bareVersionOf(header: string): string | undefined {
-  const tags = tagsIn(header);
-  const version = tags?.length === 1 && tags[0]!.includes("-") ? versionIn(tags[0]!) : undefined;
-  return version === undefined ? undefined : `"${version}"`;
 }
 
 /** `undefined` if the text is neither `*` nor a list of tags. */

@@ -5,7 +5,6 @@
  *
  * A caller without a login learns nothing, not even whether a route exists, beyond what the OpenAPI document says.
  */
-import { decodeUtf8 } from "@kvs/codec";
 import {
   type Environment,
   type HttpRequest,
@@ -27,7 +26,7 @@ import { type Asked, Call, type Services } from "./call.ts";
 import { withAskedClaims } from "./claims.ts";
 import { EventStreams, refusalAsStream } from "./event-streams.ts";
 import { Cursors, cursorGone } from "./cursors.ts";
-import { Condition, bareVersionOf, unmetCondition } from "./entity-tags.ts";
+import { Condition, unmetCondition } from "./entity-tags.ts";
 import { badRequest, httpError } from "./errors.ts";
 import { nodeOf } from "./holdings.ts";
 import { writeOnce } from "./idempotency.ts";
@@ -344,22 +343,9 @@ async function forward(
   node: string,
   unreached: () => Error,
 ): Promise<HttpResponse> {
-  let response = await exchange.forward(node);
-  const headers = response && headersForOldNode(exchange.request, response);
-  if (headers !== undefined) response = await exchange.forward(node, { headers });
+  const response = await exchange.forward(node);
   if (response === undefined) throw unreached();
   return response;
-}
-
-/** A node of 3f42e9e0 refuses the tag of a document before it does anything. It is asked again with the version in that tag. */
-function headersForOldNode(
-  { headers }: HttpRequest,
-  { status, body }: HttpResponse,
-): HttpRequest["headers"] | undefined {
-  const version = status === 400 ? bareVersionOf(headers.get("if-match") ?? "") : undefined;
-  if (version === undefined || body === undefined) return undefined;
-  const isOfTag = decodeUtf8(body).includes("If-Match takes one ETag");
-  return isOfTag ? new Map(headers).set("if-match", version) : undefined;
 }
 
 /** Lets an allowed page read the headers of an answer. */

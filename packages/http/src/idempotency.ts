@@ -80,7 +80,7 @@ class KeyedRequest {
     this.#asked = asked;
     this.#database = database;
     this.#row = { session: hashes.sha256(encodeUtf8(name)), number: 1 };
-    this.#fingerprint = this.#fingerprintWith(asked.condition);
+    this.#fingerprint = this.#computeFingerprint();
     this.#wasReader = this.#mayRead();
   }
 
@@ -144,7 +144,7 @@ class KeyedRequest {
     );
     if (found.bytes === undefined) return own;
     const kept = decodeDocument(found.bytes, KEPT_LIMITS) as unknown as Kept;
-    if (!this.#isSameRequest(kept)) {
+    if (kept.fingerprint !== this.#fingerprint) {
       const message =
         "this Idempotency-Key was already used for a different request; use a new key for each write";
       throw httpError("HTTP_KEY_REUSED", message);
@@ -157,15 +157,8 @@ class KeyedRequest {
     throw protocolError("FORBIDDEN", message, { outcome: "unknown" });
   }
 
-  /** A leader of 3f42e9e0 has got only the version in the tag of a document, and has kept the fingerprint of that. */
-  #isSameRequest({ fingerprint }: Kept): boolean {
-    if (fingerprint === this.#fingerprint) return true;
-    const version = this.#asked.condition?.onlyVersion;
-    return version !== undefined && fingerprint === this.#fingerprintWith(version);
-  }
-
-  #fingerprintWith(condition: Asked["condition"] | number): string {
-    const { services, exchange, routeName, parameters, query } = this.#asked;
+  #computeFingerprint(): string {
+    const { services, exchange, routeName, parameters, query, condition } = this.#asked;
     // Parsed, because a node that forwards a request may spell its URL in another way.
     const head = encodeUtf8(JSON.stringify([routeName, [...parameters], query, condition]));
     return encodeBase64(hashesOf(services.environment).sha256(head, exchange.request.body));

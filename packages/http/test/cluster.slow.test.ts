@@ -1,12 +1,10 @@
 /** Three nodes in a simulation, with virtual time. */
 import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { type Environment, type HttpRequest, type HttpResponse, isKvsError, sleep } from "@kvs/env";
+import { type Environment, isKvsError, sleep } from "@kvs/env";
 import { ReplicatedNode, Server, type ServerOptions } from "@kvs/server";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { createHttpGateway } from "../src/index.ts";
-import { badRequest } from "../src/errors.ts";
-import { failure, responseOf } from "../src/reply.ts";
 import { type Answer, type Headers, ROOT, SMALL_STORE, WITH_ROOT, outcomeOf } from "./world.ts";
 
 const NAMES = ["n1", "n2", "n3"];
@@ -44,19 +42,10 @@ interface ClusterOptions extends Partial<ServerOptions> {
   readonly client?: string;
   /** After it, a client gives a request up. */
   readonly timeoutMs?: number;
-  /** Answers a forwarded request in place of the node, unless it gives `undefined`. */
-  readonly ofForwarded?: (request: HttpRequest) => HttpResponse | undefined;
 }
 
 async function withCluster(
-  {
-    seed = 1,
-    names = NAMES,
-    client = "test",
-    timeoutMs = 120_000,
-    ofForwarded,
-    ...options
-  }: ClusterOptions,
+  { seed = 1, names = NAMES, client = "test", timeoutMs = 120_000, ...options }: ClusterOptions,
   body: (cluster: Cluster) => Promise<void>,
 ): Promise<void> {
   const simulation = new Simulation({ seed });
@@ -80,16 +69,7 @@ async function withCluster(
       host,
       await Server.start(environment, {
         ...own,
-        httpGateway() {
-          const gateway = createHttpGateway(environment);
-          const answer = gateway.answer.bind(gateway);
-          gateway.answer = async (exchange) => {
-            const { request } = exchange;
-            const given = request.headers.has("kvs-forwarded") ? ofForwarded?.(request) : undefined;
-            return given ?? answer(exchange);
-          };
-          return gateway;
-        },
+        httpGateway: () => createHttpGateway(environment),
         ...options,
       }),
     );
@@ -239,16 +219,8 @@ test("writes with different keys do not lose each other, and a key keeps its fir
     expect(outcomeOf(await keyed("drop", `DELETE ${SHOP}`))).toBe("400 HTTP_BAD_REQUEST");
   }));
 
-/** As a node of 3f42e9e0, which takes only a version in `If-Match`. */
-function refuseTags({ headers }: HttpRequest): HttpResponse | undefined {
-  if (/^"\d+"$/.test(headers.get("if-match") ?? '"1"')) return undefined;
-  return responseOf(
-    failure(badRequest('If-Match takes one ETag of an earlier answer, such as "3"')),
-  );
-}
-
-test("a follower gives an old leader the version in the tag of a document", () =>
-  withCluster({ ofForwarded: refuseTags }, async ({ ask, roles }) => {
+test("a follower forwards the tag of a document, and the leader checks it", () =>
+  withCluster({}, async ({ ask, roles }) => {
     const [, follower] = (await roles()) as [string, string];
     const at = `${SHOP}/collections/c/documents/1`;
     await ask(follower, `PUT ${at}`, {});

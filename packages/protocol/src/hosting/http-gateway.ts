@@ -57,7 +57,7 @@ export interface HttpExchange extends ShareOwned {
    */
   forward(
     member: string,
-    request?: Partial<Pick<HttpRequest, "method" | "path" | "query" | "body" | "headers">>,
+    request?: Partial<Pick<HttpRequest, "method" | "path" | "query" | "body">>,
   ): Promise<HttpResponse | undefined>;
 }
 
