@@ -309,7 +309,7 @@ function segmentLengths(storage: SimStorage): Set<number> {
   return new Set(storage.files().map((path) => storage.readFile(path).length));
 }
 
-test("a log whose segments grew has one length when it is closed, and all its entries", async () => {
+test("a log whose segments grew is closed with their lengths, and opens with all its entries", async () => {
   const storage = newStorage();
   const store = await openStore(storage, GROWING);
   const log = await store.group(1, FOUNDERS);
@@ -320,7 +320,7 @@ test("a log whose segments grew has one length when it is closed, and all its en
 
   await store.close();
 
-  expect(segmentLengths(storage)).toEqual(new Set([32_768]));
+  expect(segmentLengths(storage).size).toBe(3);
   const again = await openStore(storage);
   expect((await again.group(1)).image()).toMatchObject({
     base: { index: 0 },

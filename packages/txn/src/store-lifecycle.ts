@@ -307,7 +307,7 @@ export async function endStore(deps: StoreDependencies): Promise<void> {
   try {
     if (!guard.isPoisoned && !deps.isReadOnly) {
       await removeSpares(deps, () => leaveLongSegment(deps));
-      // The last checkpoint then leaves segments of one length, which earlier releases can open.
+      // A log that is about to grow has a spare segment of 16 times its length, which would stay.
       await removeSpares(deps, (wal) => wal.holdSegmentLength());
       await checkpointer.run(true);
       // The next open would search them. One stays if the log would make it again at once.

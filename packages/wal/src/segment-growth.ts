@@ -10,10 +10,10 @@
  * 1. A plan changes no segment that has a file, or a record in the buffer.
  * 2. No plan is stored. An open takes the lengths from the files, and plans anew behind them.
  * 3. While somebody holds the length, all new segments have the length of the one that is being written. Copies of a
- *    store need that, and so do releases up to `fabda1a8`: both know one length for a whole log.
+ *    store need that, because they record one length for a whole log. A closing store holds it, too.
  *
- * A sparse file would change metadata at the first write to each block. A last segment that grows in place would be a new
- * stored form, which no earlier release could open. With short segments only, a log of 256 MiB would be 4,096 open files.
+ * A sparse file would change metadata at the first write to each block. With short segments only,
+ * a log of 256 MiB would be 4,096 open files.
  */
 import { type GeometryStep } from "./geometry.ts";
 import { type SegmentSet } from "./segment-set.ts";

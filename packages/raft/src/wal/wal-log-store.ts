@@ -9,7 +9,7 @@
  * syncs, and only then moves them: a vote that was written meanwhile is not durable yet, and the
  * one before it must not go.
  */
-import { assert, type Environment, isKvsError, Mutex } from "@kvs/env";
+import { assert, type Environment, Mutex } from "@kvs/env";
 import {
   badArgument,
   numberFrom,
@@ -228,7 +228,7 @@ export class WalLogStore implements AsyncDisposable {
       // Many entries would only make the segments grow again.
       if (wal.canShortenSegments && LIVE_FACTOR * this.#liveBytes < wal.stats().segmentBytes) {
         await wal.shortenSegments((bytes) => this.#pad(bytes));
-        await this.#dropOtherLengths();
+        await this.#dropBefore(wal.sameLengthFrom);
       }
       await wal.dropSpares();
     });
@@ -277,29 +277,13 @@ export class WalLogStore implements AsyncDisposable {
 
   /** Makes everything durable and closes the files. */
   async close(): Promise<void> {
-    const mayBeMixed = this.#grownBytes > 0 && !this.#isClosed && this.#wal.failure === undefined;
     this.#isClosed = true;
-    await this.#pruning.run(async () => (mayBeMixed ? this.#leaveOneLength() : undefined));
+    await this.#pruning.run(async () => undefined); // waits for the pruning that is under way
     await this.#wal.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  /** Earlier releases open a log only if its segments have one length. If the disk is full or fails, they stay mixed. */
-  async #leaveOneLength(): Promise<void> {
-    try {
-      await this.#wal.holdSegmentLength();
-      await this.#dropOtherLengths();
-    } catch (error) {
-      if (!isKvsError(error)) throw error;
-    }
-  }
-
-  /** Moves what is alive out of the segments that have another length than the newest, and drops them. */
-  #dropOtherLengths(): Promise<void> {
-    return this.#dropBefore(this.#wal.sameLengthFrom);
   }
 
   /** Moves the live records out of the segments before `from`, and drops those segments. */

@@ -122,7 +122,7 @@ test("a steady workload causes no compaction", async () => {
   );
 });
 
-test("a store that has closed has segments of one length, as earlier releases need", async () => {
+test("a store that has closed keeps only segments of the length that it last wrote", async () => {
   const storage = newStorage();
   await withStore(
     storage,
