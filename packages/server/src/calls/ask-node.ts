@@ -1,7 +1,6 @@
 import { type DocumentValue, decodeUtf8 } from "@kvs/codec";
 import { type Environment, isKvsError } from "@kvs/env";
 import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol";
-import { type NodeId } from "@kvs/raft";
 import { NODE_CALLS } from "./node-calls.ts";
 import { isAnswerOf, send } from "./send.ts";
 
@@ -28,11 +27,4 @@ export async function askNode(
     if (isKvsError(error) || error instanceof SyntaxError) return undefined;
     throw error;
   }
-}
-
-/** The id of the node that answered. Older releases give only a name, which a lost node and its successor may share. */
-export function idOf({ nodeId, nodeName, members }: ClusterStatus): NodeId | undefined {
-  if (nodeId !== undefined) return nodeId;
-  const named = members.filter(({ name }) => name === nodeName);
-  return named.length === 1 ? named[0]!.id : undefined;
 }

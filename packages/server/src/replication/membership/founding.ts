@@ -39,7 +39,7 @@ import {
 } from "@kvs/protocol";
 import { type Message, type NodeId, type RaftTransport, type TransportHandlers } from "@kvs/raft";
 import { serverError } from "../../base/server-error.ts";
-import { askNode, idOf } from "../../calls/ask-node.ts";
+import { askNode } from "../../calls/ask-node.ts";
 import { type NodeFile, type NodeIdentity } from "./node-file.ts";
 import { type Roster } from "./roster.ts";
 
@@ -170,7 +170,7 @@ export class Founding {
       if (answer === undefined) return [`${name} is unreachable at ${address}`];
       if (answer.clusterId !== clusterId)
         return [`a node of another cluster responds at ${address}`];
-      const isHere = idOf(answer) === id;
+      const isHere = answer.nodeId === id;
       return [
         isHere
           ? `${name} has no leader`
@@ -243,7 +243,7 @@ function foundersIn(
   const disks = new Map(diskId === undefined ? [] : [[nodeId, diskId]]);
   for (const status of known) {
     const disk = status.founding?.diskId ?? (status.term === 0 ? NO_DISK_ID : undefined);
-    const id = idOf(status);
+    const id = status.nodeId;
     // Two addresses may lead to one node, or to this one, or to one that joined later.
     const isFounder = id !== undefined && answers.has(id) && !disks.has(id);
     if (isFounder && disk !== undefined) disks.set(id, disk);

@@ -1,6 +1,6 @@
 import { type Environment } from "@kvs/env";
 import { type NodeId, type RaftNode } from "@kvs/raft";
-import { askNode, idOf } from "../../calls/ask-node.ts";
+import { askNode } from "../../calls/ask-node.ts";
 import { type MemberEntry, type MemberList } from "./membership-store.ts";
 import { type Roster } from "./roster.ts";
 import { type SteadyMembers } from "./steady-members.ts";
@@ -34,7 +34,7 @@ export async function moveLeader(
   const { term } = node.core;
   const status = await askNode(environment, target.address);
   if (node.role !== "leader" || node.core.term !== term) return;
-  const isThere = status?.clusterId === roster.clusterId && idOf(status) === id;
+  const isThere = status?.clusterId === roster.clusterId && status.nodeId === id;
   if (!isThere || status.declinesLeadership === true) {
     // The voter is not steady for a while, so the next check tries another one.
     steady.restart(id);

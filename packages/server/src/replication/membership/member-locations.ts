@@ -1,7 +1,7 @@
 import { type Environment } from "@kvs/env";
 import { type ClusterStatus, type NodeLocation } from "@kvs/protocol";
 import { type NodeId, type RaftNode } from "@kvs/raft";
-import { askNode, idOf } from "../../calls/ask-node.ts";
+import { askNode } from "../../calls/ask-node.ts";
 import { isSameLocation, locationOf } from "./location.ts";
 import { type MemberEntry, type MemberList } from "./membership-store.ts";
 import { type Roster } from "./roster.ts";
@@ -96,7 +96,7 @@ export class MemberLocations {
     this.#asked.add(id);
     const status = await askNode(this.#environment, address);
     this.#asked.delete(id);
-    const isMember = status?.clusterId === this.#roster.clusterId && idOf(status) === id;
+    const isMember = status?.clusterId === this.#roster.clusterId && status.nodeId === id;
     if (isMember) this.noteStatus(id, status);
   }
 }

@@ -1,7 +1,7 @@
 import { type Environment, type Timer, shuffle } from "@kvs/env";
 import { type ClusterStatus, type Founder } from "@kvs/protocol";
 import { type NodeId, type RaftNode } from "@kvs/raft";
-import { askNode, idOf } from "../../calls/ask-node.ts";
+import { askNode } from "../../calls/ask-node.ts";
 import { originOf } from "./founding.ts";
 import { type Quorum } from "./quorum.ts";
 import { type Roster } from "./roster.ts";
@@ -170,7 +170,7 @@ export class PeerFinder {
     const found = new Map<NodeId, string>();
     for (const [address, status] of answers) {
       for (const member of status.members) this.hint(member.address);
-      const id = idOf(status);
+      const id = status.nodeId;
       if (id === undefined || roster.node(id)?.name !== status.nodeName) continue;
       roster.introduce(status.members);
       if (!missing.has(id)) continue;
@@ -220,7 +220,7 @@ export class PeerFinder {
   #tell(missing: ReadonlySet<NodeId>, answers: ReadonlyMap<string, ClusterStatus>): void {
     const { environment, node, roster } = this.#deps;
     if (node.leader !== undefined || this.#missedLooks < MISSED_LOOKS_MAX) return;
-    const there = new Set([...answers.values()].map(idOf));
+    const there = new Set([...answers.values()].map(({ nodeId }) => nodeId));
     const { learners } = node.configuration;
     const silent = roster.members.filter(({ id }) => {
       return missing.has(id) && !there.has(id) && !learners.includes(id);

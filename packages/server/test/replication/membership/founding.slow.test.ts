@@ -133,7 +133,7 @@ test("founders that wait find each other at new addresses, too", async () => {
   });
 });
 
-test("a leader of an earlier program tells a founder whether it is new", async () => {
+test("a leader without a disk id tells a founder whether it is new", async () => {
   for (const hasJoined of [false, true]) {
     const refused: string[] = [];
     await withNodes(notingRefusals(refused), async (world) => {
@@ -151,7 +151,7 @@ test("a leader of an earlier program tells a founder whether it is new", async (
   }
 });
 
-test("a leader of an earlier program is believed once it has read who had a part of the log", async () => {
+test("a leader without a disk id is believed once it has read who had a part of the log", async () => {
   const refused: string[] = [];
   await withNodes(notingRefusals(refused), async (world) => {
     const { crash, restart, node, sleep, until } = world;
@@ -260,14 +260,14 @@ function leadersOf({ simulation, node }: ClusterWorld): string[] {
 }
 
 /**
- * On the host of n3, as the program did before there were disk ids.
+ * On the host of n3, as a member of a cluster that was founded before there were disk ids.
  *
  * @param nextId 0: it has not read the list of members yet.
  */
 function answerAsEarlierLeader(world: ClusterWorld, hasJoined: boolean, nextId = 4): void {
-  const { founding: _none, nodeId: _neither, ...status } = world.node("n1").status();
+  const { founding: _none, ...status } = world.node("n1").status();
   const members = status.members.map((member) => ({ ...member, hasJoined }));
-  const leader = { nodeName: "n3", role: "leader", term: 2, nextId } as const;
+  const leader = { nodeName: "n3", nodeId: 3, role: "leader", term: 2, nextId } as const;
   answerWith(world, () => ({ ...status, members, ...leader }));
 }
 
