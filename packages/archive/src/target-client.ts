@@ -292,7 +292,7 @@ export async function lastOf(
   return last;
 }
 
-/** Older programs leave the id of an end marker empty if the timeline's record is lost. */
+/** Whether an object belongs to a timeline. An end marker that an early release stored may have an empty id. */
 export function belongsTo(object: StoredObject, timelineId: string): boolean {
   return object.timelineId === timelineId || (object.timelineId === "" && mayBeEndMarker(object));
 }

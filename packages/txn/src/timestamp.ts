@@ -105,8 +105,9 @@ export class CountingClock implements TimestampSource {
   }
 
   /**
-   * Leaders of 30e44e9 stand still until their wall clock has caught up, and values expire by the time at
-   * which they were written: then this time has to go back to theirs, or they would expire at once.
+   * In a log that an early release wrote, the timestamps stand still until the leader's wall clock
+   * has caught up. Values expire by the time at which they were written, so this clock then goes
+   * back to the leader's. Otherwise those values would expire at once.
    */
   witness(timestamp: Timestamp): void {
     this.#last = Math.max(this.#last, timestamp);

@@ -1,6 +1,6 @@
 /**
  * Notices commands that KVS accepts and MongoDB refuses. Tests of such a command pass on KVS, and the application then fails
- * on MongoDB. Released programs may rely on them, so they are reported and not refused.
+ * on MongoDB. Applications may rely on them, so they are reported and not refused.
  */
 import { type DocumentValue, entriesIn, entriesOf, bsonTypeOf } from "@kvs/codec";
 import { isKvsError, quote } from "@kvs/env";

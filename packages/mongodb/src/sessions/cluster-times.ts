@@ -5,7 +5,7 @@
  *    its last commit, which is the `clusterTime` of its last event: applications wait until their stream has reached it.
  *    Any other answer has the time of the newest commit on its node, so all that the command has seen is no later.
  * 2. A read with `afterClusterTime` on a follower asks the leader how far the log goes, whatever the time is. So a forged
- *    time can do no harm, nor can one from a node of commit fabda1a8, which answers with its wall clock.
+ *    time can do no harm.
  * 3. If no leader answers at once, data that have reached the time are new enough. Otherwise the read waits for one.
  */
 import { ByteSlabs, type Timestamp, toDate } from "@kvs/codec";

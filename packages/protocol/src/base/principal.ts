@@ -45,8 +45,8 @@ export interface Principal {
    */
   readonly ruledDatabase?: string;
   /**
-   * The database that a visitor (a caller without credentials) may read. This is a separate field
-   * because a node of an earlier release would allow writes to the database in `ruledDatabase`.
+   * The database that a visitor (a caller without credentials) may read. Unlike
+   * `ruledDatabase`, it allows no writes.
    */
   readonly visitedDatabase?: string;
   /** When the caller's JWT, API key or HTTP token expires, in milliseconds since 1970. */

@@ -193,7 +193,7 @@ export interface GatewayClient extends ShareOwned {
   /**
    * Has the leader execute, for this client, a pipeline that this node has refused with `NOT_LEADER`.
    *
-   * @param context Its `kill` has the leader cancel the pipeline. A leader of an earlier release tells `onCommit` nothing.
+   * @param context Its `kill` has the leader cancel the pipeline.
    * @throws {KvsError} that refusal if no leader takes it; what the leader's execution throws.
    */
   forward(

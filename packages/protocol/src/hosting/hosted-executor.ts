@@ -38,7 +38,7 @@ import { ExecutorTransaction, type Savepoint } from "../api/transactions/transac
  * The executor through which a server uses a database. A program may implement `HostedDatabase` itself, or replace
  * methods of an `ExecutorDatabase`; requests then call the program's methods.
  *
- * Programs written for the first release lack `drop`, `distinct` and `backup`. Requests that need a missing method fail
+ * A program's own database may lack `drop`, `distinct` and `backup`. Requests that need a missing method fail
  * with `PROTOCOL_BAD_REQUEST`.
  */
 export function hostedExecutor(hosted: HostedDatabase): DatabaseExecutor {

@@ -21,7 +21,7 @@ export interface TailPosition {
   readonly id: number;
   /** The sequence number of the last document that was tested. */
   readonly after: number;
-  /** Tells this position from the same number on another timeline. Absent at the number 0, and with programs of 3f42e9e0. */
+  /** Tells this position from the same number on another timeline. Absent at the number 0, and if the caller has none. */
   readonly proof?: string | undefined;
 }
 

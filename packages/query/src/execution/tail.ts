@@ -164,7 +164,7 @@ export class TailStep implements Batches<FoundDocument> {
     last: number,
   ): Promise<Standing> {
     if (proof !== undefined) return standingOf(rows, order, after, proof);
-    // Clients of commit 3f42e9e0 send no proof. A lost history then shows only if the newest data have never given their number.
+    // Without a proof, a lost history shows only if the newest data have never given their number.
     const isCurrent = (this.#context.consistency?.consistency ?? "linearizable") === "linearizable";
     if (after <= last || !isCurrent) return "same";
     return (await readTimelines(rows)).timelines.length > 1 ? "other" : "behind";

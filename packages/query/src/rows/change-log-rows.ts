@@ -191,9 +191,9 @@ interface Details extends Pick<LoggedChange, "onlyFor" | "transaction"> {
 }
 
 /**
- * The three texts that a change is stored with. Programs of commit fabda1a8 read the same log: they ignore the third
- * text of a document's change, and skip a change without a database. So they see the net effects, as they expect.
- * Programs of commit 3f42e9e0 skip a change that is only for another kind of reader, also for one that they do not know.
+ * The three texts that a change is stored with. The third text also holds the change's
+ * details, if it has any. A change that is only for streams keeps its database and collection in
+ * those details. Stored change logs have this layout, so it must not change.
  */
 function textsOf(change: LoggedChange): readonly string[] {
   const { database, collection, to = "", onlyFor, transaction, note } = change;

@@ -4,7 +4,7 @@ import { type FrameReader, NO_REQUEST, RequestCode, requestFormat } from "@kvs/p
 /** Urgent requests that keep their order: those of the transaction with this number, or all others. */
 export type Lane = number | "control";
 
-/** The collection in which clients store leases. Released clients fix its name. */
+/** The collection in which clients store leases. Clients rely on its name. */
 const LEASES = "_kvs.leases";
 
 /** Health checks, login renewals, workers' heartbeats, and what a transaction needs beside its own requests. */

@@ -56,12 +56,12 @@ interface Order {
   readonly client: string;
   readonly database: string;
   readonly request: AggregateIntoRequest;
-  /** As in `RequestContext`. A leader of an earlier release ignores it. */
+  /** As in `RequestContext`. */
   readonly insertionOrder?: boolean | undefined;
 }
 
 type Result =
-  // The version is that of its last commit. A leader of an earlier release gives none.
+  // The version is that of its last commit, and absent if it committed nothing.
   | { readonly hasWritten: boolean; readonly version?: number | undefined }
   | { readonly error: KvsErrorOptions & { readonly code: string; readonly text: string } };
 
@@ -93,7 +93,7 @@ export async function forwardToLeader(
   const order = { ...caller, collection, into, reads, bypassValidation, pipeline: pipeline.bytes };
   const id = encodeBase64(host.environment.random.fill(new Uint8Array(16)));
   let answer = await ask(host, leader.address, { id, order });
-  // A leader of an earlier release lacks the route, and a busy one has refused the order.
+  // A busy leader has refused the order.
   if (answer.status !== 200 && answer.status !== 202) throw refusal;
   while (answer.status === 202) {
     throwIfCanceled(signal);

@@ -10,7 +10,7 @@ const PAUSE_MS_MAX = 60_000;
 const WATCHED_MS: number = 3 * PAUSE_MS_MAX;
 /** The shortest pause between two calls on the leader. */
 const CALL_PAUSE_MS = 1000;
-/** The query of a `GET /cluster` that has the node ask the members soon. Older releases ignore it. */
+/** The query of a `GET /cluster` that has the node ask the members soon. */
 export const ASK_BACK = "ask-back";
 
 interface Entry {
@@ -23,8 +23,8 @@ interface Entry {
 }
 
 /**
- * Learns where the other members have their gateways for one protocol. Each names its own in `GET /cluster`, where the
- * first release neither gives nor reads them. So nothing is stored, and no format changes.
+ * Learns where the other members have their gateways for one protocol. Each names its own in `GET /cluster`, so
+ * nothing is stored.
  *
  * A silent member keeps its address: drivers would otherwise forget it, and not find it when it leads.
  *

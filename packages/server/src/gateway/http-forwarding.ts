@@ -100,7 +100,7 @@ function headersFor(
 }
 
 function passedOn({ status, headers, body }: HttpResponse): HttpResponse | undefined {
-  // Every answer of the API has this header. A member of an earlier release, or one with the API off, has done nothing.
+  // Every answer of the API has this header. A member with the API off has done nothing.
   if (headers?.has("x-content-type-options") !== true) return undefined;
   const kept = [...headers].filter(([name]) => !HOP_HEADERS.includes(name));
   return { status, headers: new Map(kept), ...(body && { body }) };

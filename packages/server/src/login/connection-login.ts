@@ -23,7 +23,7 @@ import { NOBODY, type Origin, principalOf } from "./login-log.ts";
 import { TOKEN_MS } from "./login-token.ts";
 import { type Logins, type ScramLogin } from "./logins.ts";
 
-/** The name of its software by which a node that joins says so, as it has since the first release. */
+/** The client name by which a joining node identifies itself. */
 const JOINING_CLIENT = "kvs-server";
 
 /** Connections that have not logged in where they must. Each holds at most two short frames: some 100 MB in all. */

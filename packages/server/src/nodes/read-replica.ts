@@ -194,8 +194,8 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
   }
 
   /**
-   * The cluster as the leader last told it. Released clients know no read replicas: they take this node for a learner
-   * that has left the members, and go on to the leader.
+   * The cluster as the leader last told it. A client that ignores read replicas takes this node for a
+   * learner that has left the members, and goes on to the leader.
    */
   status(): ClusterStatus {
     const { name } = this;

@@ -5,8 +5,8 @@
  * copy* until a run confirms it, and adds no weight to the stores that it agrees with.
  *
  * 1. The source of a copy is not recorded, so any store that agrees with it may be its source. This
- *    also covers copies of copies, and nodes of older releases.
- * 2. Only confirmations are stored. An older leader or a promotion may lose them, which can make a
+ *    also covers copies of copies.
+ * 2. Only confirmations are stored. A promotion may lose them, which can make a
  *    vote undecided, but never wrong.
  */
 import { type Pass, type RunCopy } from "./verify-messages.ts";

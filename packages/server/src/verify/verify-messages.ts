@@ -177,7 +177,7 @@ interface ConfirmedStore {
 /** One pass over all copies. A repair has one before it and one after it. */
 export interface Pass {
   readonly copies: readonly RunCopy[];
-  /** Absent if a leader of an older release has stored the pass. */
+  /** Absent in a pass that an early release stored. */
   confirmed?: readonly ConfirmedStore[] | undefined;
   phase: "pages" | "rows" | "indexes" | "end";
   doneBytes: number;

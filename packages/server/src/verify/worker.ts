@@ -27,7 +27,7 @@ import {
 } from "./verify-messages.ts";
 
 const REPORT_MS = 1000;
-/** The pause after a final refusal, such as that of an older release. A new step ends it. */
+/** The pause after a final refusal. A new step ends it. */
 const REFUSED_MS = 10_000;
 /** A job that no leader has asked for during this time is given up, with its snapshot. */
 const ORPHANED_MS = 60_000;

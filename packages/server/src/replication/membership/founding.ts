@@ -22,8 +22,8 @@
  * 4. If a member lists another disk id for this node, then this node had another disk, and may have voted with it. The
  *    node is refused.
  *
- * Nodes of earlier releases have no disk ids, and become members at once. Their status still shows whether the cluster
- * has ever sent entries to this node.
+ * Nodes whose directory an early release created have no disk ids, and are members at once. Their status still shows
+ * whether the cluster has ever sent entries to this node.
  *
  * A majority of founders is not enough, because two nodes cannot know whether the third has data. A flag for the first start,
  * like etcd's `--initial-cluster-state`, tends to stay set. A refused node never rejoins by itself: its disk is usually just
@@ -48,7 +48,7 @@ const ROUND_MS_MIN = 20;
 const ROUND_MS_MAX = 500;
 /** After this time a founder logs which nodes it is waiting for. */
 const PATIENCE_MS = 3000;
-/** The disk id that is listed for a founder of an earlier release that holds no data. */
+/** The disk id that is listed for a founder that has no disk id and holds no data. */
 const NO_DISK_ID = "";
 
 /** The node that asks, and its disk. */
@@ -62,7 +62,7 @@ interface Self {
 /** What the answers of the other founders mean for this one. */
 type Verdict =
   /**
-   * The cluster has begun, and this node is a member. `founders` is unknown if only nodes of earlier releases have
+   * The cluster has begun, and this node is a member. `founders` is unknown if only nodes without disk ids have
    * answered.
    */
   | { readonly type: "member"; readonly founders: readonly Founder[] | undefined }
@@ -263,7 +263,7 @@ function remembersAnother(status: ClusterStatus, { nodeId, diskId }: Self): bool
   return founding.isDone && founder?.diskId !== diskId;
 }
 
-/** Whether all other nodes report the same founders. Nodes of earlier releases report none, and count as agreeing. */
+/** Whether all other nodes report the same founders. Nodes without disk ids report none, and count as agreeing. */
 function doAllKnow(answers: Answers, founders: readonly Founder[]): boolean {
   return [...answers.values()].every(({ founding }) => {
     return founding === undefined || areEqual(founding.founders, founders);

@@ -7,13 +7,10 @@ import { type MemberEntry, type MemberList } from "./membership-store.ts";
 import { type Roster } from "./roster.ts";
 
 /**
- * The query of a `GET /cluster` that makes the leader ask the member with this id for its location. Older releases
- * ignore it.
+ * The query of a `GET /cluster` that makes the leader ask the member with this id for its location.
  */
 const LOCATE = /^locate=(\d{1,15})$/;
-/**
- * The pause between two calls to the same leader doubles, because a leader of an older release never reacts to them.
- */
+/** The pause between two calls to the same leader doubles, because the leader may be unable to reach the member. */
 const CALL_PAUSE_MS_MIN = 1000;
 const CALL_PAUSE_MS_MAX = 30_000;
 
@@ -28,7 +25,6 @@ const CALL_PAUSE_MS_MAX = 30_000;
  * 1. Anybody may call, so the leader believes only the answer from the member's address.
  * 2. A member calls until it has applied a list with its location. That repairs a lost message or a change of leader.
  * 3. A cluster without locations sends nothing.
- * 4. Older releases keep the fields of a member that they do not know, so locations need no data format.
  */
 export class MemberLocations {
   readonly #environment: Environment;

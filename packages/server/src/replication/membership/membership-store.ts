@@ -77,7 +77,7 @@ export class MembershipStore {
     return (await this.#deps.local().kv.get<number>(FORMAT_KEY)) ?? FIRST_FORMAT;
   }
 
-  /** Asks all nodes to compact their files. Releases up to `fabda1a8` ignore it. @throws {KvsError} as any write. */
+  /** Asks all nodes to compact their files. @throws {KvsError} as any write. */
   async requestCompaction(asker: NodeId): Promise<void> {
     await this.#deps.shared.kv.put(COMPACTION_KEY, asker);
   }

@@ -46,8 +46,7 @@ export interface PeerFinderDependencies {
  * that say where they listen, and from the answers.
  *
  * At least one node must know one correct address. The list of the start command cannot simply override the member list,
- * because it is out of date after a node was replaced. Nor can a node open Raft connections to all addresses: nodes of the
- * first release do not say which member they expect, and would reject each other's messages.
+ * because it is out of date after a node was replaced.
  */
 export class PeerFinder {
   readonly #deps: PeerFinderDependencies;
