@@ -86,7 +86,7 @@ describe.each(RELEASES.filter(({ format }) => format >= 24))("in the data of $na
     expect(filesContaining(path, PLAIN_SECRET)).toEqual([]);
   });
 
-  test("a cluster below format 19 keeps its geospatial index and its documents", async () => {
+  test("a cluster below format 19 keeps its documents, and rebuilds its geospatial index", async () => {
     const { path, readManifest } = temporaryFixture(`${name}/old-geo`);
     const { nodes, format } = readManifest() as OldGeoManifest;
     const ports = new Map<number, number>();
@@ -110,10 +110,17 @@ describe.each(RELEASES.filter(({ format }) => format >= 24))("in the data of $na
     expect(format).toBeLessThan(GEOJSON_FIRST.format);
     for (const node of running) {
       const places = (await node.open("default")).collection("places");
-      const near = [{ $geoNear: { near: [10, 10], spherical: true } }];
-      expect(
-        await vi.waitFor(() => places.aggregate(near).toArray(), PATIENCE.timeoutMs),
-      ).toMatchObject([{ _id: "plain" }, { _id: "misplaced", at: MISPLACED_POINT }]);
+      const near = () => places.find({ filter: { at: { $nearSphere: [40, 40] } } });
+      const nearest = [{ _id: "misplaced", at: MISPLACED_POINT }, { _id: "plain" }];
+      expect(await vi.waitFor(() => near().toArray(), PATIENCE.timeoutMs)).toMatchObject(nearest);
+      // Only a rebuilt index gives the documents in order.
+      const isOrdered = async (): Promise<void> =>
+        expect((await near().explain()).plan).toMatchObject({
+          type: "index",
+          sortsDocuments: false,
+        });
+      await vi.waitFor(isOrdered, PATIENCE.timeoutMs);
+      expect(await near().toArray()).toMatchObject(nearest);
       expect(await checkIndexes(node.store)).toEqual([]);
     }
   });
