@@ -64,8 +64,12 @@ for (const release of RELEASES.filter((each) => each !== PREVIOUS_RELEASE)) {
       await expect.poll(async () => (await nodes.statusAt("n1")).role).not.toBe("leader");
       expect((await nodes.statusAt("n3")).commitIndex).toBeLessThan(commitIndex);
 
+      // It does not keep an upgraded member from restarting, and no older node can join.
+      await nodes.start("n2");
+      await expect(nodes.join("n5", older)).rejects.toThrow(refusalOf("n5"));
+
       await nodes.stop("n3");
-      await Promise.all([nodes.start("n2"), nodes.start("n3")]);
+      await nodes.start("n3");
       await nodes.whenWhole();
       const values = [await database.kv.get("before"), await database.kv.get("after")];
       expect(values).toEqual([release.name, "current"]);

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
@@ -259,13 +259,19 @@ async function verify(nodes: RunningNodes): Promise<object> {
   return { verdict, ...Object.fromEntries(copies.map(({ name, state }) => [name, state])) };
 }
 
+/** The data format in a node's `node.json`, whose own numbers are higher by one. */
+function formatOf(nodes: RunningNodes, name: string): number {
+  const line = readFileSync(join(nodes.pathOf(name), "node.json"), "utf8");
+  return (JSON.parse(line.slice(line.indexOf(" "))) as { format: number }).format - 1;
+}
+
 async function makeLeader(nodes: RunningNodes, name: string): Promise<void> {
   await using database = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
   await vi.waitFor(() => database.cluster().transferLeadership(name), PATIENCE_MS);
 }
 
 function testClusters(): void {
-  test("three nodes and a standby are upgraded one by one under writes, and lose none", async () => {
+  test("three nodes and a standby are upgraded one by one under writes, lose none, and end on format 25", async () => {
     await using nodes = await RunningNodes.start(folder, NAMES, releasedServer);
     await nodes.whenWhole();
     const standbyFlags = (): string[] => ["--standby-of", nodes.url.replace("/default", "")];
@@ -288,6 +294,10 @@ function testClusters(): void {
       await nodes.whenWhole();
       await untilAllWrote();
     };
+    const formats = (): number[] => [
+      ...NAMES.map((name) => formatOf(nodes, name)),
+      formatOf(standby, "w1"),
+    ];
 
     await untilAllWrote();
     await exchange(standby, "w1", "SIGTERM");
@@ -302,8 +312,10 @@ function testClusters(): void {
     await makeLeader(nodes, "n3");
     await writeWithFeatures(client, features);
     await expect.poll(() => verify(nodes)).toEqual(ALL_AGREE);
+    expect(formats().slice(0, 3)).toEqual([24, 24, 24]);
     await exchange(nodes, "n3", "SIGTERM");
 
+    await expect.poll(formats).toEqual([25, 25, 25, 25]);
     await untilAllWrote();
     await Promise.all(writers.map((writer) => writer.stop()));
     expect(await verify(nodes)).toEqual(ALL_AGREE);
@@ -311,6 +323,8 @@ function testClusters(): void {
       await using database = await connect(url, { timeoutMs: PATIENCE_MS, spreadReads: true });
       for (const writer of writers) await writer.expectAll(database);
     }
+    await nodes.stop("n3");
+    await expect(nodes.start("n3", releasedServer)).rejects.toThrow("a different version of KVS");
   });
 
   test("a current node joins a released leader, a released node joins the current one, and both get all data", async () => {
