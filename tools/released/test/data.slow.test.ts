@@ -3,7 +3,7 @@ import { createReadStream, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { encodeDocument, encodeKey } from "@kvs/codec";
+import { encodeDocument, encodeKey, newestFormat } from "@kvs/codec";
 import { type Environment } from "@kvs/env";
 import { createNodeEnvironment, fileKeyProvider } from "@kvs/node";
 import { type HostedDatabase } from "@kvs/protocol";
@@ -38,6 +38,7 @@ describe.each(RELEASES)("data of $name open whole", (release) => {
     const options = { path: join(folder, "data") };
 
     const first = await openEngine(environment, options);
+    expect(first.store.format).toBe(newestFormat(environment.hooks));
     await expectAll(manifest, first.engine);
     for (const { globalId } of manifest.inDoubt) {
       await first.engine.database("default").commitPrepared(globalId);
@@ -60,6 +61,7 @@ describe.each(RELEASES)("data of $name open whole", (release) => {
     const options = name === "encrypted" ? { encryption: { provider } } : {};
 
     const node = await openNode(environment, { path: join(folder, "data"), ...options });
+    await expect.poll(() => node.store.format).toBe(newestFormat(environment.hooks));
     await expectAll(manifest, node);
     await expectRemembered(manifest, await node.open("default"));
     expect(await node.store.check()).toEqual([]);
@@ -97,6 +99,7 @@ describe.each(RELEASES)("data of $name open whole", (release) => {
 
     for (const { node } of running) {
       await whoeverLeads(() => expectAll(manifest, node));
+      await expect.poll(() => node.store.format).toBe(newestFormat(environment.hooks));
       expect(await node.store.check()).toEqual([]);
       expect(await checkIndexes(node.store)).toEqual([]);
     }
