@@ -10,14 +10,13 @@
  * 2. `PeerReleaseCheck` keeps Raft away from an older member that was down during that start.
  * 3. The leader refuses an older node that asks to join as a member or as a read replica.
  */
+import { BASELINE_FORMAT } from "@kvs/codec/internal";
 import { type Environment, type KvsError } from "@kvs/env";
 import { type ClusterStatus, protocolError } from "@kvs/protocol";
 import { askNode } from "../../calls/ask-node.ts";
 import { type ClusterOptions, addressOf } from "../cluster-options.ts";
 import { type NodeFile } from "./node-file.ts";
 
-/** The newest data format of release 0.2.0. All earlier releases end below it. */
-const FORMAT_OF_0_2_0 = 24;
 /** How long a member may take to reveal its release. It is generous, because the member may be overloaded. */
 export const RELEASE_TIMEOUT_MS = 5000;
 
@@ -54,7 +53,7 @@ async function askAsMember(
   environment: Environment,
   { file, cluster, seeds = [] }: StartingNode,
 ): Promise<ClusterStatus[]> {
-  if (file.format >= FORMAT_OF_0_2_0) return [];
+  if (file.format >= BASELINE_FORMAT) return [];
   const { clusterId, nodeId } = file.identity!;
   const stored = file.members.filter(({ id }) => id !== nodeId).map(({ address }) => address);
   const addresses = [...stored, ...otherFounders(cluster), ...seeds];
@@ -110,7 +109,7 @@ export function isOfOlderMember(status: ClusterStatus): boolean {
  */
 export function checkJoiningRelease(name: string, newestFormat: number, format: number): void {
   if (newestFormat >= format) return;
-  if (newestFormat < FORMAT_OF_0_2_0) throw olderReleaseError([name]);
+  if (newestFormat < BASELINE_FORMAT) throw olderReleaseError([name]);
   const message =
     `${name} runs a version of KVS that is too old for the cluster's data; ` +
     "upgrade it to the version of the other nodes";
