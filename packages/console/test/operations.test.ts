@@ -44,6 +44,7 @@ test("a shape is summed over the nodes, and keeps the node and the advice of its
     database: "d",
     collection: "c",
     shape: "a $eq",
+    text: "{filter: {a: ?}}",
     lastAtMs: 2,
     plan: "index",
   };

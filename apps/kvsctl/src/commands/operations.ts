@@ -133,9 +133,9 @@ function callerOf({ account, address, protocol, appName, client }: CallerDescrip
 }
 
 function linesOfSlow(query: SlowQuery): string[] {
-  const { database, collection, shape, count, timeMs, timeMsMax, plan, suggestedIndex } = query;
+  const { database, collection, text, count, timeMs, timeMsMax, plan, suggestedIndex } = query;
   const lines = [
-    `${database}.${collection}  ${query.text ?? shape}`,
+    `${database}.${collection}  ${text}`,
     `${counted(count, "time")}, ${duration(timeMs)} in total, longest ${duration(timeMsMax)}; plan: ${plan}`,
     `examined ${query.keysExamined} keys and ${query.documentsExamined} documents, returned ${query.documentsReturned}`,
   ];

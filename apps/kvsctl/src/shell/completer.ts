@@ -26,7 +26,7 @@ const CHAINED = new Set(
     " ",
   ),
 );
-/** What the classes have for servers and for old programs, and not for users. */
+/** The members that only servers use. */
 const INTERNAL = /Raw$|^(?:constructor|executor|documents)$/;
 
 const NAME = /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u;

@@ -154,9 +154,9 @@ export interface SlowQuery extends IndexAdvice {
   readonly shape: string;
   /**
    * The latest query, with `?` in place of each value: `{filter: {age: {$gt: ?}, city: ?}, sort:
-   * {name: 1}}`. Older servers omit it.
+   * {name: 1}}`.
    */
-  readonly text?: string;
+  readonly text: string;
   /** The number of slow queries with this shape. */
   readonly count: number;
   /** The total duration of these queries. */

@@ -22,7 +22,7 @@ export interface ClusterStatus extends SiteState {
   readonly clusterId: number;
   /** The name of the node that responded. */
   readonly nodeName: string;
-  /** The member id of this node. Older servers omit it. */
+  /** The member id of this node. Absent if the server is no member of a cluster. */
   readonly nodeId?: number;
   /** The version of this node's program, such as "0.2.0". Releases before 0.2.0 omit it. */
   readonly serverVersion?: string;
@@ -164,7 +164,7 @@ export type FoundingRecord = {
 
 export type Founder = {
   readonly id: number;
-  /** Empty for a node of an older release, which has no disk id. */
+  /** Empty for a node whose directory an early release created without a disk id. */
   readonly diskId: string;
 };
 

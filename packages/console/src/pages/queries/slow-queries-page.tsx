@@ -95,8 +95,7 @@ function ShapeCard({
   const explain = useAction(async (api) => {
     navigate(hrefOf(["data", database, collection], explainQueryOf(await exampleOf(api, shape))));
   });
-  // A node of an older release sends only the shape.
-  const text = shape.text ?? shape.shape.replace(/^\$and\(\)/, "all documents");
+  const { text } = shape;
   const figures = {
     Runs: formatCount(shape.count),
     "Total time": formatDuration(shape.timeMs),

@@ -586,7 +586,7 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     refuseCallback("insertMany", options);
     const documents = listOf("insertMany", list);
     if (documents.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(documents.length);
-    // The first release ignored whatever followed the list, as `lists.map(insertMany)` relies on.
+    // `lists.map(insertMany)` passes an index in place of the options.
     const { ordered, bypassValidation } = (typeof options === "object" && options) || {};
     if ((ordered ?? bypassValidation) !== undefined) {
       const operations = documents.map((document) => insertion("insert", document));

@@ -162,7 +162,7 @@ export interface Page<T> {
 
 /** How often a read restarts on another node while its caller has seen no results. */
 const RESTARTS_MAX = 5;
-/** The errors of a lost cursor. Older servers answer `SHUTTING_DOWN` instead of letting cursors finish. */
+/** The errors of a lost cursor. */
 const IS_CURSOR_GONE: ReadonlySet<string> = new Set(["CONNECTION_LOST", "SHUTTING_DOWN"]);
 
 interface CursorSource {
@@ -276,7 +276,7 @@ export class ExecutorCursor<T> implements Cursor<T> {
       });
       if (found === undefined) return;
       const [position, ...documents] = found;
-      // An older server answers without a proof, and the last one is not that of the new position.
+      // The new position may have no proof, and must not inherit the last one.
       Object.assign(request, { proof: undefined }, position);
       yield* untilLoginEnd(documents, loginEnd) as Iterable<T>;
     }

@@ -6,13 +6,13 @@ import { protocolError } from "../../base/protocol-error.ts";
 
 /**
  * Checks the arguments of a collection's methods. The database runs these checks, and so does the client before it
- * sends, because an older server would accept the bad input.
+ * sends a request.
  */
 
 const ID_BYTES_MAX = 512;
 const ID_TYPES: ReadonlySet<string> = new Set(["number", "bigint", "boolean"]);
 
-/** Whether an `_id` is one that the first release stored: a text of 1 to 512 bytes. Only the key of its row holds it. */
+/** Whether an `_id` is a string of 1 to 512 bytes. Only the key of its row holds it. */
 export function isDocumentId(id: unknown): id is string {
   return typeof id === "string" && id.length > 0 && utf8Length(id) <= ID_BYTES_MAX;
 }

@@ -774,7 +774,7 @@ export interface HasCollections {
   ): Collection<T, Id>;
 }
 
-/** For `any` there is nothing to check. So a class with only the loose overload, as the first release had it, still fits. */
+/** For `any` there is nothing to check, so it gets the loose collection. */
 type Checked<T extends object, Id, Index extends string> = unknown extends T
   ? Collection<T, Id>
   : TypedCollection<T, Id, Index>;
