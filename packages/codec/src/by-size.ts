@@ -7,7 +7,6 @@ import { decodeExact, decodeExactAt, decodeExactInTurns } from "./document-decod
 import { SHORT_DOCUMENT_BYTES, decodeExactListedInTurns } from "./document-members.ts";
 import { checkDocument, checkDocumentInTurns, hasValuesAtMost } from "./document-scan.ts";
 import { type DocumentLimits, type DocumentValue } from "./document-value.ts";
-import { usesNewTypes, usesNewTypesInTurns } from "./extension-search.ts";
 
 /**
  * Whether a document of this length takes the shortcut `short-document`, and is thus handled without a pause. Outside the
@@ -44,11 +43,4 @@ export function decodeExactListedSoon(value: Uint8Array, turns: Turns): Soon<Doc
   return isShortDocument(value.length, turns)
     ? decodeExactAt(value, 0)
     : decodeExactListedInTurns(value, turns);
-}
-
-/** As `usesNewTypes`. */
-export function usesNewTypesSoon(bytes: Uint8Array, turns: Turns): Soon<boolean> {
-  return isShortDocument(bytes.length, turns)
-    ? usesNewTypes(bytes)
-    : usesNewTypesInTurns(bytes, turns);
 }

@@ -84,19 +84,18 @@ export function encodeDocumentInto(
  * As `encodeDocumentInto` for a plain object, with one member left out. It spares a copy of the object without
  * that member.
  *
- * @returns Whether all values are texts, numbers, booleans or null. `undefined`, with nothing written, if the object
- *   cannot be encoded: `encodeDocumentInto` then says why, and names the path.
+ * @returns False, with nothing written, if the object cannot be encoded: `encodeDocumentInto` then says why, and names
+ *   the path.
  */
 export function tryEncodeWithout(
   object: Readonly<Record<string, DocumentValue | undefined>>,
   without: string,
   writer: ByteWriter,
-): boolean | undefined {
+): boolean {
   const limits = { depthMax: DOCUMENT_DEPTH_MAX, maxBytes: DOCUMENT_MAX_BYTES, added: undefined };
   const encoder = new DocumentEncoder(writer, limits);
   const before = writer.claim(1);
   let count = 0;
-  let isFlat = true;
   try {
     // V8 reads the members of this loop by their position, and knows the answer of `hasOwnProperty`.
     for (const name in object) {
@@ -106,14 +105,13 @@ export function tryEncodeWithout(
       count++;
       if (!tryWriteShortAscii(writer, name)) encoder.value(name, 1);
       encoder.value(value, 1);
-      if (typeof value === "object" ? value !== null : typeof value === "bigint") isFlat = false;
     }
   } catch {
     count = Infinity;
   }
   if (count >= 0x1_0000 || writer.position + 2 - before > DOCUMENT_MAX_BYTES) {
     writer.truncate(before);
-    return undefined;
+    return false;
   }
   if (count < 16) writer.buffer[before] = Token.MAP | count;
   else {
@@ -122,7 +120,7 @@ export function tryEncodeWithout(
       .copyWithin(before + 3, before + 1, end)
       .set([Token.MAP_16, count >>> 8, count], before);
   }
-  return isFlat;
+  return true;
 }
 
 /** Writes a text of up to 31 ASCII characters, as most names and ids are. Of any other, nothing is written. */

@@ -4,7 +4,6 @@ export {
   decodeExactListedSoon,
   decodeExactSoon,
   isShortDocument,
-  usesNewTypesSoon,
 } from "./by-size.ts";
 export { ByteReader } from "./byte-reader.ts";
 export { ByteSlabs, SHORT_LIVED_SLAB_BYTES } from "./byte-slabs.ts";
@@ -18,38 +17,7 @@ export { compareStrings } from "./compare-strings.ts";
 export { concatBytes } from "./concat-bytes.ts";
 export { copyBytes, copyWords, wordsOf } from "./copy-bytes.ts";
 export { crc32, crc32Range } from "./crc32.ts";
-export {
-  ACROSS,
-  CHANGES,
-  CLUSTER_BACKUPS,
-  COLLECTIONS,
-  COLLECTION_UUIDS,
-  COMMIT_STREAM,
-  DATABASE_NAMES,
-  DECLARATIONS,
-  DOCUMENT_RULES,
-  FIRST_FORMAT,
-  FOLLOWERS,
-  type Feature,
-  GEOJSON_FIRST,
-  GEO_INDEXES,
-  INDEXES,
-  INSERTION_ORDER,
-  LISTED_OPTIONS,
-  NATIVE_ANALYZERS,
-  NEW_VALUES,
-  RETRYABLE_WRITES,
-  SCHEMAS,
-  SEARCH_INDEXES,
-  SERIES_DIRECTORIES,
-  TEXT_LANGUAGES,
-  TENANTS,
-  TIME_SERIES,
-  USERS,
-  VECTOR_INDEXES,
-  WILDCARD_INDEXES,
-  newestFormat,
-} from "./data-format.ts";
+export { FIRST_FORMAT, newestFormat } from "./data-format.ts";
 export { DATE_MAX_MS, isDate, isoOf, toDate } from "./date-value.ts";
 export { Decimal128, type DecimalParts } from "./decimal128.ts";
 export { digestOf } from "./digest.ts";
@@ -116,7 +84,6 @@ export {
   readUnsigned,
   tokenEnd,
 } from "./msgpack.ts";
-export { usesNewTypes, usesNewTypesInTurns } from "./extension-search.ts";
 export { KEY_MAX_BYTES, encodeKey, encodeKeyInto } from "./ordered-key.ts";
 export { checkKey, decodeKey } from "./ordered-key-decode.ts";
 export { readU32 } from "./read-u32.ts";

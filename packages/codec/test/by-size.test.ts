@@ -1,11 +1,6 @@
 import { type Turns } from "@kvs/env";
 import { describe, expect, test } from "vitest";
-import {
-  checkDocumentSoon,
-  decodeExactListedSoon,
-  decodeExactSoon,
-  usesNewTypesSoon,
-} from "../src/by-size.ts";
+import { checkDocumentSoon, decodeExactListedSoon, decodeExactSoon } from "../src/by-size.ts";
 import { encodeDocument } from "../src/document-encode.ts";
 import { SHORT_DOCUMENT_BYTES } from "../src/document-members.ts";
 import { MinKey } from "../src/value-classes.ts";
@@ -26,7 +21,6 @@ describe.each([
     ["all values", () => decodeExactSoon(bytes, { valuesMax: 5 }, turns), document],
     ["one value too many", () => decodeExactSoon(bytes, { valuesMax: 4 }, turns), undefined],
     ["a listed value", () => decodeExactListedSoon(bytes, turns), document],
-    ["the search for new types", () => usesNewTypesSoon(bytes, turns), true],
   ])("%s", async (_form, call, expected) => {
     const result = call();
 

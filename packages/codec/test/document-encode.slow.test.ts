@@ -9,7 +9,6 @@ import { ByteWriter } from "../src/byte-writer.ts";
 import { decodeDocument } from "../src/document-decode.ts";
 import { encodeDocument, encodeDocumentInto, tryEncodeWithout } from "../src/document-encode.ts";
 import { type DocumentValue } from "../src/document-value.ts";
-import { usesNewTypes } from "../src/extension-search.ts";
 import { Double } from "../src/value-classes.ts";
 import { document, exact, text } from "./arbitrary.ts";
 import { errorOf, toHex } from "./hostile.ts";
@@ -315,11 +314,10 @@ test("an object is encoded without a member as its copy without that member is",
       const writer = new ByteWriter({ initialBytes: 1 });
       writer.u8(7);
 
-      const isFlat = tryEncodeWithout(members, "id", writer);
+      expect(tryEncodeWithout(members, "id", writer)).toBe(true);
 
       const wanted = encodeDocument(rest);
       expect([...writer.view()]).toEqual([7, ...wanted]);
-      expect(isFlat === true && usesNewTypes(wanted)).toBe(false);
     }),
   );
 });
@@ -329,7 +327,7 @@ test.each([() => 1, "x".repeat(16 << 20)])(
   (value) => {
     const writer = new ByteWriter();
 
-    expect(tryEncodeWithout({ a: 1, value } as never, "id", writer)).toBeUndefined();
+    expect(tryEncodeWithout({ a: 1, value } as never, "id", writer)).toBe(false);
     expect(writer.position).toBe(0);
   },
 );

@@ -5,7 +5,6 @@ import { encodeDocument } from "../src/document-encode.ts";
 import { takeMember } from "../src/document-members.ts";
 import { checkDocument } from "../src/document-scan.ts";
 import { type DocumentValue } from "../src/document-value.ts";
-import { usesNewTypes } from "../src/extension-search.ts";
 import { tryWriteFlatWithout } from "../src/flat-document.ts";
 import { document } from "./arbitrary.ts";
 import { errorOf, feedDamaged } from "./hostile.ts";
@@ -20,7 +19,6 @@ function isTaken(bytes: Uint8Array): boolean {
     return false;
   }
   expect(errorOf(() => checkDocument(bytes))).toBeUndefined();
-  expect(usesNewTypes(bytes)).toBe(false);
   const { value, rest } = takeMember(bytes, "id");
   expect([flat.text, writer.toBytes()]).toEqual([value, Uint8Array.of(7, ...rest)]);
   return true;

@@ -57,7 +57,6 @@ export async function withRows<T>(
         transactions,
         sortSpace,
         shortcuts: shortcutsOf(environment),
-        enable: ({ format }) => store.raiseFormat(format),
       });
       return body(rows, store, environment);
     });

@@ -185,6 +185,8 @@ test("a write to what a prepared transaction has locked is refused as any other"
     db.kv.put("read", 2),
     db.collection("c").updateMany({}, { $set: { n: 2 } }),
     db.collection("c").drop(),
+    db.collection("c").createIndex("n"),
+    db.renameCollection("c", "d"),
     db.rollbackPrepared("g"),
   ]);
 

@@ -224,7 +224,7 @@ export class History {
 /** Rule 3. Every release replaces a header that says "clean" before it changes a page. */
 function describesTrees(header: PageFileHeader, logEpoch: number): boolean {
   const { isClean, format = FIRST_FORMAT, history } = header;
-  return isClean || format >= FORMAT_25.format || history?.logEpoch === logEpoch - 1;
+  return isClean || format >= FORMAT_25 || history?.logEpoch === logEpoch - 1;
 }
 
 function storedLimitOf(stored: HeaderHistory | undefined): HeaderHistory["maxBytes"] {

@@ -158,7 +158,7 @@ export class Store implements AsyncDisposable {
     return this.#deps.isReadOnly;
   }
 
-  /** The newest data format that the store may contain. See `Feature` in `@kvs/codec`. */
+  /** The newest data format that the store may contain. */
   get format(): number {
     return this.#deps.checkpointer.format;
   }

@@ -135,7 +135,7 @@ test("history survives a close, a crash, a copy, and a tool that does not set it
 test("history survives a second crash that interrupts the recovery from the first", async () => {
   const [storage, model] = [newStorage(), new Model()];
   const churn = async (store: Store): Promise<void> => {
-    await store.raiseFormat(FORMAT_25.format);
+    await store.raiseFormat(FORMAT_25);
     await model.churn(store, createRandom(4), 20);
   };
   await withStore(storage, churn, KEEPING);

@@ -6,7 +6,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { connect } from "@kvs/client";
-import { GEOJSON_FIRST, newestFormat } from "@kvs/codec";
+import { newestFormat } from "@kvs/codec";
 import { createNodeEnvironment, fileKeyProvider, newMasterKeyLine } from "@kvs/node";
 import { type Database } from "@kvs/protocol";
 import { open } from "@kvs/query";
@@ -100,7 +100,7 @@ export const UPGRADE_DATA_MAKERS: Readonly<Record<string, (folder: string) => Pr
   /** Three nodes could not enable format 19, so their geospatial index reads pairs first. */
   async "old-geo"(folder) {
     const real = createNodeEnvironment();
-    const furtherFormats = GEOJSON_FIRST.format - 1 - newestFormat(real.hooks);
+    const furtherFormats = 18 - newestFormat(real.hooks);
     const environment = { ...real, hooks: { ...real.hooks, furtherFormats } };
     const ports = [await freePort(), await freePort(), await freePort()];
     const nodes = ports.map((port, at) => ({ name: `n${at + 1}`, host: "127.0.0.1", port }));

@@ -1,6 +1,5 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { GEOJSON_FIRST } from "@kvs/codec";
 import { fileKeyProvider } from "@kvs/node";
 import { checkIndexes, openDatabase, openEngine } from "@kvs/query/engine";
 import { ReplicatedNode, Server } from "@kvs/server";
@@ -107,7 +106,7 @@ describe.each(RELEASES.filter(({ format }) => format >= 24))("in the data of $na
       }),
     );
 
-    expect(format).toBeLessThan(GEOJSON_FIRST.format);
+    expect(format).toBeLessThan(19);
     for (const node of running) {
       const places = (await node.open("default")).collection("places");
       const near = () => places.find({ filter: { at: { $nearSphere: [40, 40] } } });

@@ -1,5 +1,4 @@
 import { type ClientOptions, type ConnectedDatabase, connectWith } from "@kvs/client";
-import { ACROSS, newestFormat } from "@kvs/codec";
 import { type Clock, type Environment, KvsError, sleep } from "@kvs/env";
 import {
   type AcrossParty,
@@ -18,8 +17,6 @@ export interface AcrossSetup {
   readonly clusters?: readonly (readonly string[])[];
   /** Whether each cluster has the others as its peers. Default: true. */
   readonly hasPeers?: boolean;
-  /** Nodes whose program knows only the formats before that of transactions across stores. */
-  readonly oldNodes?: readonly string[];
   /** The virtual time after which the body counts as stuck. Default: 200,000. */
   readonly untilMs?: number;
   /** Whether the timers of nodes fire late. Raft's ticks would otherwise take most of the time of a test that waits long. */
@@ -133,17 +130,9 @@ export class AcrossWorld {
   }
 
   async #serve(given: Environment, name: string): Promise<void> {
-    const { hasPeers = true, oldNodes } = this.#setup;
-    const furtherFormats =
-      oldNodes?.includes(name) === true ? ACROSS.format - 1 - newestFormat(given.hooks) : 0;
-    const hooks: Environment["hooks"] = {
-      buggify: (site) => given.hooks.buggify(site),
-      probe: (state) => given.hooks.probe(state),
-      hasMutant: (mutant) => given.hooks.hasMutant(mutant),
-      furtherFormats,
-    };
+    const { hasPeers = true } = this.#setup;
     const clock = this.#setup.hasLateTimers === true ? withLateTimers(given.clock) : given.clock;
-    const environment = { ...given, hooks, clock };
+    const environment = { ...given, clock };
     const own = this.#clusterOf(name);
     const others = hasPeers ? this.#clusters.flat().filter((each) => !own.includes(each)) : [];
     const node = await ReplicatedNode.open(environment, {

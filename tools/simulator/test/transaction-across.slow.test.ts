@@ -349,26 +349,16 @@ test("the role write is enough, and does not let its holder decide another's tra
     await expect(addOne(readers)).rejects.toMatchObject({ code: "FORBIDDEN" });
   }));
 
-test("an old node and an old server are refused before the body runs", () =>
-  withClusters(
-    {
-      clusters: [["a"], ["b", "b2", "b3"]],
-      oldNodes: ["b3"],
-    },
-    async (world) => {
-      const [a, b] = [await world.connect("a"), await world.connect("b")];
-      await b.cluster().transferLeadership("b");
-      const unknown = protocolError("PROTOCOL_UNKNOWN_CODE", "no request with code 55");
-      const old = intercepted(b, "enlist", () => Promise.reject(unknown));
+test("a server that lacks the request is refused before the body runs", () =>
+  withClusters({ clusters: [["a"], ["b"]] }, async (world) => {
+    const [a, b] = [await world.connect("a"), await world.connect("b")];
+    const unknown = protocolError("PROTOCOL_UNKNOWN_CODE", "no request with code 55");
+    const old = intercepted(b, "enlist", () => Promise.reject(unknown));
 
-      await expect(addOne([a, b], expect.unreachable)).rejects.toThrow(
-        /b3 is too old for transactions across/,
-      );
-      await expect(addOne([a, old], expect.unreachable)).rejects.toThrow("PROTOCOL_UNKNOWN_CODE");
+    await expect(addOne([a, old], expect.unreachable)).rejects.toThrow("PROTOCOL_UNKNOWN_CODE");
 
-      expect((await a.stats()).transactions.open).toBe(0);
-    },
-  ));
+    expect((await a.stats()).transactions.open).toBe(0);
+  }));
 
 test("a wrong secret is refused also while the participant is still being prepared", () =>
   withClusters(EMBEDDED, async (world) => {

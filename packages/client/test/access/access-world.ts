@@ -1,4 +1,4 @@
-import { type DocumentValue, decodeDocument, encodeDocument, newestFormat } from "@kvs/codec";
+import { type DocumentValue, decodeDocument, encodeDocument } from "@kvs/codec";
 import {
   type ClientTls,
   type Connection,
@@ -33,8 +33,6 @@ export interface AccessOptions {
   readonly ruledLimits?: Partial<RuledLimits>;
   /** Of the requests of n1. */
   readonly memory?: MemoryBudget;
-  /** A node that knows the formats only up to this one. */
-  readonly older?: readonly [name: string, format: number];
 }
 
 export const THREE: readonly string[] = ["n1", "n2", "n3"];
@@ -197,12 +195,10 @@ export class AccessWorld {
       logEntries,
       requestsMax,
       connectionsMax,
-      older,
       memory,
       ruledLimits = {},
     } = this.#options;
-    const own = memory !== undefined && name === "n1" ? { ...given, memory } : given;
-    const environment = older?.[0] === name ? knowingFormat(own, older[1]) : own;
+    const environment = memory !== undefined && name === "n1" ? { ...given, memory } : given;
     const credentials = simulatedCredentials(nodeCertificate(name));
     const tls = isEncrypted
       ? new NetworkTls(environment, { encryption: "required", credentials })
@@ -227,17 +223,6 @@ export class AccessWorld {
     this.servers.set(name, await Server.start(environment, served));
     this.#nodes.set(name, node);
   }
-}
-
-function knowingFormat(environment: Environment, format: number): Environment {
-  const { hooks: own } = environment;
-  const hooks: Environment["hooks"] = {
-    buggify: (site) => own.buggify(site),
-    probe: (state) => own.probe(state),
-    hasMutant: (mutant) => own.hasMutant(mutant),
-    furtherFormats: format - newestFormat(own),
-  };
-  return { ...environment, hooks };
 }
 
 export function nodeCertificate(name: string, expiresAtMs?: number): string {

@@ -1,5 +1,4 @@
 /** `migrate` on real nodes in a simulation: under roles and tenants, and through faults. */
-import { DECLARATIONS } from "@kvs/codec";
 import { MemoryBudget } from "@kvs/env";
 import {
   type Database,
@@ -72,15 +71,6 @@ test("each tenant migrates its own database", () =>
 
       await expectMigratedOnce(tenant);
     }
-  }));
-
-test("nothing is declared while a node lacks the format", () =>
-  withAccess({ nodes: THREE, older: ["n3", DECLARATIONS.format - 1] }, async (world) => {
-    await world.root.createCollection("things");
-
-    await expect(migrate(world.root, appOf())).rejects.toThrow("CLUSTER_VERSION");
-
-    expect(await world.root.collection("things").count()).toBe(0);
   }));
 
 test("a batch that grows beyond the server's memory is halved", () =>

@@ -1,4 +1,3 @@
-import { DOCUMENT_RULES } from "@kvs/codec";
 import { type Database } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { type AccessWorld, THREE, codeOf, withAccess } from "./access-world.ts";
@@ -78,11 +77,9 @@ test.each([
     }),
 );
 
-test("beside an older node the access is not stored, and a defined role of its name keeps its grants", () =>
-  withAccess({ nodes: THREE, older: ["n3", DOCUMENT_RULES.format - 1] }, async (world) => {
+test("a defined role with the name ruled keeps its grants", () =>
+  withAccess({}, async (world) => {
     const { users } = world;
-    expect(await codeOf(users.createApiKey("k", { roles: ["ruled@app"] }))).toBe("CLUSTER_VERSION");
-    expect(await codeOf(users.setRole("page", [{ access: "ruled" }]))).toBe("CLUSTER_VERSION");
 
     await users.setRole("ruled", [{ access: "read" }]);
 

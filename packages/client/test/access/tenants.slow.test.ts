@@ -1,6 +1,6 @@
 /** Tenants on real nodes in a simulation. every-request.slow.test.ts walks the table of requests as a tenant. */
 
-import { TENANTS, encodeDocument, encodeKey } from "@kvs/codec";
+import { encodeDocument, encodeKey } from "@kvs/codec";
 import { hashesOf } from "@kvs/env";
 import {
   Encoded,
@@ -500,12 +500,6 @@ test("a tenant that floods is refused beyond its part of the requests, and anoth
 
     expect(last.code).toBe("OVERLOADED");
     expect(await codeOf(other.kv.put("k", 1))).toBe("ok");
-  }));
-
-test("there is no tenant while a node runs an older release", () =>
-  withAccess({ nodes: THREE, older: ["n3", TENANTS.format - 1] }, async (world) => {
-    expect(await codeOf(world.root.tenants().create("acme"))).toBe("CLUSTER_VERSION");
-    expect(await world.root.tenants().list()).toEqual([]);
   }));
 
 test("a tenant has at most a thousand open transactions over all its connections", () =>

@@ -13,11 +13,9 @@ test("the first account is an administrator with a password, and ends the time w
       await codeOf(users.create("ada", { roles: ["admin"] })),
       await codeOf(users.createApiKey("ci", { roles: ["admin"] })),
     ];
-    const formatBefore = world.node("n1").store.format;
     await world.createRoot();
 
     expect(refused).toEqual(["ACCOUNT_NEEDED", "ACCOUNT_NEEDED", "ACCOUNT_NEEDED"]);
-    expect([formatBefore, world.node("n1").store.format]).toEqual([1, 2]);
     expect((await stranger.ask([RequestCode.STATS])).code).toBe("UNAUTHENTICATED");
     expect(await codeOf(world.connect())).toBe("UNAUTHENTICATED");
   }));

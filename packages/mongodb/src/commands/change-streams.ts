@@ -6,14 +6,13 @@
  *
  * Source: change-streams.md of mongodb/specifications.
  */
-import { LISTED_OPTIONS, Timestamp, entriesOf, isDocument, memberOf } from "@kvs/codec";
+import { Timestamp, entriesOf, isDocument, memberOf } from "@kvs/codec";
 import { CancelSource, type Clock, TurnBudget, isKvsError, quote, sleep } from "@kvs/env";
 import {
   type Batch,
   CHANGES_WAIT_MS,
   CURSOR_BATCH_DEFAULT,
   type FoundDocument,
-  type LocalReplica,
   type RawChange,
   type RawChanges,
   type StreamOptions,
@@ -33,7 +32,6 @@ import { aggregationOf } from "./reads.ts";
 const AWAIT_MS = 1000;
 /** After so long without a leader a stream fails, and its driver resumes it: this node may be the one that is cut off. */
 const LEADERLESS_MS_MAX = 10_000;
-const EARLIER_TOKEN_START = "01";
 export const STARTS: readonly string[] = ["resumeAfter", "startAfter", "startAtOperationTime"];
 const MEMBERS: ReadonlySet<string> = new Set([
   ...STARTS,
@@ -46,7 +44,6 @@ const MEMBERS: ReadonlySet<string> = new Set([
 interface StreamDependencies {
   readonly cursors: Cursors;
   readonly clock: Clock;
-  readonly replica: () => LocalReplica | undefined;
   /** As `GatewayPort.noteStream`. */
   readonly noteStream: (isLogOff: boolean) => void;
 }
@@ -77,7 +74,7 @@ export async function changeStream(
 async function requestOf(
   command: Command,
   options: Members,
-  { clock, replica }: StreamDependencies,
+  { clock }: StreamDependencies,
 ): Promise<WatchRequest> {
   const { pipeline, ...rest } = await aggregationOf(command, TurnBudget.of(clock));
   const { from, fromVersion } = startOf(options);
@@ -88,7 +85,6 @@ async function requestOf(
     fromVersion,
     startsAfter: options.stored("startAfter") !== undefined,
     isExpanded: options.flag("showExpandedEvents"),
-    hasTimedTokens: mayTimeTokens(replica(), from),
   };
   const selection = encodeWatch({ ...rest, pipeline: pipeline.slice(1), stream });
   const fields = { from, waitMs: 0, itemsMax: 0, selection };
@@ -108,17 +104,6 @@ async function requestOf(
     );
   const collection = hasCollection ? collectionOf(command) : undefined;
   return { type: "watch", collection, withKeys: false, ...fields };
-}
-
-/**
- * A node of an earlier release refuses a token that begins with its time, and a driver may resume on any node. So a member of a
- * cluster begins a stream with the earlier form unless it knows that there is no such node. A node that cannot tell keeps the form
- * with which a stream has come.
- */
-function mayTimeTokens(replica: LocalReplica | undefined, from: string | undefined): boolean {
-  const isMember = replica?.isKnownToAll !== undefined;
-  const isKept = from === undefined ? !isMember : !from.startsWith(EARLIER_TOKEN_START);
-  return replica?.isKnownToAll?.(LISTED_OPTIONS) ?? isKept;
 }
 
 function startOf(options: Members): { readonly from?: string; readonly fromVersion?: number } {

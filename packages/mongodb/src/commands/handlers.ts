@@ -168,7 +168,6 @@ export class Handlers {
         return changeStream(command, watchingNoView(scope), stage, {
           cursors,
           clock,
-          replica,
           noteStream,
         });
       },

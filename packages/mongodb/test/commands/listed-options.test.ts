@@ -1,8 +1,6 @@
 /** The options that change nothing here. The listings are those of MongoDB 8.3. */
-import { LISTED_OPTIONS } from "@kvs/codec";
 import type { Db } from "mongodb";
 import { expect, test } from "vitest";
-import { withCluster } from "../sessions/cluster.ts";
 import { startGateway } from "../world.ts";
 
 const IMAGES = { changeStreamPreAndPostImages: { enabled: true } };
@@ -61,25 +59,4 @@ test("unlike in MongoDB, a create that differs only in them succeeds, as it did 
   ];
 
   expect(answers).toMatchObject([{ ok: 1 }, { ok: 1 }]);
-});
-
-test("a cluster with a node of an earlier release accepts them, and does not store them", () => {
-  const earlier = LISTED_OPTIONS.format - 1;
-  return withCluster({ newestFormats: { n1: earlier, n2: earlier } }, async (cluster) => {
-    const [node, session] = [await cluster.primary(), cluster.session()];
-
-    const answers = [
-      await cluster.ask(node, { create: "a", ...ALL }),
-      await cluster.ask(node, { collMod: "a", ...IMAGES, validationLevel: "off" }),
-      await cluster.ask(node, { create: "b", ...ALL, ...session.start(1) }),
-      await cluster.ask(node, session.commit(1)),
-    ];
-
-    expect(answers).toMatchObject(answers.map(() => ({ ok: 1 })));
-    const { firstBatch } = (await cluster.ask(node, { listCollections: 1 }))!["cursor"];
-    expect(firstBatch.map(({ options }: { options: object }) => options)).toEqual([
-      { validationLevel: "off" },
-      {},
-    ]);
-  });
 });

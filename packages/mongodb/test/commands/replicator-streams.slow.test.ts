@@ -1,8 +1,6 @@
 /** What replicators such as PowerSync and Debezium need of a stream. The expected events and codes are those of MongoDB 8.3. */
-import { LISTED_OPTIONS } from "@kvs/codec";
 import { type ChangeStream, type Document, Timestamp } from "mongodb";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { NODES, withCluster } from "../sessions/cluster.ts";
 import { startGateway } from "../world.ts";
 
 const world = await startGateway({ isReplicated: true });
@@ -68,27 +66,6 @@ test("a token of the earlier form, which feeds still have, resumes a stream", as
   expect(_data).toMatch(/^010000[\da-f]{38}$/u);
   expect(event).toMatchObject({ documentKey: { _id: 1 }, clusterTime: timeIn(event._id) });
 });
-
-test("while a cluster has a node of an earlier release, a stream gets tokens that this node takes", () =>
-  withCluster(
-    { newestFormats: { n2: LISTED_OPTIONS.format - 1, n3: LISTED_OPTIONS.format - 1 } },
-    async (cluster) => {
-      const leader = await cluster.primary();
-      const tokenAt = async (node: string, options: object): Promise<{ _data: string }> => {
-        const open = { aggregate: "c", pipeline: [{ $changeStream: options }], cursor: {} };
-        const answer = await cluster.ask(node, { ...open, $readPreference: { mode: "nearest" } });
-        return answer!["cursor"].postBatchResumeToken;
-      };
-      await cluster.sleep(1000);
-
-      const resumeAfter = await tokenAt(leader, {});
-      const tokens = [resumeAfter];
-      for (const node of NODES)
-        tokens.push(await tokenAt(node, { resumeAfter }), await tokenAt(node, {}));
-
-      for (const { _data } of tokens) expect(_data).toMatch(/^010000[\da-f]{38}$/u);
-    },
-  ));
 
 test("only a stream with showExpandedEvents tells of new collections, indexes and options", async () => {
   const db = client.db("expanded");

@@ -1,5 +1,4 @@
 /** What `mongodump`, `mongorestore`, GridFS and the shell send beyond the commands of applications. */
-import { COLLECTION_UUIDS, DATABASE_NAMES } from "@kvs/codec";
 import { GridFSBucket, UUID } from "mongodb";
 import { createHash } from "node:crypto";
 import { pipeline } from "node:stream/promises";
@@ -21,7 +20,6 @@ test("a database may have any name that MongoDB allows, also in a role and a str
   expect((await client.db().admin().listDatabases()).databases).toMatchObject([
     { name: "zürich@1:a" },
   ]);
-  expect(world.node!.store.format).toBeGreaterThanOrEqual(DATABASE_NAMES.format);
   await expect(client.db("zürich").collection("staff").findOne()).rejects.toMatchObject({
     code: 13,
   });
@@ -51,7 +49,6 @@ test("applyOps creates a collection with its UUID, which it keeps through change
     { validator, validationLevel: "moderate" },
   ]);
   expect(String(listed!.info!.uuid)).toBe(String(uuid));
-  expect(world.node!.store.format).toBeGreaterThanOrEqual(COLLECTION_UUIDS.format);
 });
 
 test("a tool that reads or replays the oplog is told of KVS's own backup", async () => {

@@ -1,5 +1,5 @@
 /** Real nodes with gateways in a simulation, and clients that speak MongoDB's protocol to them. */
-import { concatBytes, newestFormat } from "@kvs/codec";
+import { concatBytes } from "@kvs/codec";
 import { type ByteStream, type Environment, isKvsError, sleep } from "@kvs/env";
 import { ReplicatedNode, Server } from "@kvs/server";
 import { Simulation } from "@kvs/sim";
@@ -19,28 +19,17 @@ interface ClusterOptions {
   readonly untilMs?: number;
   readonly insertionOrder?: boolean;
   readonly historyMs?: number;
-  /** The newest format that a node's program knows, if that is an earlier one. */
-  readonly newestFormats?: Readonly<Record<string, number>>;
 }
 
 export async function withCluster(
-  {
-    seed = 1,
-    names = NODES,
-    untilMs = 600_000,
-    insertionOrder,
-    historyMs = 0,
-    newestFormats = {},
-  }: ClusterOptions,
+  { seed = 1, names = NODES, untilMs = 600_000, insertionOrder, historyMs = 0 }: ClusterOptions,
   body: (cluster: Cluster) => Promise<void>,
 ): Promise<void> {
   const simulation = new Simulation({ seed });
   const nodes = names.map((name) => ({ name, host: name, port: 5000 }));
   for (const host of names) {
     simulation.addHost(host, {
-      main: async (world) => {
-        const newest = newestFormat(world.hooks);
-        const environment = programOf(world, (newestFormats[host] ?? newest) - newest);
+      main: async (environment) => {
         const cluster = { nodeName: host, nodes };
         const node = await ReplicatedNode.open(environment, {
           cluster,
@@ -71,18 +60,6 @@ export async function withCluster(
   });
   await simulation.run({ until: () => isDone, untilMs });
   if (!isDone) throw new Error("the body did not end in time");
-}
-
-/** The environment of a program that knows more formats than this one, or fewer. */
-function programOf(world: Environment, furtherFormats: number): Environment {
-  if (furtherFormats === 0) return world;
-  const hooks: Environment["hooks"] = {
-    buggify: (site) => world.hooks.buggify(site),
-    probe: (state) => world.hooks.probe(state),
-    hasMutant: (mutant) => world.hooks.hasMutant(mutant),
-    furtherFormats,
-  };
-  return { ...world, hooks };
 }
 
 export class Cluster {

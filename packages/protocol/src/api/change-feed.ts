@@ -40,7 +40,7 @@ import { checkFlag } from "./collections/write-options.ts";
  * connection error, you can loop over the feed again.
  *
  * @throws {KvsError} `HISTORY_LOST`, whose `details.oldestToken` is the oldest usable token;
- *   `CHANGES_OFF`, `CLUSTER_VERSION`; `QUERY_…` for a bad filter.
+ *   `CHANGES_OFF`; `QUERY_…` for a bad filter.
  */
 export interface ChangeFeed<C> extends AsyncIterable<Commit<C>>, AsyncDisposable {
   /**

@@ -5,7 +5,7 @@ import { type ChangeRetention, checkedRetention } from "../requests/change-reque
 /**
  * Changes the given settings of the change log, and keeps the others.
  *
- * @throws {KvsError} `BAD_OPTION`, `CLUSTER_VERSION`.
+ * @throws {KvsError} `BAD_OPTION`.
  */
 export async function setChangeRetention(
   executor: Executor,

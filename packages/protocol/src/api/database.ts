@@ -120,7 +120,7 @@ export interface Database extends AsyncDisposable, HasCollections {
    *
    * @returns `false` if the collection already exists with the same options.
    * @throws {KvsError} `COLLECTION_EXISTS` if it already exists with different options; `QUERY_…`,
-   *   `BAD_OPTION`, `CLUSTER_VERSION`.
+   *   `BAD_OPTION`.
    *
    * @example
    * ```ts
@@ -146,7 +146,7 @@ export interface Database extends AsyncDisposable, HasCollections {
    * Renames a collection in one commit, whatever its size. The collection keeps its documents,
    * indexes and options.
    *
-   * @throws {KvsError} `COLLECTION_NOT_FOUND`, `COLLECTION_EXISTS`, `CLUSTER_VERSION`;
+   * @throws {KvsError} `COLLECTION_NOT_FOUND`, `COLLECTION_EXISTS`;
    *   `TXN_LOCK_TIMEOUT` while a prepared transaction uses either collection.
    */
   renameCollection(name: string, newName: string, options?: RenameOptions): Promise<void>;
@@ -217,7 +217,7 @@ export interface Database extends AsyncDisposable, HasCollections {
   /**
    * Configures the change log of the whole store. Omitted options keep their values.
    *
-   * @throws {KvsError} `BAD_OPTION`, `CLUSTER_VERSION`.
+   * @throws {KvsError} `BAD_OPTION`.
    */
   setChangeRetention(retention: ChangeRetention): Promise<void>;
   /**

@@ -1,4 +1,4 @@
-import type { DocumentObject, Feature } from "@kvs/codec";
+import type { DocumentObject } from "@kvs/codec";
 import type { KvsError } from "@kvs/env";
 import type { RequestContext } from "../executors/executor.ts";
 import type { Collection } from "./collections/collection.ts";
@@ -195,17 +195,12 @@ export interface LocalReplica {
    * @throws {KvsError} `NOT_LEADER`, `OVERLOADED`, `SHUTTING_DOWN`.
    */
   confirm?(): Promise<void>;
-  /**
-   * Whether the program of every node knows a feature, whether it is on or not. A follower cannot tell: it gives
-   * `undefined`, or lacks the method.
-   */
-  isKnownToAll?(feature: Feature): boolean | undefined;
   /** Whether the collection is known to exist, without a read. */
   knowsCollection(database: string, collection: string): boolean;
   /**
    * On the leader, has the change log on for a while, if its mode is `auto`: a reader may come.
    *
-   * @throws {KvsError} `CLUSTER_VERSION`, `NOT_LEADER`; errors of the disk.
+   * @throws {KvsError} `NOT_LEADER`; errors of the disk.
    */
   expectWatch(): Promise<void>;
   /** On the leader, counts as a reader of the change log, and turns it on. @throws {KvsError} as `expectWatch`; `CHANGES_OFF`. */

@@ -54,8 +54,6 @@ export interface StreamOptions {
   readonly startsAfter: boolean;
   /** MongoDB's `showExpandedEvents`. */
   readonly isExpanded?: boolean | undefined;
-  /** Whether its tokens begin with their time, as MongoDB's do. Earlier releases refuse such a token. */
-  readonly hasTimedTokens?: boolean | undefined;
 }
 
 interface WatchFields {
@@ -120,7 +118,7 @@ export interface ChangeAnswers {
   readonly setChangeRetention: boolean;
 }
 
-/** Reads changes, and turns the log on if it is off. @throws {KvsError} `HISTORY_LOST`, `CHANGES_OFF`, `CLUSTER_VERSION`. */
+/** Reads changes, and turns the log on if it is off. @throws {KvsError} `HISTORY_LOST`, `CHANGES_OFF`. */
 export async function readChanges(
   executor: Executor,
   request: WatchRequest,

@@ -7,7 +7,7 @@
  *
  * Format: docs/formats/across.md.
  */
-import { ACROSS, decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import {
   type AcrossDecision,
@@ -89,13 +89,12 @@ export class AcrossDecisions {
     });
   }
 
-  /** @throws {KvsError} `CLUSTER_VERSION`, `TXN_PREPARE_UNSUPPORTED`. */
+  /** @throws {KvsError} `TXN_PREPARE_UNSUPPORTED`. */
   async enlist({ id }: Transaction): Promise<Enlistment> {
     const { timeline } = this.#deps;
     void this.#rows.transactions.prepared; // throws in a store that only reads
     if (timeline === undefined)
       throw protocolError("BAD_OPTION", "this store cannot take part in transactionAcross");
-    await this.#rows.enable(ACROSS);
     // The ids of an engine's transactions begin with a random text of its own.
     const engine = id.slice(0, id.lastIndexOf("-"));
     return { timeline: await timeline.begin(), engine, isServer: timeline.isServer };
@@ -107,7 +106,6 @@ export class AcrossDecisions {
     const key = decisionKey(decision);
     if (participants.length > PARTICIPANTS_MAX) throw malformed();
     if (!participants.every((each) => DIGITS.test(each))) throw malformed();
-    await this.#rows.enable(ACROSS);
     await transaction.lock(key);
     await transaction.put(key, encodeUtf8(participants.join()));
     this.#delivering.wake(DELIVERY_MS);

@@ -9,7 +9,6 @@
  * An atomic request takes the first way, and an `$out` that proves too large for it the second. A request that needs
  * atomicity only for each document takes the second or third, unless it reads its target and is short.
  */
-import { COLLECTIONS } from "@kvs/codec";
 import { KvsError, isKvsError, eitherSignal, throwIfCanceled } from "@kvs/env";
 import {
   type AggregateIntoRequest,
@@ -28,7 +27,6 @@ import { whileMoved } from "../indexes/named-writes.ts";
 import { emptiedMark } from "../rows/change-log-rows.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
 import { LIST_BYTES, LIST_DOCUMENTS, writeInParts } from "../rows/write-parts.ts";
-import { tryEnable } from "../rows/try-enable.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import { begin } from "../execution/aggregate/aggregate.ts";
 import { PipelineRun } from "../execution/aggregate/pipeline-run.ts";
@@ -83,18 +81,10 @@ export class AggregateInto {
         const hasWritten = await this.#inOneCommit(!isAtomic).catch(unlessTooLarge);
         if (hasWritten !== undefined) return hasWritten;
       }
-      return await (isOut ? this.#outInParts(isAtomic) : this.#merge(isAtomic));
+      return await (isOut ? whileMoved(() => this.#replaceTarget()) : this.#merge(isAtomic));
     } finally {
       rows.end(call);
     }
-  }
-
-  async #outInParts(isAtomic: boolean): Promise<boolean> {
-    const { rows } = this.#documents;
-    // One commit is all that a cluster can do while a node of the first release is in it.
-    if (isAtomic) await rows.enable(COLLECTIONS);
-    else if (!(await tryEnable(rows, COLLECTIONS))) return this.#inOneCommit(false);
-    return whileMoved(() => this.#replaceTarget());
   }
 
   async #merge(isAtomic: boolean): Promise<boolean> {

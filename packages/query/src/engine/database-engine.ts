@@ -1,4 +1,3 @@
-import { type Feature } from "@kvs/codec";
 import {
   type Environment,
   type KvsError,
@@ -18,7 +17,6 @@ import {
   type HostedLockWait,
   type TransactionFigures,
   checkDatabaseName,
-  protocolError,
 } from "@kvs/protocol";
 import { type CommitLog, type StoreStats, type TemporaryFile, Transactions } from "@kvs/txn";
 import { AcrossDecisions } from "./across-decisions.ts";
@@ -70,12 +68,11 @@ export interface EngineDependencies {
   /** A database whose changes stay out of the change log. */
   readonly unloggedDatabase?: string;
   /**
-   * Resolves once everybody who keeps the data knows a feature, for good: call it before anything of that feature is
-   * written, and before locks are taken. Absent: no feature can be turned on.
+   * Resolves once everybody who keeps the data has this format, permanently. Absent: the format cannot be raised.
    *
-   * @throws {KvsError} `CLUSTER_VERSION`, `NOT_LEADER`; errors of the disk.
+   * @throws {KvsError} `CLUSTER_VERSION` while a node is too old or does not respond; `NOT_LEADER`; errors of the disk.
    */
-  enable?(feature: Feature): Promise<void>;
+  readonly raiseFormat?: ((format: number) => Promise<void>) | undefined;
   /** For sorts that have no room in memory; without it they are refused. */
   readonly temporaryFile?: () => Promise<TemporaryFile>;
   checkpoint(): Promise<void>;
@@ -127,7 +124,6 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     this.#deps = deps;
     this.#transactions = transactions;
     const sortSpace = sortSpaceOf(environment, deps.temporaryFile);
-    const enable = (feature: Feature): Promise<void> => this.enable(feature);
     const slowQueries = new SlowQueryTable(trace, environment.slowQueryMs, environment.onSlowQuery);
     const rowParts = {
       clock,
@@ -145,7 +141,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       thresholds: thresholdsOf(environment.hooks),
       log,
       changes,
-      enable,
+      raiseFormat: deps.raiseFormat,
     };
     this.#rows = new RowStore({ ...rowParts, trace });
     this.#spaces = new SpaceList(this.#rows, deps.isReadOnly);
@@ -257,12 +253,6 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       fence: (this.#fence ??= new LeaseFence(this.#rows, this.#spaces)),
       closed,
     });
-  }
-
-  /** As `EngineDependencies.enable`. */
-  async enable(feature: Feature): Promise<void> {
-    if (this.#deps.enable !== undefined) return this.#deps.enable(feature);
-    throw protocolError("CLUSTER_VERSION", `${feature.name} cannot be turned on in this store`);
   }
 
   transactionFigures(): TransactionFigures {

@@ -1,4 +1,3 @@
-import { SHARED_PAGES } from "@kvs/codec/internal";
 import { type Clock, type Random, assert } from "@kvs/env";
 import {
   type AnswerTo,
@@ -233,8 +232,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
   }
 
   setSchema(request: RequestOf<"setSchema">, context: RequestContext): Promise<boolean> {
-    const { rows, spaces } = this.#deps;
-    return setSchema({ database: this.#name, rows, spaces }, request, context);
+    return setSchema({ database: this.#name, spaces: this.#deps.spaces }, request, context);
   }
 
   setRules(request: RequestOf<"setRules">, context: RequestContext): Promise<boolean> {
@@ -375,8 +373,9 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     await this.#deps.engine.checkpoint();
   }
 
-  async raiseFormat(): Promise<undefined> {
-    await this.#deps.rows.enable(SHARED_PAGES);
+  /** Clients of release 0.2.0 ask for format 24 before they compact. Every writable store has it. */
+  raiseFormat(): Promise<undefined> {
+    return Promise.resolve(undefined);
   }
 
   compact(): Answers["compact"] {

@@ -193,14 +193,10 @@ export class DocumentInsertion {
   /** Evaluates the insert for a write that has locked `keys`, the result of `keysIn`. */
   evaluator(collection: StoredCollection, keys: readonly Uint8Array[]): Evaluator {
     const { documents, context, keeper } = this.#call;
-    const { ids, hasOnlyOldTypes } = this.#insertion;
+    const { ids } = this.#insertion;
     const { sequences } = this.#request;
     const { witness } = context;
-    const target = Object.assign(documents.target(collection), {
-      hasOnlyOldTypes,
-      sequences,
-      witness,
-    });
+    const target = Object.assign(documents.target(collection), { sequences, witness });
     const mutationsIfAbsent = (taken: number): Soon<Evaluation> => {
       if (taken >= 0) throw duplicateId(collection.name, ids[taken]!);
       witness?.found(keys[0]!, undefined);

@@ -1,10 +1,4 @@
-import {
-  ByteSlabs,
-  NEW_VALUES,
-  SHORT_LIVED_SLAB_BYTES,
-  usesNewTypes,
-  usesNewTypesSoon,
-} from "@kvs/codec";
+import { ByteSlabs, SHORT_LIVED_SLAB_BYTES } from "@kvs/codec";
 import { type Soon, type Steps, finish } from "@kvs/env";
 import {
   type RawCondition,
@@ -123,7 +117,6 @@ export class KeyRows {
     if (number === undefined || rows.type !== "store") return undefined;
     if (ifVersion !== undefined || ttlMs !== undefined) return undefined;
     if (value.length > BLIND_BYTES_MAX || row.length > KEY_BYTES_MAX) return undefined;
-    if (!rows.isEnabled(NEW_VALUES) && usesNewTypes(value)) return undefined;
     return rows.writeBlind(row, valueBatch(row, value, this.#memory), number, span);
   }
 
@@ -227,8 +220,8 @@ export class KeyRows {
     const { ifVersion, ttlMs, write: number } = options;
     const evaluate = (): readonly Mutation[] | Promise<readonly Mutation[]> =>
       ifVersion === undefined
-        ? this.#evaluatePut(row, value, ttlMs)
-        : this.#evaluateIf(row, options, () => this.#evaluatePut(row, value, ttlMs));
+        ? this.#putMutations(row, value, ttlMs)
+        : this.#evaluateIf(row, options, () => this.#putMutations(row, value, ttlMs));
     const written = this.#rows.write([row], evaluate, number, call, options) as Promise<number>; // it has a mutation, and thus a version
     if (ttlMs === undefined) return written;
     return written.then((version) => {
@@ -281,8 +274,6 @@ export class KeyRows {
         mutations.push({ type: "delete", key: keys[at]! });
         continue;
       }
-      const enabling = this.#enableFor(operation.value);
-      if (enabling !== undefined) yield enabling;
       mutations.push(...this.#putMutations(keys[at]!, operation.value, operation.ttlMs));
     }
     return mutations;
@@ -299,7 +290,7 @@ export class KeyRows {
   #evaluateIf(
     row: Uint8Array,
     { ifVersion: given, witness }: RawCondition & WriteOrigin,
-    mutations: (found: RawEntry | undefined) => readonly Mutation[] | Promise<readonly Mutation[]>,
+    mutations: (found: RawEntry | undefined) => readonly Mutation[],
   ): readonly Mutation[] | Promise<readonly Mutation[]> {
     const evaluate = (stored: VersionedValue | undefined): ReturnType<typeof mutations> => {
       const found = this.visible(stored);
@@ -312,29 +303,6 @@ export class KeyRows {
     return reading instanceof Promise ? reading.then(evaluate) : evaluate(reading);
   }
 
-  #evaluatePut(
-    row: Uint8Array,
-    value: Uint8Array,
-    ttlMs: number | undefined,
-  ): Mutation[] | Promise<Mutation[]> {
-    const enabling = this.#enableFor(value);
-    if (enabling === undefined) return this.#putMutations(row, value, ttlMs);
-    return enabling.then(() => this.#putMutations(row, value, ttlMs));
-  }
-
-  /**
-   * Turns `NEW_VALUES` on if the value needs it. It is called while a write is evaluated, so that the write keeps its place.
-   *
-   * @throws {KvsError} `CLUSTER_VERSION`, through the promise.
-   */
-  #enableFor(value: Uint8Array): Promise<void> | undefined {
-    const rows = this.#rows;
-    if (rows.isEnabled(NEW_VALUES)) return undefined;
-    const isNeeded = usesNewTypesSoon(value, rows.budget);
-    if (isNeeded instanceof Promise) return enableIf(isNeeded, rows);
-    return isNeeded ? rows.enable(NEW_VALUES) : undefined;
-  }
-
   #putMutations(row: Uint8Array, value: Uint8Array, ttlMs: number | undefined): Mutation[] {
     if (ttlMs === undefined) {
       return [{ type: "put", key: row, value: encodeValueRow(value, undefined, this.#memory) }];
@@ -345,10 +313,6 @@ export class KeyRows {
       { type: "put", key: expiryKey(expiresAtMs, row), value: NOTHING },
     ];
   }
-}
-
-async function enableIf(isNeeded: Promise<boolean>, rows: RowAccess): Promise<void> {
-  if (await isNeeded) await rows.enable(NEW_VALUES);
 }
 
 function isSomething(version: number | undefined): boolean {

@@ -1,4 +1,3 @@
-import { NEW_VALUES, usesNewTypesSoon } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import { type RowWitness } from "@kvs/protocol";
 import { type DependentWrite, type Evaluation, type Mutation } from "@kvs/txn";
@@ -8,7 +7,6 @@ import { IndexChanges } from "../indexes/index-changes.ts";
 import { PendingWrites } from "../indexes/packed/pending-writes.ts";
 import { REPLACEMENT_NOTE } from "../language/update/update-trace.ts";
 import { type RowAccess } from "../rows/row-access.ts";
-import { decodeDocumentRow } from "../rows/rows.ts";
 import { type PartSize, type DocumentChange } from "../rows/write-parts.ts";
 import { OrderedWrite } from "./ordered-writes.ts";
 import type { RuledCollection } from "./ruled-collection.ts";
@@ -24,8 +22,6 @@ export interface CollectionRows {
   readonly bypassesValidation?: boolean;
   /** Present for a ruled caller. */
   readonly ruled?: RuledCollection | undefined;
-  /** Whether the documents are known not to need `NEW_VALUES`. */
-  readonly hasOnlyOldTypes?: boolean;
   /** Whether the change log is to report these changes as replacements rather than as updates. */
   readonly marksReplaced?: boolean;
   /** As `InsertRequest.sequences`, if the changes are those of an insert. */
@@ -36,17 +32,13 @@ export interface CollectionRows {
   readonly part?: PartSize | undefined;
 }
 
-/** A write of more documents looks at the clock while it searches them for new types, once for each slice. */
-const AT_ONCE_MAX = 1024;
-const SLICE_DOCUMENTS = 64;
-
 /**
  * All rows that change with some documents: what `evaluate` of `RowAccess.write` returns. Every write of a document ends
  * here, so indexes cannot disagree with the documents, and no write escapes the schema or the rules.
  *
  * @param changes The write must hold the locks of their keys.
- * @returns The mutations at once if the collection has no index or schema, and no feature has to be turned on.
- * @throws {KvsError} `FORBIDDEN`, `CLUSTER_VERSION`, `SCHEMA_VIOLATION`, `COLLECTION_MOVED`; as `IndexChanges` and `PendingWrites`.
+ * @returns The mutations at once if the collection has no index or schema.
+ * @throws {KvsError} `FORBIDDEN`, `SCHEMA_VIOLATION`, `COLLECTION_MOVED`; as `IndexChanges` and `PendingWrites`.
  */
 export function mutationsFor(
   target: CollectionRows,
@@ -56,16 +48,7 @@ export function mutationsFor(
     target.requireNamed?.();
     return changes;
   }
-  return target.ruled === undefined ? withValues(target, changes) : ifAllowed(target, changes);
-}
-
-function withValues(
-  target: CollectionRows,
-  changes: readonly DocumentChange[],
-): Evaluation | Promise<Evaluation> {
-  const enabling = target.hasOnlyOldTypes === true ? undefined : enableValues(target.rows, changes);
-  if (enabling !== undefined) return enabling.then(() => withCatalog(target, changes));
-  return withCatalog(target, changes);
+  return target.ruled === undefined ? withCatalog(target, changes) : ifAllowed(target, changes);
 }
 
 async function ifAllowed(
@@ -73,7 +56,7 @@ async function ifAllowed(
   changes: readonly DocumentChange[],
 ): Promise<Evaluation> {
   await target.ruled!.requireAllowed(changes);
-  return withValues(target, changes);
+  return withCatalog(target, changes);
 }
 
 /** The catalog that a write of this collection has to follow. */
@@ -213,35 +196,4 @@ function marked(target: CollectionRows, changes: readonly DocumentChange[]): rea
     ? changes.map((change) => ({ ...change, note: REPLACEMENT_NOTE }))
     : changes;
   return [...noted, ...replaced.map(({ key }) => replacedMark(key))];
-}
-
-/** Turns `NEW_VALUES` on if one of the documents from this position on needs it. Returns a promise only if it has to wait. */
-function enableValues(
-  rows: RowAccess,
-  changes: readonly DocumentChange[],
-  from = 0,
-): Promise<void> | undefined {
-  if (rows.isEnabled(NEW_VALUES)) return undefined;
-  for (let at = from; at < changes.length; at++) {
-    const change = changes[at]!;
-    if (change.type !== "put") continue;
-    const { hasId, data } = decodeDocumentRow(change.value);
-    const isNeeded = hasId || usesNewTypesSoon(data, rows.budget);
-    if (isNeeded === true) return rows.enable(NEW_VALUES);
-    if (isNeeded !== false) return enableAfter(isNeeded, rows, changes, at + 1);
-    const isDue = changes.length > AT_ONCE_MAX && at % SLICE_DOCUMENTS === 0;
-    const pause = isDue ? rows.budget.wait() : undefined;
-    if (pause !== undefined) return enableAfter(pause, rows, changes, at + 1);
-  }
-  return undefined;
-}
-
-/** Goes on with `enableValues` after a wait. @param waiting Resolves to true if it has found a document that needs the feature. */
-async function enableAfter(
-  waiting: Promise<unknown>,
-  rows: RowAccess,
-  changes: readonly DocumentChange[],
-  from: number,
-): Promise<void> {
-  await ((await waiting) === true ? rows.enable(NEW_VALUES) : enableValues(rows, changes, from));
 }

@@ -51,14 +51,14 @@ export interface CatalogEntry {
   readonly failures?: readonly BuildFailure[];
   /** Encoded `SchemaRules`. */
   readonly schema?: Uint8Array;
-  /** Encoded `DocumentRules`, with the feature `DOCUMENT_RULES`. */
+  /** Encoded `DocumentRules`. */
   readonly rules?: Uint8Array;
   readonly options?: CreateCollectionOptions & GatewayCollectionOptions;
-  /** With the feature `DECLARATIONS`. Only the request `declare` then changes the schema and the validator. */
+  /** If it is present, only the request `declare` changes the schema and the validator. */
   readonly declared?: Declaration;
   /** Of a time series: the length of its windows, which stays when its options change. */
   readonly windowMs?: number;
-  /** Of a time series that was created with the feature `SERIES_DIRECTORIES`. */
+  /** Set for a time series with a `metaField`, unless it was created before format 18. */
   readonly hasDirectory?: true;
   /** Whether no name leads to the space any more, and its rows are being freed. */
   readonly isDropped?: true;

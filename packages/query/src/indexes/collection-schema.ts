@@ -17,7 +17,6 @@ import { parseCollation } from "../language/collation/collation.ts";
 import { describeIdOf, idOf } from "../rows/document-id.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { spaceOfRow, storedDocument } from "../rows/rows.ts";
-import { hasGeoTest } from "../language/filter/geo-test.ts";
 import { parseFilter } from "../language/filter/parse-filter.ts";
 import { showValue } from "../language/show-value.ts";
 import { type StoredDocument, wholeBytes } from "../language/sort/sorted-runs.ts";
@@ -187,11 +186,6 @@ export function checkValidator(options: ValidatorOptions): void {
     throw protocolError("BAD_OPTION", message, { details: { mongoCode: 2 } });
   }
   if (options.validator !== undefined) parseFilter(options.validator);
-}
-
-/** Whether the validator needs the format of `GEO_INDEXES`. An older program could not parse it, and so not open its collection. */
-export function validatesPlaces({ validator }: ValidatorOptions): boolean {
-  return validator !== undefined && hasGeoTest(parseFilter(validator));
 }
 
 /** Thrown as it is, such an error would stop a report, and refuse a write that should only be warned of. */

@@ -1,11 +1,4 @@
-import {
-  ByteWriter,
-  type Feature,
-  type MemberNames,
-  type Turns,
-  compareBytes,
-  copyBytes,
-} from "@kvs/codec";
+import { ByteWriter, type MemberNames, type Turns, compareBytes, copyBytes } from "@kvs/codec";
 import { ManyFields, isKvsError } from "@kvs/env";
 import { KeySorter, type RowBytes, encodePuts } from "@kvs/txn";
 import { type RowAccess } from "../rows/row-access.ts";
@@ -164,9 +157,9 @@ export class EntryRun extends ManyFields {
     this.#documents.push(this.documentCount - 1);
   }
 
-  /** The rows of the flags that the entries need, and the feature if there is one. */
-  needs(): { readonly flags: readonly Uint8Array[]; readonly feature: Feature | undefined } {
-    return { flags: flagKeys(this.#index, this.#flags), feature: this.#flags.feature };
+  /** The keys of the flags that the entries need. */
+  flagKeys(): readonly Uint8Array[] {
+    return flagKeys(this.#index, this.#flags);
   }
 
   /** A copy of the row key of a document. */

@@ -67,7 +67,7 @@ export class IndexChanges implements SecondaryWrites {
     this.#flags = indexes.map(() => ({ arrays: 0, isCut: false }));
   }
 
-  /** Finds the rows. Call it once. @throws {KvsError} `INDEX_BAD_DOCUMENT`, `TXN_TOO_LARGE`, `MEMORY_LIMIT`, `CLUSTER_VERSION`. */
+  /** Finds the rows. Call it once. @throws {KvsError} `INDEX_BAD_DOCUMENT`, `TXN_TOO_LARGE`, `MEMORY_LIMIT`. */
   async find(changes: readonly DocumentChange[], part?: PartSize): Promise<void> {
     for (let at = 0; at < changes.length; at++) {
       const change = changes[at]!;
@@ -188,13 +188,9 @@ export class IndexChanges implements SecondaryWrites {
     }
   }
 
-  /** Returns no promise where the entries need neither a feature that is off nor a flag. */
+  /** Returns no promise where the entries need no flag. */
   #settleFlags(): Promise<void> | undefined {
     const keys = this.#indexes.flatMap((index, at) => flagKeys(index, this.#flags[at]!));
-    for (const { feature } of this.#flags) {
-      const enabling = feature === undefined ? undefined : this.#rows.enable(feature);
-      if (enabling !== undefined) return enabling.then(() => this.#noteFlags(keys));
-    }
     return keys.length > 0 ? this.#noteFlags(keys) : undefined;
   }
 

@@ -3,7 +3,6 @@ import {
   ByteWriter,
   type AnyDocument,
   type DocumentValue,
-  type Feature,
   ListedObject,
   SHORT_DOCUMENT_BYTES,
   SHORT_LIVED_SLAB_BYTES,
@@ -126,8 +125,6 @@ export interface FoundFlags {
   isCut: boolean;
   /** The keys of further flags, which the kind of the index defines. Each is here once, under any name. */
   others?: Map<string, Uint8Array>;
-  /** Must be on before the entries are written, because an older program could not compute them again to remove them. */
-  feature?: Feature;
 }
 
 /** Entries of one document in one index, as in MongoDB: their keys take some 20 MB and half a second. */

@@ -13,7 +13,8 @@
  * 2. Write an `IndexKind` in a folder beside `ordered/` and `text/`. If its keys are values in their order, followed by the
  *    id, then `IndexKeys` writes its entries, `PlanSearch` finds its bounds, and the costs and readers in plans/ serve it.
  *    If a row must hold many documents, give its indexes a `Packing` (packed/packing.ts) in place of entries.
- * 3. List it in `INDEX_KINDS`, and give it the next format number (codec's data-format.ts) as its `feature`.
+ * 3. List it in `INDEX_KINDS`. The previous release cannot read it, so refuse it until the data has the newest format
+ *    (codec's data-format.ts).
  *
  * Every kind keeps these rules:
  *
@@ -24,14 +25,7 @@
  * 3. No write updates a row that all documents share: all writers would wait for its lock. A flag is written once, and stays.
  * 4. All rows lie in the space of the index, so that a drop frees them. A key that begins with 00 is not an entry.
  */
-import type {
-  AnyDocument,
-  ByteWriter,
-  DocumentObject,
-  DocumentValue,
-  Feature,
-  Turns,
-} from "@kvs/codec";
+import type { AnyDocument, ByteWriter, DocumentObject, DocumentValue, Turns } from "@kvs/codec";
 import type { IndexDefinition, IndexState, IndexSyntax } from "@kvs/protocol";
 import type { Collation } from "../language/collation/collation.ts";
 import type { DocumentMeta } from "../language/document-meta.ts";
@@ -53,10 +47,6 @@ export interface IndexKind {
   readonly name: string;
   /** Two definitions give the same rows only if they agree in the options that this lists. */
   readonly syntax: IndexSyntax;
-  /** It is enabled before the first index of this kind is stored. */
-  readonly feature: Feature;
-  /** A feature of a later format that a checked definition needs, in place of `feature`. */
-  laterFeature?(definition: IndexDefinition): Feature | undefined;
   /** Whether an index that names no collation takes that of its collection. */
   readonly inheritsCollation: boolean;
   /** Whether a collection can have only one index of this kind. */
@@ -80,7 +70,7 @@ export interface IndexKind {
 
   /**
    * A second meaning of a definition whose defaults have changed between releases, as it would be given. An index of that
-   * form satisfies the request. A new one gets that form while a node is too old for the first.
+   * form satisfies the request.
    *
    * @param checked What `check` has made of `given`.
    */

@@ -1,5 +1,3 @@
-import type { Feature } from "@kvs/codec";
-import type { IndexDefinition } from "@kvs/protocol";
 import { PLANE_KIND, SPHERE_KIND } from "./geo/geo-kinds.ts";
 import type { IndexKind } from "./index-kind.ts";
 import { ORDERED_KIND } from "./ordered/ordered-kind.ts";
@@ -24,12 +22,6 @@ export function kindOf(key: readonly (readonly [string, unknown])[]): IndexKind 
   const hasField = ({ syntax }: IndexKind): boolean =>
     key.some(([path, order]) => syntax.hasField(path, order));
   return INDEX_KINDS.find(hasField) ?? ORDERED_KIND;
-}
-
-/** What must be on before an index with this checked definition is stored. */
-export function featureOf(definition: IndexDefinition): Feature {
-  const kind = kindOf(definition.key);
-  return kind.laterFeature?.(definition) ?? kind.feature;
 }
 
 /** The kind that has an operator which `INDEX_SYNTAX` or its `fieldOperators` list. */

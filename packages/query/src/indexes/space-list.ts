@@ -1,6 +1,4 @@
 import {
-  COLLECTIONS,
-  DATABASE_NAMES,
   type DocumentObject,
   type Key,
   decodeDocument,
@@ -32,11 +30,6 @@ import { COUNTER_ROW, advanceCounter } from "../rows/space-counter.ts";
 
 /** What a space holds. */
 export type SpaceKind = "kv" | "collection";
-
-/** The names of collections that commit 30e44e9 can reach. */
-const FIRST_NAMES = /^[\w.-]{0,128}$/;
-/** The names of databases that programs of the formats 1 and 2 open. */
-const FIRST_DATABASE_NAMES = /^[\w-]+$/;
 
 /** What the list has under a name. */
 export interface Listed {
@@ -368,7 +361,7 @@ export class SpaceList {
     }
   }
 
-  /** Commit 30e44e9 writes into a dropped collection and leaves its row as it is. */
+  /** In stored data, a collection that was dropped in place may have documents although its row has `isDropped`. */
   async exists({ space, isDropped }: Listed, rows: Walker = this.#rows): Promise<boolean> {
     if (space === undefined || isDropped !== true) return space !== undefined;
     for await (const some of rows.walk({ ...rowRange(space, undefined, undefined), limit: 1 })) {
@@ -541,8 +534,6 @@ export class SpaceList {
 
   async #make(place: Place, isHidden: boolean): Promise<number> {
     const key = listKey(place.database, place.kind, place.name);
-    if (!FIRST_DATABASE_NAMES.test(place.database)) await this.#rows.enable(DATABASE_NAMES);
-    if (!FIRST_NAMES.test(place.name)) await this.#rows.enable(COLLECTIONS);
     const evaluate = async (): Promise<readonly Mutation[]> => {
       const listed = readListed(await this.#rows.readForWrite(key));
       if (listed.space !== undefined && (isHidden || listed.isDropped !== true)) return [];

@@ -122,7 +122,6 @@ function writeRow(writer: ByteWriter, version: number, id: DocumentValue, rest: 
 export class Insertion {
   /** Exact values. */
   readonly ids: DocumentValue[] = [];
-  #flatCount = 0;
   readonly #writer: ByteWriter;
   /** Holds a document while an `_id` that is no text is put before it. */
   #rest: ByteWriter | undefined;
@@ -138,11 +137,6 @@ export class Insertion {
     writer.reset();
   }
 
-  /** Whether none of them can need `NEW_VALUES`. */
-  get hasOnlyOldTypes(): boolean {
-    return this.#flatCount === this.ids.length;
-  }
-
   add(document: object): void {
     const id = givenId(document);
     const isUsual =
@@ -150,9 +144,8 @@ export class Insertion {
       (id === undefined || isDocumentId(id));
     if (!isUsual) return this.addEncoded(encodeDocument(document as DocumentObject));
     writeDocumentHead(this.#writer, 1);
-    const isFlat = tryEncodeWithout(document as DocumentObject, "_id", this.#writer);
-    if (isFlat === undefined) encodeDocumentInto(withoutId(document), this.#writer);
-    else if (isFlat) this.#flatCount++;
+    if (!tryEncodeWithout(document as DocumentObject, "_id", this.#writer))
+      encodeDocumentInto(withoutId(document), this.#writer);
     return this.#end(id);
   }
 
@@ -168,10 +161,7 @@ export class Insertion {
       requireObject(bytes);
     }
     const text = flat === undefined ? writeWithoutMember(writer, bytes, ID) : flat.text;
-    if (text === undefined || isDocumentId(text)) {
-      if (flat !== undefined) this.#flatCount++;
-      return this.#end(text);
-    }
+    if (text === undefined || isDocumentId(text)) return this.#end(text);
     const walk = new MemberWalk(bytes, ID);
     walk.find();
     const id = idAt(walk);

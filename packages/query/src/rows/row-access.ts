@@ -1,4 +1,3 @@
-import { type Feature } from "@kvs/codec";
 import {
   type CancelSignal,
   type Clock,
@@ -58,12 +57,6 @@ interface CommonAccess {
   nowMs(): number;
   /** The time of the moment that reads see, in milliseconds since 1970. What had expired by then is absent. */
   readMs(): number;
-  /** Whether `enable` is known to have nothing to do. */
-  isEnabled(feature: Feature): boolean;
-  /**
-   * As `EngineDependencies.enable`; `undefined` if it is on. `evaluate` of `write` may call it, which keeps the write's place.
-   */
-  enable(feature: Feature): Promise<void> | undefined;
   /**
    * Reserves a place in the order of writes, for a write that does not know its rows yet.
    *

@@ -1,4 +1,5 @@
-import { ByteSlabs, COMMIT_STREAM, FIRST_FORMAT, type Feature } from "@kvs/codec";
+import { ByteSlabs } from "@kvs/codec";
+import { FORMAT_25 } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   type Clock,
@@ -13,6 +14,7 @@ import {
   type Trace,
   TurnBudget,
   type ValueSource,
+  isKvsError,
   noTrace,
 } from "@kvs/env";
 import { type NumberedWrite, type RequestContext, UuidSource } from "@kvs/protocol";
@@ -89,8 +91,8 @@ export interface RowStoreDependencies {
   readonly trace?: Trace;
   readonly log: Pick<CommitLog, "nowMs" | "requireNew" | "admit" | "passOver">;
   readonly changes?: ChangeStage;
-  /** As `EngineDependencies.enable`. */
-  readonly enable: (feature: Feature) => Promise<void>;
+  /** As `EngineDependencies.raiseFormat`. */
+  readonly raiseFormat?: ((format: number) => Promise<void>) | undefined;
 }
 
 /**
@@ -121,9 +123,7 @@ export class RowStore extends ManyFields implements StoreAccess {
   readonly #copies = new ByteSlabs();
   readonly #log: RowStoreDependencies["log"];
   readonly #changes: ChangeStage | undefined;
-  readonly #enable: RowStoreDependencies["enable"];
-  /** Features up to this format are known to be on. */
-  #format = FIRST_FORMAT;
+  readonly #raiseFormat: RowStoreDependencies["raiseFormat"];
   #openWalks = 0;
 
   constructor(deps: RowStoreDependencies) {
@@ -146,7 +146,7 @@ export class RowStore extends ManyFields implements StoreAccess {
     this.transactions = deps.transactions;
     this.#log = deps.log;
     this.#changes = deps.changes;
-    this.#enable = deps.enable;
+    this.#raiseFormat = deps.raiseFormat;
   }
 
   /** The newest timestamp that readers see. */
@@ -164,12 +164,6 @@ export class RowStore extends ManyFields implements StoreAccess {
     return this.#openWalks;
   }
 
-  /** Continuous backups raise the format of a writable store. A new store has such a format too, so a backup is not certain. */
-  get mayBeBackedUp(): boolean {
-    if (this.#rows.isReadOnly === true) return false;
-    return (this.#rows.format ?? FIRST_FORMAT) >= COMMIT_STREAM.format;
-  }
-
   get isLogging(): boolean {
     return this.#changes?.isOn === true;
   }
@@ -182,15 +176,20 @@ export class RowStore extends ManyFields implements StoreAccess {
     return this.nowMs();
   }
 
-  isEnabled({ format }: Feature): boolean {
-    return format <= this.#format;
-  }
-
-  enable(feature: Feature): Promise<void> | undefined {
-    if (this.isEnabled(feature)) return undefined;
-    return this.#enable(feature).then(() => {
-      this.#format = Math.max(this.#format, feature.format);
-    });
+  /**
+   * Whether forms that release 0.2.0 would misread may be stored. It raises the format if it can, and once true it stays true.
+   *
+   * @throws {KvsError} `NOT_LEADER`; errors of the disk.
+   */
+  async hasFormat25(): Promise<boolean> {
+    if (this.#raiseFormat === undefined) return false;
+    try {
+      await this.#raiseFormat(FORMAT_25);
+      return true;
+    } catch (error) {
+      if (!isKvsError(error, "CLUSTER_VERSION")) throw error;
+      return false;
+    }
   }
 
   begin(isOrdered?: boolean): WriteCall {

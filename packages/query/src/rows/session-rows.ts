@@ -12,14 +12,7 @@
  * 4. Errors are given again only to a write of the same collection: its rights decide how much of them is shown.
  * 5. An owner that may not write stores nothing. Its rights keep a late copy from taking effect.
  */
-import {
-  ByteReader,
-  ByteWriter,
-  RETRYABLE_WRITES,
-  UUID,
-  concatBytes,
-  decodeExactAt,
-} from "@kvs/codec";
+import { ByteReader, ByteWriter, UUID, concatBytes, decodeExactAt } from "@kvs/codec";
 import { KvsError, isKvsError, withoutCode } from "@kvs/env";
 import {
   type ModifyAnswer,
@@ -167,8 +160,6 @@ export class SessionRow {
     execute: () => Promise<ModifyAnswer>,
     onCommit: RequestContext["onCommit"],
   ): Promise<ModifyAnswer> {
-    const enabling = this.#rows.enable(RETRYABLE_WRITES);
-    if (enabling !== undefined) await enabling;
     let own: Result;
     try {
       const answer = await execute();
@@ -246,14 +237,12 @@ export class SessionRow {
 
   /** The last write of a transaction before its commit. */
   async noteCommit(transaction: RowAccess): Promise<void> {
-    await this.#rows.enable(RETRYABLE_WRITES);
     await this.lock(transaction);
     await transaction.write([], () => this.mutations(this.#commitAnswer, State.COMMITTED));
   }
 
   /** The version under which the transaction was committed; 0 if it was not, and then it never will be. */
   async settleCommit(): Promise<Timestamp> {
-    if (!this.#isReadOnly) await this.#rows.enable(RETRYABLE_WRITES);
     const own = { state: State.ABORTED, answer: this.#commitAnswer };
     const { state, answer, version = 0 } = await this.#settle(own);
     this.#recall?.(answer.document);

@@ -22,9 +22,8 @@ import {
 } from "@kvs/env";
 import { type Mutation, type Store, UNORDERED } from "@kvs/txn";
 import { BackgroundTask } from "./background-task.ts";
-import type { RowAccess } from "./row-access.ts";
+import type { RowStore } from "./row-store.ts";
 import { COUNTER_ROW, decodeCounter, drawSecret, putCounter } from "./space-counter.ts";
-import { tryEnable } from "./try-enable.ts";
 
 /** The length of a token tells the length of its values only in such steps. */
 const PADDING_BYTES = 32;
@@ -67,7 +66,7 @@ export class TokenSeals {
   }
 
   /** Begins rule 3, in the engine that writes. */
-  start(rows: RowAccess): void {
+  start(rows: RowStore): void {
     this.#task = new BackgroundTask(this.#environment.clock, async () => {
       const demand = this.#demand;
       try {
@@ -93,11 +92,11 @@ export class TokenSeals {
   }
 
   /** @returns False if the store still needs a secret. */
-  async #tryAddSecret(rows: RowAccess, mayRaiseFormat: boolean): Promise<boolean> {
+  async #tryAddSecret(rows: RowStore, mayRaiseFormat: boolean): Promise<boolean> {
     const row = await this.#source.read(COUNTER_ROW);
     if (row === undefined || decodeCounter(row).secret !== undefined) return true;
-    if (!mayRaiseFormat && (this.#source.format ?? 0) < FORMAT_25.format) return false;
-    if (!(await tryEnable(rows, FORMAT_25))) return false;
+    if (!mayRaiseFormat && (this.#source.format ?? 0) < FORMAT_25) return false;
+    if (!(await rows.hasFormat25())) return false;
     const evaluate = async (): Promise<readonly Mutation[]> => {
       const { space, secret } = decodeCounter((await rows.readForWrite(COUNTER_ROW))!);
       return secret === undefined ? [putCounter({ space, secret: drawSecret(rows.random) })] : [];

@@ -1,4 +1,3 @@
-import { type Feature } from "@kvs/codec";
 import { type Clock, type EngineTurns, ManyFields, type Random, type TimeZones } from "@kvs/env";
 import { type RequestContext, type UuidSource } from "@kvs/protocol";
 import {
@@ -91,14 +90,6 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
 
   readMs(): number {
     return this.#isOfOneMoment ? (this.#readMs ??= this.#rows.nowMs()) : this.#rows.nowMs();
-  }
-
-  isEnabled(feature: Feature): boolean {
-    return this.#rows.isEnabled(feature);
-  }
-
-  enable(feature: Feature): Promise<void> | undefined {
-    return this.#rows.enable(feature);
   }
 
   begin(): WriteCall {
@@ -290,8 +281,6 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
       publishedTs,
       nowMs: () => this.nowMs(),
       readMs: () => this.readMs(),
-      isEnabled: (feature) => this.isEnabled(feature),
-      enable: (feature) => this.enable(feature),
       begin: () => this.begin(),
       end: (call) => this.end(call),
       read: (row, test) => admitted.then(() => this.read(row, test)),

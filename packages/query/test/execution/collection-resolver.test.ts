@@ -72,25 +72,6 @@ test.each(WRITES)(
     }),
 );
 
-test("a drop of the database goes on while one of its collections becomes a time series", () =>
-  withThings(newStorage(), async ({ database, things, environment }) => {
-    const earlier = database.collection<{ _id: string }>("earlier");
-    await earlier.insert({ _id: "a" });
-    await things.insert({ _id: "a" });
-    const holder = await database.begin({ mode: "pessimistic" });
-    await holder.collection("earlier").updateOne({ _id: "a" }, { $set: { n: 1 } });
-    const dropping = database.dropDatabase();
-    await sleep(environment.clock, 10);
-
-    await things.drop();
-    await database.createCollection("things", { timeseries });
-    await things.insert({ at });
-    await holder.rollback();
-    await dropping;
-
-    expect((await database.stats()).collections).toEqual([]);
-  }));
-
 const SCORED = { pipelines: { one: [{ $score: { score: 1 } }] }, normalization: "none" };
 
 test.each([

@@ -1,8 +1,6 @@
-import { FIRST_FORMAT, SCHEMAS } from "@kvs/codec";
 import { type Environment, type Trace, createRandom } from "@kvs/env";
 import { REPORTED_VIOLATIONS_MAX } from "@kvs/protocol";
 import { InstantWorld, type SimStorage } from "@kvs/sim";
-import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { openDatabase } from "../../src/index.ts";
 import { PART_DOCUMENTS } from "../../src/engine/catalog/schema-requests.ts";
@@ -14,14 +12,7 @@ function run<T>(storage: SimStorage, body: (environment: Environment) => Promise
   return new InstantWorld(storage, { random: createRandom(1), answers: "in-turn" }).run(body);
 }
 
-function formatOf(storage: SimStorage): Promise<number> {
-  return run(
-    storage.worstCase(),
-    async (environment) => (await Store.open(environment, { ...SMALL, path: "data" })).format,
-  );
-}
-
-test("a schema raises the format of the store, unless it is refused, and outlives a crash", async () => {
+test("a malformed schema is refused, and a valid one outlives a crash", async () => {
   const storage = newStorage();
   await withDatabase(storage, async (database) => {
     const things = database.collection("things");
@@ -31,11 +22,9 @@ test("a schema raises the format of the store, unless it is refused, and outlive
     });
     expect(await things.dropSchema()).toBe(false);
   });
-  expect(await formatOf(storage)).toBe(FIRST_FORMAT);
 
   await withDatabase(storage, (database) => database.collection("things").setSchema(NATURAL));
 
-  expect(await formatOf(storage)).toBe(SCHEMAS.format);
   await withDatabase(storage.worstCase(), async (database) => {
     await expect(database.collection("things").insert({ n: -1 })).rejects.toMatchObject({
       code: "SCHEMA_VIOLATION",

@@ -1,11 +1,4 @@
-import {
-  Double,
-  FIRST_FORMAT,
-  RETRYABLE_WRITES,
-  SHORT_DOCUMENT_BYTES,
-  encodeDocument,
-  encodeUtf8,
-} from "@kvs/codec";
+import { Double, SHORT_DOCUMENT_BYTES, encodeDocument, encodeUtf8 } from "@kvs/codec";
 import { sleep } from "@kvs/env";
 import {
   type DatabaseExecutor,
@@ -125,16 +118,6 @@ test("a lower number is refused, and other sessions count for themselves", () =>
     await executorOf(opened).execute(request, numbered(4, "t"));
 
     expect(await opened.things.count({})).toBe(2);
-  }));
-
-test("the first row raises the format of the store", () =>
-  withThings(newStorage(), async (opened) => {
-    await opened.things.insert({ _id: "a" });
-    expect(opened.store.format).toBe(FIRST_FORMAT);
-
-    await write(opened, 1, requestOf([insert({ _id: "b" })]));
-
-    expect(opened.store.format).toBe(RETRYABLE_WRITES.format);
   }));
 
 test.each([8 << 20, 100])("an answer of %i bytes and more is given again whole", (length) =>

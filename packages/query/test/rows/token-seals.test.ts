@@ -100,8 +100,8 @@ test.each(KINDS)("a token of %s works on a follower, but not in another database
 test.each(KINDS)("tokens of %s stay plain beside an old node, and are refused later", (kind) =>
   withStore(async (open, store) => {
     await removeSecret(store);
-    const enable = (): Promise<void> => Promise.reject(protocolError("CLUSTER_VERSION", "old"));
-    const mixed = await open({ enable });
+    const refusal = protocolError("CLUSTER_VERSION", "old");
+    const mixed = await open({ raiseFormat: () => Promise.reject(refusal) });
     const plain = (await PAGES[kind](mixed.database("app"))).token;
     expect(showsEmail(plain)).toBe(true);
     expect((await PAGES[kind](mixed.database("app"), plain)).name).toBe("bob");
@@ -120,9 +120,9 @@ test("a follower of an old store seals its tokens once the store has format 25",
     await open();
     const follower = (await open({ isReadOnly: true })).database("app");
     await sleep(clock, 60_000);
-    expect(store.format).toBeLessThan(FORMAT_25.format);
+    expect(store.format).toBeLessThan(FORMAT_25);
 
-    await store.raiseFormat(FORMAT_25.format);
+    await store.raiseFormat(FORMAT_25);
     await sleep(clock, 60_000);
 
     expect(showsEmail((await PAGES.find(follower)).token)).toBe(false);

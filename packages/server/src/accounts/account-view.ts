@@ -80,14 +80,13 @@ export interface Accounts extends AccountView {
    * Makes a change, on the leader. It checks no rights.
    *
    * @param allow Called in the turn in which the change is evaluated; what it throws refuses the change.
-   * @throws {KvsError} `NOT_LEADER`, `CLUSTER_VERSION`, and as `Users`.
+   * @throws {KvsError} `NOT_LEADER`, and as `Users`.
    */
   change(change: AccountChange, context: RequestContext, allow?: () => void): Promise<void>;
   /**
    * Makes a user with the role `admin`, on the leader, if there is no account.
    *
-   * @throws {KvsError} `ACCOUNT_EXISTS` if there is any; `BAD_OPTION` for the name or the verifier; `NOT_LEADER`,
-   *   `CLUSTER_VERSION`.
+   * @throws {KvsError} `ACCOUNT_EXISTS` if there is any; `BAD_OPTION` for the name or the verifier; `NOT_LEADER`.
    */
   createFirstAdministrator(name: string, verifier: ScramVerifier): Promise<void>;
 }

@@ -24,7 +24,6 @@ import {
   covers,
   grantsOf,
   grantsUnderRules,
-  isRuled,
 } from "./rights.ts";
 
 /** Every node has all accounts in memory: some 10 MB at these bounds. The first user of a tenant does not count. */
@@ -57,14 +56,6 @@ export function evaluateChange(
   }
   const value = environment.random.fill(new Uint8Array(TOKEN_KEY_BYTES));
   return [evaluation.createUser(), { type: "put", key: TOKEN_KEY, value }];
-}
-
-/** Whether a change stores the access `ruled`. An older node could not read such a role, and would not know the built-in one. */
-export function storesRuled(
-  { roles }: AccountRows,
-  { grant = [], grants = [] }: AccountChange,
-): boolean {
-  return [...grants, ...grantsOf(grant, roles)].some(isRuled);
 }
 
 /** One method for each action. */

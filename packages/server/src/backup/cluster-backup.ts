@@ -24,7 +24,6 @@ import {
   HOLD_BYTES_DEFAULT,
   storeContents,
 } from "@kvs/archive/core";
-import { CLUSTER_BACKUPS } from "@kvs/codec";
 import { KvsError, assert, ignoreFailure, isKvsError, withoutCode } from "@kvs/env";
 import {
   type BackupOverview,
@@ -307,7 +306,6 @@ class TermSource {
   }
 
   async #updateState(change: (state: string | undefined) => string): Promise<void> {
-    await this.#engine.enable(CLUSTER_BACKUPS);
     await this.#deps.timelines.begin(this.#engine);
     if (this.#saved === undefined) await this.#save(this.#stream.newest);
     await updateWriters(this.#database, change);

@@ -3,7 +3,7 @@
  * proof by which the receiver tells a node from anybody else. send.ts makes the calls over HTTP, and admit.ts checks them.
  *
  * The proofs differ, because a cluster may run without TLS or without logins, and some calls must work even then. Nodes of
- * different releases call each other, so a change of a path, a format or a proof needs a feature of the cluster.
+ * different releases call each other, so a change of a path, a format or a proof needs a new data format of the cluster.
  *
  * A standby asks its primary by ordinary requests of the client protocol, with a login and rights. Those have their rows in
  * `@kvs/protocol`.

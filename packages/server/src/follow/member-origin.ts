@@ -1,4 +1,3 @@
-import { FOLLOWERS } from "@kvs/codec";
 import { BASELINE_FORMAT } from "@kvs/codec/internal";
 import { type CancelSignal, type Environment, ignoreFailure } from "@kvs/env";
 import { type FollowRequest, notLeader } from "@kvs/protocol";
@@ -23,10 +22,7 @@ import { RaftCommitStream } from "./raft-commit-stream.ts";
 
 /** The row that makes every member keep its recent log. */
 const FOLLOWED_KEY = "followed";
-/**
- * The pause between two attempts to write that row and to raise the data format. An attempt may wait for a member that
- * is down.
- */
+/** The pause between two attempts to write that row. */
 const MARK_PAUSE_MS = 30_000;
 
 /** Whether a node may follow. @param secret `undefined` if a certificate has proven the name. */
@@ -143,7 +139,7 @@ export class MemberOrigin implements StreamOrigin {
   /**
    * Admits stream readers, and lets other members ask for the head, which is how they make the leader write. Without
    * TLS a member's secret is the cluster id, as between Raft's peers, and anybody can learn that id. A single server
-   * has no other members, so a stranger cannot use this to make it raise its data format.
+   * has no other members, so a stranger cannot use this to make it write.
    */
   admits(name: string, secret: string | undefined, request: FollowRequest["type"]): boolean {
     const { roster, admitsFollower } = this.#deps;
@@ -177,15 +173,9 @@ export class MemberOrigin implements StreamOrigin {
     return commits.map((each) => (isSecret(each) ? { ...each, isCompressible: false } : each));
   }
 
-  /**
-   * Whether the cluster is fully prepared for stream readers. Raising the data format needs every member, so it is done
-   * early. A later planned switch to the standby then works even if a member is down.
-   */
+  /** Whether the cluster has recorded that it keeps its log for stream readers. */
   get #isMarked(): boolean {
-    const { accounts, state } = this.#deps;
-    return (
-      accounts.clusterRows.get(FOLLOWED_KEY) === true && state.store.format >= FOLLOWERS.format
-    );
+    return this.#deps.accounts.clusterRows.get(FOLLOWED_KEY) === true;
   }
 
   get #leads(): boolean {
@@ -200,9 +190,7 @@ export class MemberOrigin implements StreamOrigin {
   async #markFollowed(): Promise<void> {
     const { engine } = this.#deps.replica.leadership;
     if (engine === undefined) return void (await this.#askLeader().head());
-    const isFollowed = this.#deps.accounts.clusterRows.get(FOLLOWED_KEY) === true;
-    if (!isFollowed) await engine.database(CLUSTER_DATABASE).kv.put(FOLLOWED_KEY, true);
-    await engine.enable(FOLLOWERS);
+    await engine.database(CLUSTER_DATABASE).kv.put(FOLLOWED_KEY, true);
   }
 
   async #noteWatch(): Promise<void> {

@@ -69,7 +69,7 @@ export class ProxyGuard {
   }
 
   get #mayHaveOldNodes(): boolean {
-    return (this.#deps.accounts?.enabledFormat ?? 0) < FORMAT_25.format;
+    return (this.#deps.accounts?.enabledFormat ?? 0) < FORMAT_25;
   }
 
   #refuse(message: string, address: string): false {

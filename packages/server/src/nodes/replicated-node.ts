@@ -1,4 +1,3 @@
-import { type Feature } from "@kvs/codec";
 import { type Connection, type Environment, isKvsError, sleep } from "@kvs/env";
 import {
   type ClusterStatus,
@@ -337,14 +336,14 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   }
 
   /**
-   * Turns a feature on in the whole cluster, for good; at once if it is on.
+   * Raises the whole cluster to a data format now, unless it has that format. The leader also does so by itself.
    *
    * @throws {KvsError} `CLUSTER_VERSION` if a node is too old for it; `NOT_LEADER`; errors of the disk.
    */
-  async enable(feature: Feature): Promise<void> {
+  async raiseFormat(format: number): Promise<void> {
     const { replica } = this.#deps;
     replica.leadership.require();
-    await replica.engine.enable(feature);
+    await replica.raiseFormat!(format);
   }
 
   addNode(options: AddNodeOptions): Promise<JoinToken> {

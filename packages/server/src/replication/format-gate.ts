@@ -1,4 +1,4 @@
-import { type Feature, FIRST_FORMAT, newestFormat } from "@kvs/codec";
+import { FIRST_FORMAT, newestFormat } from "@kvs/codec";
 import { BASELINE_FORMAT } from "@kvs/codec/internal";
 import { type Environment, Mutex, ignoreFailure, isKvsError, sleep } from "@kvs/env";
 import { type NodeRecord, notLeader, protocolError } from "@kvs/protocol";
@@ -69,14 +69,14 @@ export class FormatGate {
   }
 
   /**
-   * Turns a feature on permanently, for all members; returns at once if it is on. Call it on the leader.
+   * Turns a format on permanently, for all members; returns at once if it is on. Call it on the leader.
    *
    * @throws {KvsError} `CLUSTER_VERSION`: the message names the members that do not know it, or do not answer;
-   *   `NOT_LEADER`; errors of the disk. Nothing of the feature may be written then.
+   *   `NOT_LEADER`; errors of the disk. Nothing of the format may be written then.
    */
-  async enable(feature: Feature): Promise<void> {
-    if (feature.format <= Math.max(this.#enabled, BASELINE_FORMAT)) return;
-    await this.#enabling.run(() => this.#turnOn(feature));
+  async raise(format: number): Promise<void> {
+    if (format <= Math.max(this.#enabled, BASELINE_FORMAT)) return;
+    await this.#enabling.run(() => this.#turnOn(format));
   }
 
   /** Begins to raise the cluster in the background, as far as all members are ready. The leader calls it periodically. */
@@ -90,8 +90,7 @@ export class FormatGate {
       ...this.#replicasBelow(this.#newest).map(({ newest }) => newest),
     );
     if (format <= this.#enabled) return;
-    const feature = { name: `data format ${format}`, format };
-    this.#enabling.run(() => this.#turnOn(feature)).catch(ignoreFailure); // the next call retries
+    this.#enabling.run(() => this.#turnOn(format)).catch(ignoreFailure); // the next call retries
   }
 
   /**
@@ -106,7 +105,7 @@ export class FormatGate {
     this.#tell();
     if (!isAlone || !this.#mayRaiseUnasked || this.#unreadyFor(this.#newest).length > 0) return;
     try {
-      await this.#raise(this.#newest);
+      await this.#raiseOwn(this.#newest);
     } catch (error) {
       if (!isKvsError(error) || !error.retryable) throw error;
     }
@@ -123,44 +122,28 @@ export class FormatGate {
     return !isOnlyReading(environment) && !state.store.isBeingCopied && !fence.isRaised;
   }
 
-  async #turnOn(feature: Feature): Promise<void> {
+  async #turnOn(format: number): Promise<void> {
     this.#enabled = Math.max(this.#enabled, await this.#deps.book.format());
-    if (feature.format <= this.#enabled) return;
-    const old = this.#replicasBelow(feature.format);
-    if (old.length > 0) throw this.#refuse(feature, old);
-    await this.#untilAll(feature, ({ newest }) => newest);
-    await this.#raise(feature.format);
-    await this.#untilAll(feature, ({ current }) => current);
-    await this.#record(feature);
+    if (format <= this.#enabled) return;
+    const old = this.#replicasBelow(format);
+    if (old.length > 0) throw this.#refuse(format, old);
+    await this.#untilAll(format, ({ newest }) => newest);
+    await this.#raiseOwn(format);
+    await this.#untilAll(format, ({ current }) => current);
+    await this.#record(format);
   }
 
-  /** Whether this node has applied the entry that turns a feature on. It turns nothing on. */
-  async isEnabled({ format }: Feature): Promise<boolean> {
-    return (
-      format <= Math.max(this.#enabled, BASELINE_FORMAT) ||
-      format <= (await this.#deps.book.format())
-    );
-  }
-
-  /** As `LocalReplica.isKnownToAll`. It turns nothing on, so the cluster can still be downgraded. */
-  isKnownToAll({ format }: Feature): boolean | undefined {
-    if (this.#deps.state.store.format >= format) return true; // it was raised after all had reported that they know it
-    const unready = this.#unreadyFor(format);
-    if (unready.some((member) => isTooOld(member, format))) return false;
-    return unready.length === 0 || undefined;
-  }
-
-  async #record(feature: Feature): Promise<void> {
+  async #record(format: number): Promise<void> {
     const { book, environment } = this.#deps;
     await book.change(async (change) => {
       const { members } = await change.members();
-      const missing = this.#membersBelow(feature.format, members, ({ current }) => current);
-      if (missing.length > 0) throw this.#refuse(feature, missing); // members that were invited meanwhile
-      await change.setFormat(feature.format);
+      const missing = this.#membersBelow(format, members, ({ current }) => current);
+      if (missing.length > 0) throw this.#refuse(format, missing); // members that were invited meanwhile
+      await change.setFormat(format);
     });
-    this.#enabled = Math.max(this.#enabled, feature.format);
+    this.#enabled = Math.max(this.#enabled, format);
     environment.trace.event("info", "server.cluster", "the cluster has a new data format", {
-      format: feature.format,
+      format,
     });
   }
 
@@ -170,10 +153,10 @@ export class FormatGate {
     const { leaderFormat, role } = node.core.state;
     const format = role !== "leader" && leaderFormat <= this.#newest ? leaderFormat : 0;
     this.#tell();
-    if (format > state.store.format || state.isRaiseUnfinished) await this.#raise(format);
+    if (format > state.store.format || state.isRaiseUnfinished) await this.#raiseOwn(format);
   }
 
-  async #raise(format: number): Promise<void> {
+  async #raiseOwn(format: number): Promise<void> {
     await this.#deps.state.raiseFormat(format);
     this.#tell();
   }
@@ -185,7 +168,7 @@ export class FormatGate {
   }
 
   /** Waits until every member has reported a format that is new enough. */
-  async #untilAll(feature: Feature, tell: (formats: Formats) => number): Promise<void> {
+  async #untilAll(format: number, tell: (formats: Formats) => number): Promise<void> {
     const { environment, node, roster } = this.#deps;
     const { clock } = environment;
     const { term } = node.core;
@@ -196,14 +179,14 @@ export class FormatGate {
     for (;;) {
       if (this.#isClosed || node.role !== "leader" || node.core.term !== term)
         throw notLeader(roster.hint(node.leader));
-      const missing = this.#membersBelow(feature.format, roster.members, tell, since);
+      const missing = this.#membersBelow(format, roster.members, tell, since);
       if (missing.length === 0) return;
-      const isOld = missing.some((member) => isTooOld(member, feature.format));
+      const isOld = missing.some((member) => isTooOld(member, format));
       const nowMs = clock.monotonicMs();
-      if (isOld || nowMs - startMs > SILENT_MS) throw this.#refuse(feature, missing);
+      if (isOld || nowMs - startMs > SILENT_MS) throw this.#refuse(format, missing);
       const wait = { term, round: since, sinceMs: startMs };
       const silent = missing.filter(({ id }) => nowMs - this.#silentSinceMs(id, wait) > SILENT_MS);
-      if (silent.length > 0) throw this.#refuse(feature, silent);
+      if (silent.length > 0) throw this.#refuse(format, silent);
       await sleep(clock, LOOK_MS);
     }
   }
@@ -221,14 +204,14 @@ export class FormatGate {
     return lasts ? earlier.sinceMs : wait.sinceMs;
   }
 
-  #refuse(feature: Feature, missing: readonly MissingMember[]): Error {
-    const error = refused(feature, missing);
+  #refuse(format: number, missing: readonly MissingMember[]): Error {
+    const error = refused(format, missing);
     if (error.message !== this.#logged) {
-      const fields = { ...feature, reason: (this.#logged = error.message) };
+      const fields = { format, reason: (this.#logged = error.message) };
       this.#deps.environment.trace.event(
         "warn",
         "server.cluster",
-        "a feature could not be enabled",
+        "the data format could not be raised",
         fields,
       );
     }
@@ -301,14 +284,14 @@ function isTooOld({ newest }: MissingMember, format: number): boolean {
   return newest > 0 && newest < format;
 }
 
-function refused({ name: feature, format }: Feature, missing: readonly MissingMember[]): Error {
+function refused(format: number, missing: readonly MissingMember[]): Error {
   const old = missing.filter((member) => isTooOld(member, format));
   const names = (old.length > 0 ? old : missing).map(({ name }) => name).join(", ");
   const message =
     old.length > 0
-      ? `the version of KVS on ${names} is too old for ${feature}, or that of a standby which follows it; ` +
+      ? `the version of KVS on ${names} is too old for data format ${format}, or that of a standby which follows it; ` +
         "upgrade every node first"
-      : `${names} did not answer, but every node must be up to enable ${feature}; ` +
+      : `${names} did not answer, but every node must be up to enable data format ${format}; ` +
         "start or remove the unreachable nodes, and try again";
   return protocolError("CLUSTER_VERSION", message, { details: { nodes: names, format } });
 }

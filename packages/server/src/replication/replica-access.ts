@@ -69,12 +69,8 @@ export interface ReplicaAccessDependencies {
 export class ReplicaAccess implements LocalReplica, Replica {
   readonly leadership: Leadership;
   readonly condition: StoreCondition;
-  /** Turns a feature on in the whole cluster. `openMembers` sets it before any client connects. */
-  enable: EngineDependencies["enable"];
-  /** As `FormatGate.isEnabled`. `openMembers` sets it. */
-  isEnabled: Replica["isEnabled"];
-  /** `openMembers` sets this function too. */
-  isKnownToAll: NonNullable<LocalReplica["isKnownToAll"]> = () => undefined;
+  /** As `FormatGate.raise`. `openMembers` sets it before any client connects. */
+  raiseFormat: EngineDependencies["raiseFormat"];
   readonly #deps: ReplicaAccessDependencies;
   readonly #questions: PacedQuestions;
   readonly #gets: GetRounds;
@@ -109,7 +105,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
         await timelines.noteFork();
         return {
           ...(await partsOf(deps)),
-          enable: (feature) => this.enable!(feature),
+          raiseFormat: (format) => this.raiseFormat!(format),
           unloggedDatabase: CLUSTER_DATABASE,
           timeline: timelines.ofStore(() => this.leadership.engine),
           acrossPeers: deps.acrossPeers,

@@ -1,4 +1,3 @@
-import { type Feature } from "@kvs/codec";
 import { type Freshness, type NumberedWrite, type RawEntry } from "@kvs/protocol";
 import { type DatabaseEngine } from "@kvs/query/engine";
 import { type Timestamp } from "@kvs/txn";
@@ -18,7 +17,6 @@ export interface Replica {
   readonly toldVersion: Timestamp;
   readonly isBehindAnswers: boolean;
   readonly hasCaughtUp: boolean;
-  readonly isEnabled?: ((feature: Feature) => Promise<boolean>) | undefined;
   isFresh(freshness: Freshness | undefined): boolean;
   confirm(freshness?: Freshness): Promise<void>;
   read<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T>;

@@ -1,4 +1,4 @@
-import { DOCUMENT_RULES, FIRST_FORMAT, USERS } from "@kvs/codec";
+import { FIRST_FORMAT } from "@kvs/codec";
 import { type Environment, Mutex, TurnBudget } from "@kvs/env";
 import {
   type AccountChange,
@@ -17,7 +17,7 @@ import { type NodeId } from "@kvs/raft";
 import { type Store } from "@kvs/txn";
 import { AccountRows } from "../accounts/account-rows.ts";
 import { type Accounts, type KeyAccount, type UserAccount } from "../accounts/account-view.ts";
-import { evaluateChange, storesRuled } from "../accounts/evaluate-change.ts";
+import { evaluateChange } from "../accounts/evaluate-change.ts";
 import { grantsOf } from "../accounts/rights.ts";
 import { type TenantRecord } from "../accounts/tenant-rows.ts";
 import { ClusterRows } from "./cluster-rows.ts";
@@ -215,11 +215,6 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     };
     const write = async (): Promise<unknown> => {
       const { engine } = replica;
-      const isRuled = storesRuled(this.#rows, change);
-      if (isRuled || !this.hasAccounts) {
-        evaluate(); // a change that is refused must not raise the format
-        await engine.enable(isRuled ? DOCUMENT_RULES : USERS);
-      }
       // If leadership has moved meanwhile, this engine writes nothing.
       const { executor } = engine.database(CLUSTER_DATABASE);
       return executor.execute({ type: "batch", operations: evaluate() }, { write: context.write });

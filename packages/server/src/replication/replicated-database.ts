@@ -1,4 +1,3 @@
-import { DOCUMENT_RULES } from "@kvs/codec";
 import { type Clock, type Random, TurnBudget } from "@kvs/env";
 import {
   type DatabaseExecutor,
@@ -59,18 +58,9 @@ export class ReplicatedDatabase extends ExecutorDatabase implements HostedReplic
   }
 
   async openSession(owner?: number, isOfRuledJwt = false): Promise<number> {
-    // A member of an earlier release would take the mark for another owner, and evict other sessions than this one does.
-    const isMarked = isOfRuledJwt && (await this.#hasFormatOfRules());
-    return this.#replica.leadership.require().openSession(owner && storedOwner(owner, isMarked));
-  }
-
-  async #hasFormatOfRules(): Promise<boolean> {
-    this.#replica.leadership.require(); // another node refuses before it reads
-    try {
-      return (await this.#replica.isEnabled?.(DOCUMENT_RULES)) === true;
-    } catch (error) {
-      throw this.#replica.explain(error);
-    }
+    return this.#replica.leadership
+      .require()
+      .openSession(owner && storedOwner(owner, isOfRuledJwt));
   }
 
   async outcomeOf(write: NumberedWrite): Promise<number> {

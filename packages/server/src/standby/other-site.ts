@@ -10,8 +10,8 @@ import { supersedes } from "../timelines/history.ts";
 import { refused } from "./promotion.ts";
 
 /**
- * The timeout of requests that change the other site. A fence may have to raise the data format, and a cancellation
- * runs ballots.
+ * The timeout of requests that change the other site. A site of release 0.2.0 may raise its data format for a fence, and a
+ * cancellation runs ballots.
  */
 const CHANGE_MS = 30_000;
 

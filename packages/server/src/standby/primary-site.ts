@@ -2,7 +2,6 @@
  * What a node does while its site is the primary, fenced or not. promotion.ts has the protocol, and the numbered rules
  * that the comments here cite.
  */
-import { FOLLOWERS } from "@kvs/codec";
 import { type HttpRequest, type HttpResponse, Mutex } from "@kvs/env";
 import {
   type FenceRequest,
@@ -294,9 +293,7 @@ export class PrimarySite implements SiteRole {
   ): Promise<void> {
     const { environment, fence, replica, timelines } = this.#deps;
     const log = replica.leadership.require();
-    // A planned fence first raises the data format. After a fork that is not possible: the fence is already raised, and
-    // would refuse the format's commit. The row is written anyway, because a restart would otherwise lower the fence.
-    if (reason.forkTs === undefined) await engine.enable(FOLLOWERS);
+    // After a fork the fence is already raised. The row is written anyway, because a restart would otherwise lower the fence.
     await fence.whileProposing(async () => {
       await log.settle();
       const row: FenceRow = {

@@ -30,7 +30,7 @@ export interface SiteControl {
    * Makes the primary stop taking writes, so that this standby can be promoted without loss.
    *
    * @returns The timestamp of the fence.
-   * @throws {KvsError} `PROMOTION_REFUSED`, `NOT_LEADER`, `CLUSTER_VERSION`.
+   * @throws {KvsError} `PROMOTION_REFUSED`, `NOT_LEADER`.
    */
   fence(standby: FenceRequest): Promise<Timestamp>;
   /**

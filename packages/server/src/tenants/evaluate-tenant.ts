@@ -186,7 +186,7 @@ export function evaluateRemoval(rows: Rows, { name, id }: TenantRecord): BatchOp
 }
 
 /** @throws {KvsError} `ACCOUNT_NEEDED`, `ACCOUNT_EXISTS`, `TOO_MANY_ACCOUNTS`. */
-export function requireRoom({ tenants, users }: Rows, name: string): void {
+function requireRoom({ tenants, users }: Rows, name: string): void {
   if (users.size === 0) {
     const message =
       "tenants require a server with accounts; create the first administrator with kvsctl setup";

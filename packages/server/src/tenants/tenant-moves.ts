@@ -41,7 +41,7 @@ import * as z from "zod/mini";
 import { GRANTS, KEY, USER, accountKey } from "../accounts/account-rows.ts";
 import { type Accounts, type UserAccount } from "../accounts/account-view.ts";
 import { newStamp } from "../accounts/evaluate-change.ts";
-import { BUILT_IN_ROLES, isRuled } from "../accounts/rights.ts";
+import { BUILT_IN_ROLES } from "../accounts/rights.ts";
 import {
   type TenantMove,
   type TenantRecord,
@@ -327,13 +327,6 @@ function isLeftOver(rows: Rows, role: string, grants: readonly Grant[], tenant: 
   if (own === undefined || own.length === grants.length) return false;
   if (textOf(own) !== textOf(withoutDatabase(grants, tenant))) return false;
   return findUnboundHolder(rows, (held) => splitHeldRole(held).role === role) === undefined;
-}
-
-/** Whether a step brings accounts that have the access `ruled`. */
-export function bringsRuled(step: MoveStep): boolean {
-  return (
-    step.parcel !== undefined && readParcel(step).roles.some(({ grants }) => grants.some(isRuled))
-  );
 }
 
 /** The version above which the documents of a tenant must start when this step activates it. */

@@ -13,7 +13,6 @@
  *
  * This file answers the requests about tenants. A connection of an account that is not bound passes nothing else of this.
  */
-import { DOCUMENT_RULES, TENANTS } from "@kvs/codec";
 import {
   type Environment,
   type HttpRequest,
@@ -51,12 +50,11 @@ import {
   evaluateDrop,
   evaluateRemoval,
   evaluateUpdate,
-  requireRoom,
 } from "./evaluate-tenant.ts";
 import { Meters } from "./meters.ts";
 import { StorageSurvey } from "./storage-survey.ts";
 import { TenantGuard } from "./tenant-guard.ts";
-import { bringsRuled, evaluateMove, highestVersionOf, progressOf } from "./tenant-moves.ts";
+import { evaluateMove, highestVersionOf, progressOf } from "./tenant-moves.ts";
 import { TurnSharing } from "./turn-sharing.ts";
 import { UsageReports, type UsageReportsDependencies } from "./usage-reports.ts";
 
@@ -228,16 +226,12 @@ export class TenantService implements Service {
     return evaluateCreate(this.#environment, accounts, change, await this.#prepare(name, true));
   }
 
-  /** Looks at the database of a tenant, and turns the feature on if the tenant is about to be made. */
+  /** Reads the version of the database of a tenant, and its size if the tenant is about to be created. */
   async #prepare(name: string, mayBeNew: boolean): Promise<FoundDatabase> {
     const accounts = this.#accounts;
     const engine = accounts.leaderEngine();
-    let storageBytes = 0;
-    if (mayBeNew && !accounts.tenants.has(name)) {
-      requireRoom(accounts, name); // a change that is refused must not raise the format
-      await engine.enable(TENANTS);
-      storageBytes = await engine.storageBytes(name);
-    }
+    const isNew = mayBeNew && !accounts.tenants.has(name);
+    const storageBytes = isNew ? await engine.storageBytes(name) : 0;
     return { storageBytes, version: engine.replica.version };
   }
 
@@ -249,7 +243,6 @@ export class TenantService implements Service {
     const [{ step }, { access }, accounts] = [request, this.#deps, this.#accounts];
     const { name } = checkTenantChange({ action: "change", name: step.name });
     await accounts.commit(async () => {
-      if (bringsRuled(step)) await accounts.leaderEngine().enable(DOCUMENT_RULES);
       const found = await this.#prepare(name, step.action === "receive");
       access.require(caller, request);
       const operations = evaluateMove(this.#environment, accounts, step, found);

@@ -1,7 +1,6 @@
 import { listDeletions, restoreBackup } from "@kvs/archive/core";
 import { MemoryObjectStore } from "@kvs/archive/testing";
-import { CLUSTER_BACKUPS, newestFormat } from "@kvs/codec";
-import { noTestHooks, sleep as pause } from "@kvs/env";
+import { sleep as pause } from "@kvs/env";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { reportBackup } from "../../src/observe/backup-health.ts";
@@ -243,24 +242,6 @@ test("an idle cluster makes no requests and no commits, and a deposed leader mak
     expect(after).toEqual(before);
     expect(backups.requestsOf(old)).toBe(before[1 + NAMES.indexOf(old)]);
     expect(node(old).backupStatus()).toMatchObject({ state: "following" });
-  });
-});
-
-test("a cluster with an older node names it, and begins when that node is upgraded", async () => {
-  const older = new Map([["n3", newestFormat(noTestHooks) - CLUSTER_BACKUPS.format + 1]]);
-  await withBackups({ older }, async (backups, { node, leader, kill, restart, until }) => {
-    if ((await leader()) === "n3") await node("n3").transferLeadership("n1");
-    await until(async () => (await backups.status()).state === "failing");
-    const { error } = await backups.status();
-    await backups.write(5);
-
-    older.clear();
-    kill("n3");
-    await restart("n3");
-    await backups.untilArchived();
-
-    expect(error?.message).toContain("n3 is too old for continuous backups");
-    expect(await backups.checkedRanges()).toHaveLength(1);
   });
 });
 

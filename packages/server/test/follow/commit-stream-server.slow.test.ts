@@ -1,4 +1,3 @@
-import { FOLLOWERS } from "@kvs/codec";
 import { type Environment, type KeyProvider, hashesOf } from "@kvs/env";
 import {
   type AccountChange,
@@ -148,7 +147,7 @@ describe("a feed", () => {
     });
   });
 
-  it("raises the format once a member that was down at first is back", async () => {
+  it("serves a follower while a member is down", async () => {
     await withFollowers({}, async (world) => {
       const leader = await world.leader();
       const other = leader === "n1" ? "n2" : "n1";
@@ -156,10 +155,6 @@ describe("a feed", () => {
       await world.start("f1", { of: [leader] });
       await world.sleep(15_000);
       expect(world.follower("f1").status()).toMatchObject({ state: "following", lagMs: 0 });
-
-      await world.restart(other);
-
-      await world.until(() => world.follower("f1").store.format === FOLLOWERS.format);
     });
   });
 

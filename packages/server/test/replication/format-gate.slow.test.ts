@@ -7,18 +7,18 @@ import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 import { grow, join, roleOf } from "./growth.ts";
 
-/** A feature that only tests know. */
-const FEATURE = { name: "tested things", format: newestFormat(noTestHooks) + 1 };
+/** A format that only tests know. */
+const FORMAT = newestFormat(noTestHooks) + 1;
 const NAMES = ["n1", "n2", "n3"];
-const RAISED = [FEATURE.format, FEATURE.format, FEATURE.format];
+const RAISED = [FORMAT, FORMAT, FORMAT];
 
-test("a feature stays off while a member does not know it, and the error names that one", async () => {
+test("a format stays off while a member does not know it, and the error names that one", async () => {
   const newer = new Set(["n1", "n2"]);
   await withNodes({ newer }, async (world) => {
     const { node, leader, kill, restart } = world;
     await world.sleep(3000);
 
-    await expect(node(await leader()).enable(FEATURE)).rejects.toMatchObject({
+    await expect(node(await leader()).raiseFormat(FORMAT)).rejects.toMatchObject({
       code: "CLUSTER_VERSION",
       outcome: "none",
       details: { nodes: "n3" },
@@ -28,7 +28,7 @@ test("a feature stays off while a member does not know it, and the error names t
     newer.add("n3");
     kill("n3");
     await restart("n3");
-    await node(await leader()).enable(FEATURE);
+    await node(await leader()).raiseFormat(FORMAT);
 
     expect(formatsOf(world)).toEqual(RAISED);
     expect(["n1", "n2", "n3"].map((name) => node(name).store.format)).toEqual(RAISED);
@@ -55,7 +55,7 @@ test("a follower that cannot raise its format still learns of new members, and r
   });
 });
 
-test("a feature that is on stays on, and an older program opens no node's data any more", async () => {
+test("a format that is on stays on, and an older program opens no node's data any more", async () => {
   const newer = new Set(["n1", "n2", "n3"]);
   const failures: string[] = [];
   const onHostFailure = (host: SimHost, error: unknown): "kill" => {
@@ -64,12 +64,12 @@ test("a feature that is on stays on, and an older program opens no node's data a
   };
   await withNodes({ newer, onHostFailure }, async (world) => {
     const { node, leader, crash, restart, simulation, until } = world;
-    await node(await leader()).enable(FEATURE);
+    await node(await leader()).raiseFormat(FORMAT);
 
     for (const name of newer) crash(name);
     await Promise.all([...newer].map((name) => restart(name)));
     const first = await leader();
-    await node(first).enable(FEATURE);
+    await node(first).raiseFormat(FORMAT);
     const other = [...newer].find((name) => name !== first)!;
     newer.delete(other);
     crash(other);
@@ -80,14 +80,14 @@ test("a feature that is on stays on, and an older program opens no node's data a
   });
 });
 
-test("whatever a crash breaks off, a feature is on only where every node's data say so", async () => {
+test("whatever a crash breaks off, a format is on only where every node's data say so", async () => {
   for (const seed of seeds(7)) {
     const newer = new Set(["n1", "n2", "n3"]);
     await withNodes({ newer, seed }, async (world) => {
       const { node, leader, crash, restart, sleep } = world;
       const first = await leader();
       const broken = node(first)
-        .enable(FEATURE)
+        .raiseFormat(FORMAT)
         .catch((error: unknown) => error);
       await sleep(seed * 10);
       const victim = seed % 2 === 0 ? first : [...newer].find((name) => name !== first)!;
@@ -95,7 +95,7 @@ test("whatever a crash breaks off, a feature is on only where every node's data 
       await restart(victim);
       if (victim !== first) await broken;
 
-      await node(await leader()).enable(FEATURE);
+      await node(await leader()).raiseFormat(FORMAT);
 
       expect(formatsOf(world)).toEqual(RAISED);
     });
@@ -110,7 +110,7 @@ test("who joins later must know the format, a witness too", async () => {
     async (world) => {
       const { node } = world;
       await grow(world, "n2");
-      await node("n1").enable(FEATURE);
+      await node("n1").raiseFormat(FORMAT);
       await join(world, "n3");
       await world.until(() => roleOf(world, "n1", "n3") === "witness");
 
@@ -127,7 +127,7 @@ test("a new cluster takes the newest format by itself, and then needs only a maj
 
     world.kill(first);
 
-    await world.node(await world.leader(first)).enable(FORMAT_25);
+    await world.node(await world.leader(first)).raiseFormat(FORMAT_25);
   });
 });
 
@@ -226,14 +226,14 @@ test("requests that wait for a silent member fail together, and work once it is 
     const startMs = environment.clock.monotonicMs();
 
     const refusals = [1, 2, 3].map(() =>
-      expect(node(first).enable(FEATURE)).rejects.toMatchObject({ details: { nodes: other } }),
+      expect(node(first).raiseFormat(FORMAT)).rejects.toMatchObject({ details: { nodes: other } }),
     );
     await Promise.all(refusals);
 
     expect(Math.round((environment.clock.monotonicMs() - startMs) / 1000)).toBe(10); // simulated
     await world.restart(other);
     await world.sleep(1000);
-    await node(await world.leader()).enable(FEATURE);
+    await node(await world.leader()).raiseFormat(FORMAT);
   });
 });
 

@@ -15,7 +15,8 @@
  * 5. A store that is opened without its reader goes on recording (stream-settings.ts). If it has to give up the hold, the
  *    stream has a gap anyway, so recording ends until a reader starts it again.
  */
-import { ByteReader, ByteSlabs, ByteWriter, COMMIT_STREAM } from "@kvs/codec";
+import { ByteReader, ByteSlabs, ByteWriter } from "@kvs/codec";
+import { BASELINE_FORMAT } from "@kvs/codec/internal";
 import { type Environment, TurnBudget, isKvsError } from "@kvs/env";
 import { type Wal, type WalRecord, type WalRetention } from "@kvs/wal";
 import { type StampedBatch } from "./batch-run.ts";
@@ -103,14 +104,14 @@ export class CommitStream {
 
   /**
    * Starts recording every batch. Call it before the first write, or that write leaves a gap in the
-   * stream. Older versions of KVS cannot open the store afterwards.
+   * stream. A store of an older data format is raised to the baseline first.
    *
    * @throws {KvsError} The errors of `Store.raiseFormat`.
    */
   async start(): Promise<void> {
     const { environment, path, checkpointer, requireOpen } = this.#deps;
     requireOpen();
-    await checkpointer.raiseFormat(COMMIT_STREAM.format);
+    await checkpointer.raiseFormat(BASELINE_FORMAT);
     await this.#forgetting;
     await rememberStream(environment, path, this.holdBytes);
     this.#isStarted = true;

@@ -560,9 +560,11 @@ export class Transactions extends ManyFields {
   /**
    * Internal to KVS.
    * Returns a human-readable description of a key in the range that a prepared transaction has read
-   * or may still write. Returns `undefined` if there is no such key.
+   * or may still write. Returns `undefined` if there is no such key, and in a read-only store, where
+   * a write must fail at once instead of waiting for a decision that cannot come.
    */
   preparedIn(range: KeyRange): string | undefined {
+    if (this.#options.source.isReadOnly === true) return undefined;
     const lockKeys = lockKeyRangeOf(range);
     const lockKey =
       this.#window.writtenInRange(lockKeys, Infinity) ?? this.#prepared?.readIn(lockKeys);

@@ -168,7 +168,7 @@ class NodesRun {
       await cluster.untilCaughtUp([name]);
     }
     const format = newestFormat(cluster.environment.hooks) + 1;
-    await (await cluster.untilLed()).enable({ name: "simulated things", format });
+    await (await cluster.untilLed()).raiseFormat(format);
   }
 
   /** Nobody removes a node meanwhile. After the loss of a voter, the next waits until a learner has its vote. */

@@ -27,8 +27,7 @@ import { checkPassword } from "./users.ts";
  * the operations `tenants` and `changeTenant`. See docs/operating/tenants.md.
  *
  * A change is durable when its promise resolves, and also applies to open connections. Any call can
- * throw `FORBIDDEN`; `BAD_OPTION`; `TENANT_UNKNOWN`, except for `drop`; and `CLUSTER_VERSION` while
- * a node is too old for tenants.
+ * throw `FORBIDDEN`; `BAD_OPTION`; and `TENANT_UNKNOWN`, except for `drop`.
  */
 export interface Tenants {
   /**

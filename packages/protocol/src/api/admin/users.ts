@@ -34,8 +34,7 @@ import {
  *    them.
  *
  * Any call can throw `FORBIDDEN`; `BAD_OPTION`; `ACCOUNT_UNKNOWN` for a user, role or key that does
- * not exist; `ACCOUNT_NEEDED` if no administrator would remain; and `CLUSTER_VERSION` while a node
- * is too old for accounts.
+ * not exist; and `ACCOUNT_NEEDED` if no administrator would remain.
  */
 export interface Users {
   /**

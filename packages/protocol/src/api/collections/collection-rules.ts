@@ -7,8 +7,7 @@ export interface CollectionRules<Id> {
    * `db.as`) may read and write. The call creates the collection if necessary. See docs/rules.md.
    *
    * @returns The indexes that the rules need, and warnings about what they may allow by mistake.
-   * @throws {KvsError} `BAD_OPTION` and `QUERY_…` for malformed rules; `CLUSTER_VERSION`,
-   *   `COLLECTION_DECLARED`.
+   * @throws {KvsError} `BAD_OPTION` and `QUERY_…` for malformed rules; `COLLECTION_DECLARED`.
    *
    * @example
    * ```ts

@@ -480,7 +480,7 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
    *
    * @returns The name of the index.
    * @throws {KvsError} `INDEX_…` or `DUPLICATE_KEY`, in which case the index is not created;
-   *   `CLUSTER_VERSION`; `BAD_OPTION` within a transaction.
+   *   `BAD_OPTION` within a transaction.
    *
    * @example
    * ```ts
@@ -497,7 +497,7 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
    * violate it. Those documents are not changed.
    *
    * @throws {KvsError} `QUERY_BAD_OPERAND`, `QUERY_BAD_REGEX`, `QUERY_TOO_LARGE`,
-   *   `CLUSTER_VERSION`, `COLLECTION_DECLARED`; `BAD_OPTION` for a bad option, and within a
+   *   `COLLECTION_DECLARED`; `BAD_OPTION` for a bad option, and within a
    *   transaction.
    *
    * @example

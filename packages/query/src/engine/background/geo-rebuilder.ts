@@ -18,7 +18,6 @@ import { outdatedIndexes, ruleOfNewIndex } from "../../indexes/geo/geo-rule.ts";
 import type { SpaceList } from "../../indexes/space-list.ts";
 import { BackgroundTask } from "../../rows/background-task.ts";
 import type { RowStore } from "../../rows/row-store.ts";
-import { tryEnable } from "../../rows/try-enable.ts";
 
 /** How often the format is checked while it is too old. */
 const FORMAT_CHECK_MS = 1000;
@@ -74,8 +73,7 @@ export class GeoRebuilder {
     const outdated = outdatedIndexes(entry);
     await this.#updateStatus(entry, outdated);
     if (outdated.length === 0) return undefined;
-    if (rows.format < FORMAT_25.format || !(await tryEnable(rows, FORMAT_25)))
-      return FORMAT_CHECK_MS;
+    if (rows.format < FORMAT_25 || !(await rows.hasFormat25())) return FORMAT_CHECK_MS;
     let delayMs = Infinity;
     for (const index of outdated) delayMs = Math.min(delayMs, await this.#advance(entry, index));
     return delayMs === Infinity ? undefined : delayMs;

@@ -283,8 +283,7 @@ export class IndexBuilder {
   /** Commits the flags and the sorted entries of a run. False if the index is dropped, or the watch has lost track. */
   async #writeRun(index: Index, run: EntryRun, watch: WriteWatch): Promise<boolean> {
     const rows = this.#rows;
-    const { flags, feature } = run.needs();
-    if (feature !== undefined) await rows.enable(feature);
+    const flags = run.flagKeys();
     for (let at = 0; at < flags.length; at += SLICE_ROWS) {
       const keys = flags.slice(at, at + SLICE_ROWS);
       await this.#writeRows(
@@ -466,7 +465,6 @@ function doesNotFit(error: unknown): error is KvsError {
     "INDEX_BAD_DOCUMENT",
     "MEMORY_LIMIT",
     "QUOTA_EXCEEDED",
-    "CLUSTER_VERSION",
     ...TOO_LARGE,
   );
 }

@@ -1,21 +1,11 @@
 import {
-  COLLECTIONS,
-  COLLECTION_UUIDS,
-  DECLARATIONS,
-  DOCUMENT_RULES,
-  GEO_INDEXES,
   type DocumentObject,
   type DocumentValue,
-  type Feature,
-  INSERTION_ORDER,
-  SERIES_DIRECTORIES,
-  TIME_SERIES,
   compareValues,
   encodeDocument,
   entriesOf,
   isDocument,
 } from "@kvs/codec";
-import { FORMAT_25 } from "@kvs/codec/internal";
 import { KvsError, type Soon, isKvsError, quote, sleep, withoutCode } from "@kvs/env";
 import {
   type Answers,
@@ -45,21 +35,12 @@ import {
   storedOrderOptions,
 } from "../../indexes/natural/order-options.ts";
 import { changedSeriesOptions, storedSeriesOptions } from "../../indexes/series/series-options.ts";
-import {
-  mayStoreListedOptions,
-  storedListedOptions,
-  withoutListedOptions,
-} from "./listed-options.ts";
+import { storedListedOptions, withoutListedOptions } from "./listed-options.ts";
 import { type IndexService, withChangedIndex } from "./index-service.ts";
 import { CompiledRules } from "../../language/rules/compiled-rules.ts";
 import { declaredRules } from "../rules/declared-rules.ts";
 import { collectionDeclared, withoutSchemas } from "./schema-requests.ts";
-import {
-  CollectionSchema,
-  checkValidator,
-  validatesPlaces,
-} from "../../indexes/collection-schema.ts";
-import { mutationsFor } from "../../execution/mutations-for.ts";
+import { CollectionSchema, checkValidator } from "../../indexes/collection-schema.ts";
 import { type RowStore } from "../../rows/row-store.ts";
 import { rowRange } from "../../rows/rows.ts";
 import { collectionMoved, whileMoved } from "../../indexes/named-writes.ts";
@@ -71,11 +52,7 @@ import {
   listKey,
   readListed,
 } from "../../indexes/space-list.ts";
-import { requireOpen, type DocumentChange } from "../../rows/write-parts.ts";
-import { tryEnable } from "../../rows/try-enable.ts";
-
-/** Collections with more rows are not dropped in place: that would take longer than a tenth of a second. */
-const IN_PLACE_ROWS_MAX = 10_000;
+import { type DocumentChange, requireOpen } from "../../rows/write-parts.ts";
 
 /** How often `replace` looks whether the indexes are built. */
 const BUILD_LOOK_MS = 50;
@@ -110,7 +87,7 @@ interface MoreChanges {
   readonly incoming?: number;
 }
 
-/** A drop, which may take several commits. */
+/** The drop of a database, which takes several commits if the database has keys. */
 interface Removal {
   readonly origin: Origin;
   /** Whether an earlier commit has removed rows. */
@@ -122,11 +99,8 @@ interface Removal {
  *
  * 1. Documents and indexes belong to a space, and only the list of spaces has names. So a rename writes two rows.
  * 2. A drop takes the name from its space and marks the catalog. `IndexBuilder` frees the rows afterwards.
- * 3. Commit 30e44e9 never looks a name up twice, so both need the feature `COLLECTIONS`. A drop that would be the only
- *    reason to turn it on, or that cannot, removes the documents in place.
- * 4. Only the last commit of such a drop has the number of its request. The others ask whether another copy came first,
- *    or a late one would remove what was written after the answer.
- * 5. A request is checked before it turns the feature on: that closes the way back to an older program.
+ * 3. The keys of a database are removed in place, in several commits. Only the last commit of such a drop has the number of
+ *    its request. The others ask whether another copy came first, or a late one would remove what was written after the answer.
  */
 export class CollectionService {
   readonly #database: string;
@@ -147,7 +121,7 @@ export class CollectionService {
   ): Promise<Answers["createCollection"]> {
     checkCollectionName(collection);
     const asked = given === undefined ? {} : decodeOptions(given, CATALOG_OPTIONS.create);
-    let options = checkedOptions(asked, context.insertionOrder);
+    const options = checkedOptions(asked, context.insertionOrder);
     const { collation, timeseries } = options;
     const view = options.viewOn !== undefined && { isView: true };
     const compare = (own: Options | undefined): "same" | "different" => {
@@ -158,16 +132,12 @@ export class CollectionService {
         Object.assign(wanted, { insertionOrder: own?.insertionOrder });
       return compareValues(comparable(own), comparable(wanted)) === 0 ? "same" : "different";
     };
-    if (validatesPlaces(options)) await this.#rows.enable(GEO_INDEXES);
-    if (Object.keys(options).length > 0) {
+    const hasOptions = Object.keys(options).length > 0;
+    if (hasOptions) {
       const there = await this.#describe(collection);
       if (there !== undefined) return compare(there.options as CreateCollectionOptions);
-      if (!(await mayStoreListedOptions(this.#rows, options)))
-        options = withoutListedOptions(options);
     }
-    const hasOptions = Object.keys(options).length > 0;
-    if (hasOptions) await this.#rows.enable(featureOfOptions(options));
-    const layout = timeseries && (await this.#layoutOfSeries(timeseries));
+    const layout = timeseries && layoutOfSeries(timeseries);
     const indexes = await hiddenIndexes(options, this.#spaces);
     let answer: Answers["createCollection"] = "created";
     const decide = ([found]: readonly Found[]): Outcome[] => {
@@ -195,17 +165,6 @@ export class CollectionService {
     return answer;
   }
 
-  /** A cluster that still has a node of an earlier release makes a time series as that release does. */
-  async #layoutOfSeries({
-    metaField,
-    bucketMaxSpanSeconds,
-  }: NonNullable<Options["timeseries"]>): Promise<Pick<CatalogEntry, "windowMs" | "hasDirectory">> {
-    const windowMs = 1000 * bucketMaxSpanSeconds!;
-    const hasDirectory =
-      metaField !== undefined && (await tryEnable(this.#rows, SERIES_DIRECTORIES));
-    return { windowMs, ...(hasDirectory && { hasDirectory }) };
-  }
-
   /** Creates a collection for the write that is about to, if the context asks for insertion order. */
   createImplied(
     collection: string,
@@ -222,14 +181,9 @@ export class CollectionService {
     { collection, changes: given }: RequestOf<"changeCollection">,
     origin: Origin,
   ): Promise<boolean> {
-    const { id } = await this.#require(collection);
-    const asked = decodeOptions(given, CATALOG_OPTIONS.change);
-    checkValidator(asked);
-    const { options } = changed(await this.#spaces.catalogs.entryIn(this.#rows, id), asked); // rule 5
-    const changes = (await mayStoreListedOptions(this.#rows, options))
-      ? asked
-      : withoutListedOptions(asked);
-    await this.#rows.enable(validatesPlaces(changes) ? GEO_INDEXES : COLLECTIONS);
+    await this.#require(collection);
+    const changes = decodeOptions(given, CATALOG_OPTIONS.change);
+    checkValidator(changes);
     const decide = ([found]: readonly Found[]): Outcome[] => {
       if (!found!.exists) throw this.#notFound(collection);
       const entry = changed(found!.entry, changes);
@@ -253,10 +207,7 @@ export class CollectionService {
     const asked = validator === undefined ? {} : decodeOptions(validator, CATALOG_OPTIONS.declare);
     checkValidator(asked);
     if (rules !== undefined) CollectionSchema.of(rules.bytes);
-    const compiled = documentRules && new CompiledRules(documentRules.bytes);
-    await this.#rows.enable(
-      declared.hasRules ? (compiled?.feature ?? DOCUMENT_RULES) : DECLARATIONS,
-    );
+    if (documentRules !== undefined) void new CompiledRules(documentRules.bytes); // validates them
     const decide = ([found]: readonly Found[]): Outcome[] => {
       if (!found!.exists) throw collectionMoved(collection);
       if (found!.listed.isView === true) throw isView(collection);
@@ -297,7 +248,6 @@ export class CollectionService {
       throw protocolError("BAD_OPTION", message, { details: { mongoCode: 20 } });
     }
     if (!dropTarget && (await this.#describe(to)) !== undefined) throw taken(to);
-    await this.#rows.enable(COLLECTIONS);
     const decide = async ([source, target]: readonly Found[]): Promise<Outcome[]> => {
       if (!source!.exists) throw this.#notFound(collection);
       if (source!.listed.isView === true) throw isView(collection);
@@ -354,7 +304,7 @@ export class CollectionService {
     const { versionFloor, versionBase } = incoming;
     const shift = highestVersion - (versionFloor ?? 0);
     if (shift <= 0) return { versionFloor, versionBase };
-    const mayShift = await tryEnable(this.#rows, FORMAT_25);
+    const mayShift = await this.#rows.hasFormat25();
     return {
       versionFloor: highestVersion,
       versionBase: mayShift ? (versionBase ?? 0) + shift : versionBase,
@@ -366,7 +316,7 @@ export class CollectionService {
    * without a name, which has the indexes and rules of the collection. One commit then moves the name there.
    *
    * Until that commit the space is stored as dropped, and only `Catalogs.hold` keeps it. So it is freed after any failure,
-   * also by the next leader, and by a program that does not know this method. The feature `COLLECTIONS` must be on.
+   * also by the next leader, and by a program that does not know this method.
    *
    * @throws {KvsError} `COLLECTION_MOVED` if the indexes or rules have changed meanwhile; `COLLECTION_IS_VIEW`.
    */
@@ -424,30 +374,10 @@ export class CollectionService {
     }
   }
 
-  /** Drops all of them in one commit, unless it is in place. @returns Whether any was there. */
+  /** Drops all of them in one commit. @returns Whether any was there. */
   async drop(names: readonly string[], origin: Origin): Promise<boolean> {
     for (const name of names) checkCollectionName(name);
-    return removing(origin, (removal) => whileMoved(() => this.#dropOnce(names, removal)));
-  }
-
-  async #dropOnce(names: readonly string[], removal: Removal, isAll = false): Promise<boolean> {
-    const spaces = await this.#spacesOf(names);
-    const emptied = new Set<number>();
-    const isDetached = await this.#mayDetach(spaces.filter((space) => space !== undefined));
-    for (const [at, space] of isDetached ? [] : spaces.entries()) {
-      if (space !== undefined && (await this.#empty(space, names[at], removal))) emptied.add(space);
-    }
-    const outcomeOf = (found: Found): Outcome => {
-      const { listed, exists } = found;
-      if (!exists && !emptied.has(listed.space!)) return {};
-      // A catalog shows that the feature is on, though it was made after the look above.
-      const hasCatalog = Object.keys(found.entry).length > 1 || found.entry.indexes.length > 0;
-      return isDetached || hasCatalog
-        ? detached(found)
-        : { listed: { ...listed, isDropped: true } };
-    };
-    const marks = isAll ? this.#droppedMarks() : [];
-    return this.#rewrite(names, (all) => all.map(outcomeOf), removal.origin, { marks });
+    return whileMoved(() => this.#rewrite(names, dropped, origin));
   }
 
   #droppedMarks(): Mutation[] {
@@ -458,9 +388,11 @@ export class CollectionService {
   dropDatabase(origin: Origin): Promise<boolean> {
     return removing(origin, async (removal) => {
       const space = await this.#spaces.find(this.#database, "kv", "");
-      const hadKeys = space !== undefined && (await this.#empty(space, undefined, removal));
+      const hadKeys = space !== undefined && (await this.#removeKeys(space, removal));
       const names = await this.#spaces.collections(this.#database);
-      if (await whileMoved(() => this.#dropOnce(names, removal, true))) return true;
+      const dropAll = (): Promise<boolean> =>
+        this.#rewrite(names, dropped, origin, { marks: this.#droppedMarks() });
+      if (await whileMoved(dropAll)) return true;
       if (!hadKeys) return false;
       // No commit has the number yet. This one leaves its row as it is.
       const [key, value] = [listKey(this.#database, "kv", ""), encodeDocument({ space })];
@@ -471,30 +403,9 @@ export class CollectionService {
     });
   }
 
-  /** Rule 3. */
-  async #mayDetach(spaces: readonly number[]): Promise<boolean> {
-    if (this.#rows.isEnabled(COLLECTIONS) || this.#rows.isLogging) return true;
-    let rows = 0;
-    for (const space of spaces) {
-      const { version } = await this.#spaces.catalogs.current(space);
-      rows += await this.#rows.estimate(rowRange(space, undefined, undefined));
-      if (version > 0) rows = Infinity;
-    }
-    // A restore to the commit before a drop must find the documents, which a drop in place has removed by then.
-    if (rows <= IN_PLACE_ROWS_MAX && !this.#rows.mayBeBackedUp) return false;
-    return tryEnable(this.#rows, COLLECTIONS);
-  }
-
-  /** Removes the rows that a space has now, in several commits. @returns Whether there were any. */
-  async #empty(space: number, collection: string | undefined, removal: Removal): Promise<boolean> {
+  /** Removes the keys that a space has now, by rule 3. @returns Whether there were any. */
+  async #removeKeys(space: number, removal: Removal): Promise<boolean> {
     const rows = this.#rows;
-    const { catalogs } = this.#spaces;
-    // A rename meanwhile must not lose the documents under their new name.
-    const requireNamed = (): void => {
-      this.#spaces.requireNamed(space, collection!);
-      // Another drop has emptied the space, and a time series has taken it. The next try detaches that.
-      if (this.#spaces.isSeries(space)) throw collectionMoved(collection!);
-    };
     let hadRows = false;
     for await (const found of rows.walk(rowRange(space, undefined, undefined))) {
       const keys = found.map(({ key }) => key);
@@ -506,8 +417,7 @@ export class CollectionService {
           const row = reading instanceof Promise ? await reading : reading;
           if (row !== undefined) changes.push({ type: "delete", key, before: row.value });
         }
-        if (collection === undefined) return changes;
-        return mutationsFor({ space, rows, catalogs, requireNamed }, changes);
+        return changes;
       });
       hadRows = true;
       removal.hasRemoved = true;
@@ -658,6 +568,10 @@ function undeclared([found]: readonly Found[]): Outcome[] {
   return declared === undefined ? [] : [{ entry }];
 }
 
+function dropped(all: readonly Found[]): Outcome[] {
+  return all.map((found) => (found.exists ? detached(found) : {}));
+}
+
 function detached({ listed, entry, highestVersion }: Found): Outcome {
   return {
     listed: { movedAt: MOVED_NOW, versionFloor: highestVersion },
@@ -682,11 +596,12 @@ export function checkedOptions(given: Options, isOrderDefault = false): Options 
   });
 }
 
-/** What must be on before a collection with these options is stored. */
-export function featureOfOptions(options: Options): Feature {
-  if (options.timeseries !== undefined) return TIME_SERIES;
-  if (hasOrder(options)) return INSERTION_ORDER;
-  return options.uuid === undefined ? COLLECTIONS : COLLECTION_UUIDS;
+function layoutOfSeries({
+  metaField,
+  bucketMaxSpanSeconds,
+}: NonNullable<Options["timeseries"]>): Pick<CatalogEntry, "windowMs" | "hasDirectory"> {
+  const windowMs = 1000 * bucketMaxSpanSeconds!;
+  return metaField === undefined ? { windowMs } : { windowMs, hasDirectory: true };
 }
 
 /** The indexes that these options need. Ids are stored by their bytes, so it takes one to keep them apart under a collation. */

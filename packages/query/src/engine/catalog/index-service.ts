@@ -42,10 +42,9 @@ import { checkSeriesIndex } from "../../indexes/series/series-options.ts";
 import { outdatedIndexes, ruleOfNewIndex } from "../../indexes/geo/geo-rule.ts";
 import { ID_INDEX, checkDefinition, haveSameRows } from "../../indexes/index-definition.ts";
 import type { NamedDefinition } from "../../indexes/index-kind.ts";
-import { featureOf, kindOf } from "../../indexes/index-kinds.ts";
+import { kindOf } from "../../indexes/index-kinds.ts";
 import { indexError } from "../../indexes/index-error.ts";
 import { pollEndMs } from "../../rows/long-poll.ts";
-import { tryEnable } from "../../rows/try-enable.ts";
 
 /** Of one collection, with that of `_id`, as in MongoDB. Each costs every write a row. */
 const INDEXES_MAX = 64;
@@ -139,7 +138,7 @@ export class IndexService {
     }
   }
 
-  /** @throws {KvsError} `INDEX_BAD_DEFINITION`, `INDEX_CONFLICT`, `CLUSTER_VERSION`; as `Catalogs.change`. */
+  /** @throws {KvsError} `INDEX_BAD_DEFINITION`, `INDEX_CONFLICT`; as `Catalogs.change`. */
   create(
     database: string,
     request: RequestOf<"createIndex" | "replaceIndex">,
@@ -162,8 +161,7 @@ export class IndexService {
     );
     if (asked === undefined) return { name: ID_INDEX.name, id: undefined };
     const { entry } = await this.#catalogs.current(space);
-    const forms = asked(entry);
-    let [definition] = forms;
+    const definition = asked(entry);
     const { name } = definition;
     const isReplacing = request.type === "replaceIndex";
     const compared = (found: CatalogEntry): CatalogEntry =>
@@ -171,7 +169,6 @@ export class IndexService {
     if (executedAt !== undefined) return { name, id: earlierId(compared(entry), definition) };
     let index = sameAs(compared(entry), definition);
     if (index === undefined) {
-      definition = await enableForm(this.#rows, forms);
       const fresh: StoredIndex = {
         space: await this.#spaces.takeNumber(),
         state: entry.windowMs === undefined ? "building" : "ready", // it has no rows in a time series
@@ -379,21 +376,18 @@ export class IndexService {
   }
 }
 
-/** The definition that a request means, and the one that it may get instead: `IndexKind.otherForm`. */
-type Forms = readonly [wanted: NamedDefinition, other?: NamedDefinition];
-
 /** The definition of an index is decoded within one turn. */
 const DEFINITION_BYTES_MAX: number = 32 << 10;
 
 /**
  * Checks a request for an index.
  *
- * @returns What gives its forms for a collection, whose collation it may inherit; `undefined` for the index of `_id`.
+ * @returns What gives its definition for a collection, whose collation it may inherit; `undefined` for the index of `_id`.
  * @throws {KvsError} `INDEX_BAD_DEFINITION`.
  */
 export function askedIndex(
   request: RequestOf<"createIndex" | "replaceIndex">,
-): ((entry: CatalogEntry) => Forms) | undefined {
+): ((entry: CatalogEntry) => NamedDefinition) | undefined {
   const {
     collection,
     definition: { bytes },
@@ -415,23 +409,11 @@ export function askedIndex(
     if (entry.windowMs !== undefined) checkSeriesIndex(asked, kindOf(asked.key));
     const formOf = (definition: NamedDefinition): NamedDefinition =>
       hasCollation ? definition : withOwnCollation(entry, definition);
-    if (other === undefined) return [formOf(asked)];
+    if (other === undefined) return formOf(asked);
     const named = living(entry).find(({ definition }) => definition.name === asked.name);
     const isOther = named !== undefined && haveSameRows(named.definition, formOf(other));
-    return isOther ? [formOf(other)] : [formOf(asked), formOf(other)];
+    return formOf(isOther ? other : asked);
   };
-}
-
-/** Turns on what a new index needs. @returns The first form that all nodes know. @throws {KvsError} `CLUSTER_VERSION`. */
-export async function enableForm(
-  rows: Pick<RowStore, "enable">,
-  [wanted, other]: Forms,
-): Promise<NamedDefinition> {
-  const feature = featureOf(wanted);
-  if (other !== undefined && featureOf(other).format < feature.format)
-    return (await tryEnable(rows, feature)) ? wanted : enableForm(rows, [other]);
-  await rows.enable(feature);
-  return wanted;
 }
 
 function accountOf(principal: RequestContext["principal"]): string {

@@ -19,9 +19,8 @@ import {
 } from "../../indexes/catalog.ts";
 import { ruleOfNewIndex } from "../../indexes/geo/geo-rule.ts";
 import { ID_INDEX } from "../../indexes/index-definition.ts";
-import { askedIndex, enableForm, sameAs, withIndex } from "./index-service.ts";
-import { checkedOptions, featureOfOptions, hiddenIndexes } from "./collection-service.ts";
-import { mayStoreListedOptions, withoutListedOptions } from "./listed-options.ts";
+import { askedIndex, sameAs, withIndex } from "./index-service.ts";
+import { checkedOptions, hiddenIndexes } from "./collection-service.ts";
 import type { RowAccess } from "../../rows/row-access.ts";
 import type { RowStore } from "../../rows/row-store.ts";
 import { rowRange } from "../../rows/rows.ts";
@@ -72,7 +71,7 @@ export class NewCollections implements NewCatalogs {
     return catalog && { name, id: catalog.space, options: catalog.entry.options ?? {} };
   }
 
-  /** @throws {KvsError} `COLLECTION_EXISTS`, `BAD_OPTION`, `CLUSTER_VERSION`. */
+  /** @throws {KvsError} `COLLECTION_EXISTS`, `BAD_OPTION`. */
   async create(
     request: RequestOf<"createCollection">,
     { insertionOrder }: RequestContext,
@@ -94,13 +93,9 @@ export class NewCollections implements NewCatalogs {
     return "created";
   }
 
-  async #create(collection: string, asked: NonNullable<CatalogEntry["options"]>): Promise<void> {
-    const { store, spaces } = this.#deps;
-    const options = (await mayStoreListedOptions(store, asked))
-      ? asked
-      : withoutListedOptions(asked);
+  async #create(collection: string, options: NonNullable<CatalogEntry["options"]>): Promise<void> {
+    const { spaces } = this.#deps;
     const hasOptions = Object.keys(options).length > 0;
-    if (hasOptions) await store.enable(featureOfOptions(options));
     await this.#add(collection, {
       indexes: await hiddenIndexes(options, spaces),
       ...(hasOptions && { options }),
@@ -116,7 +111,7 @@ export class NewCollections implements NewCatalogs {
 
   /** @throws {KvsError} `BAD_OPTION` unless the index is there or rule 3 allows it; as `IndexService.create`. */
   async createIndex(request: RequestOf<"createIndex">): Promise<Answers["createIndex"]> {
-    const { store, spaces, rows } = this.#deps;
+    const { spaces, rows } = this.#deps;
     const { collection } = request;
     const asked = askedIndex(request);
     if (!(await this.#exists(collection))) await this.#add(collection, { indexes: [] });
@@ -124,9 +119,9 @@ export class NewCollections implements NewCatalogs {
     const { space, entry } =
       own ?? (await spaces.catalogs.current(await this.#spaceOf(collection)));
     if (asked === undefined) return { name: ID_INDEX.name, id: undefined };
-    const forms = asked(entry);
-    const answer = { name: forms[0].name, id: undefined };
-    if (sameAs(entry, forms[0])?.state === "ready") return answer;
+    const definition = asked(entry);
+    const answer = { name: definition.name, id: undefined };
+    if (sameAs(entry, definition)?.state === "ready") return answer;
     if (own === undefined)
       throw notInTransaction(
         `cannot create an index on the existing collection ${quote(collection)}`,
@@ -137,7 +132,6 @@ export class NewCollections implements NewCatalogs {
           `cannot create an index on the non-empty collection ${quote(collection)}`,
         );
     }
-    const definition = await enableForm(store, forms);
     const index = { space: await spaces.takeNumber(), state: "ready", definition } as const;
     this.#keep(collection, space, withIndex(entry, { ...index, ...ruleOfNewIndex(definition) }));
     return answer;

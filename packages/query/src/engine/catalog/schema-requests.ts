@@ -1,5 +1,5 @@
 /** The requests that set and read the schema of a collection, and that check its documents against one. */
-import { SCHEMAS, compareBytes } from "@kvs/codec";
+import { compareBytes } from "@kvs/codec";
 import { quote } from "@kvs/env";
 import {
   type Answers,
@@ -12,7 +12,6 @@ import {
 } from "@kvs/protocol";
 import { type DocumentSource } from "../../plans/collection-view.ts";
 import { idOf } from "../../rows/document-id.ts";
-import { type RowAccess } from "../../rows/row-access.ts";
 import { keyOfRow, rowRange, storedDocument } from "../../rows/rows.ts";
 import { whileMoved } from "../../indexes/named-writes.ts";
 import { type SpaceList } from "../../indexes/space-list.ts";
@@ -31,23 +30,16 @@ export const PART_DOCUMENTS = 10_000;
  * error would fail every read of the program.
  *
  * @returns Whether something differed; nothing is written otherwise.
- * @throws {KvsError} as `CollectionSchema` and `Catalogs.change`; `CLUSTER_VERSION`, `COLLECTION_DECLARED`.
+ * @throws {KvsError} as `CollectionSchema` and `Catalogs.change`; `COLLECTION_DECLARED`.
  */
 export async function setSchema(
-  {
-    database,
-    rows,
-    spaces,
-  }: { readonly database: string; readonly rows: RowAccess; readonly spaces: SpaceList },
+  { database, spaces }: { readonly database: string; readonly spaces: SpaceList },
   { collection, rules, isExplicit }: RequestOf<"setSchema">,
   { write }: RequestContext,
 ): Promise<boolean> {
   checkCollectionName(collection);
   const wanted = rules?.bytes;
-  if (wanted !== undefined) {
-    CollectionSchema.of(wanted);
-    await rows.enable(SCHEMAS);
-  }
+  if (wanted !== undefined) CollectionSchema.of(wanted);
   return whileMoved(async () => {
     const space = await (wanted
       ? spaces.ensure(database, "collection", collection)

@@ -271,10 +271,8 @@ class StreamEventEncoder extends EventEncoder {
     throw protocolError("BAD_OPTION", message, { details: { mongoCode: 260 } });
   }
 
-  /** Only a timed token has room for a fragment, and no earlier release could resume a stream that splits events anyway. */
   override tokenOf(position: Position): string {
-    const { hasTimedTokens, splitsEvents } = this.#options;
-    return hasTimedTokens === true || splitsEvents ? timedTokenOf(position) : tokenOf(position);
+    return timedTokenOf(position);
   }
 
   override isLast({ type }: LoggedChange): boolean {

@@ -7,7 +7,7 @@
  * 3. Removing takes only deletes, which a full disk accepts.
  * 4. A store that is only read keeps its log as it is, however old that is.
  */
-import { CHANGES, encodeDocument } from "@kvs/codec";
+import { encodeDocument } from "@kvs/codec";
 import { KvsError, Mutex, isKvsError } from "@kvs/env";
 import {
   type ChangeLogStatus,
@@ -90,7 +90,7 @@ export class LogRetention {
     if (isFirst && this.#log.isOn) this.#task.wake();
   }
 
-  /** For a reader. @throws {KvsError} `CHANGES_OFF`, `CLUSTER_VERSION`. */
+  /** For a reader. @throws {KvsError} `CHANGES_OFF`. */
   async turnOn(): Promise<void> {
     if ((await readRetention(this.#rows)).mode === "off") {
       const message =
@@ -98,7 +98,6 @@ export class LogRetention {
       throw protocolError("CHANGES_OFF", message);
     }
     if (this.#isStoreReadOnly && (await readState(this.#rows)) !== undefined) return;
-    await this.#rows.enable(CHANGES);
     this.noteUse();
     await this.#switch(true);
     this.#task.wake();
@@ -108,7 +107,6 @@ export class LogRetention {
   async expectReader(): Promise<void> {
     const [rows, log] = [this.#rows, this.#log];
     if ((await readRetention(rows)).mode !== "auto") return;
-    await rows.enable(CHANGES);
     this.#expected = { untilMs: rows.nowMs() + EXPECTED_MS, end: log.end + EXPECTED_BYTES };
     if ((await readState(rows)) !== undefined) return;
     await this.#switch(true);
@@ -120,7 +118,6 @@ export class LogRetention {
   }
 
   async set(given: ChangeRetention, number: NumberedWrite | undefined): Promise<boolean> {
-    if (checkedRetention(given).mode === "on") await this.#rows.enable(CHANGES);
     const merge = async (): Promise<Mutation[]> => {
       const current = await readRetention({ read: (key) => this.#rows.readForWrite(key) });
       const retention = checkedRetention(given, current);

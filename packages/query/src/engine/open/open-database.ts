@@ -374,7 +374,6 @@ async function openToRead(
     ...(preparedTree !== undefined && { preparedTree }),
     verifier,
     log: store.commitLog,
-    enable: ({ format }) => store.raiseFormat(format),
     isReadOnly: true,
   });
 }
@@ -403,7 +402,7 @@ export async function engineDependenciesOf(
     ...storePartsOf(environment, store, path),
     log: store.commitLog,
     preparedTree: await store.openTree(PREPARED_TREE),
-    enable: ({ format }) => store.raiseFormat(format),
+    raiseFormat: (format) => store.raiseFormat(format),
     timeline: new FolderTimeline(environment, path),
   };
 }

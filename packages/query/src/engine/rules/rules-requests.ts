@@ -28,15 +28,16 @@ import { fixedWarnings } from "./rule-warnings.ts";
  * Sets or removes the rules. When this resolves, no write under the old ones commits any more.
  *
  * @returns Whether they differed.
- * @throws {KvsError} as `CompiledRules` and `Catalogs.change`; `CLUSTER_VERSION`, `COLLECTION_DECLARED`.
+ * @throws {KvsError} as `CompiledRules` and `Catalogs.change`; `COLLECTION_DECLARED`.
  */
 export async function setRules(
   resolver: CollectionResolver,
   { collection, rules: given }: RequestOf<"setRules">,
   { write }: RequestContext,
 ): Promise<boolean> {
-  const [{ rows, spaces }, wanted] = [resolver, given?.bytes];
-  if (wanted !== undefined) await rows.enable(new CompiledRules(wanted).feature);
+  const { spaces } = resolver;
+  const wanted = given?.bytes;
+  if (wanted !== undefined) void new CompiledRules(wanted); // validates them
   return whileMoved(async () => {
     const space = await resolver.space(collection, wanted !== undefined);
     if (space === undefined) return false;

@@ -1,4 +1,4 @@
-import { type DocumentObject, GEOJSON_FIRST } from "@kvs/codec";
+import { type DocumentObject } from "@kvs/codec";
 import { INDEX_SYNTAX, type IndexDefinition } from "@kvs/protocol";
 import { parseCollation } from "../../language/collation/collation.ts";
 import { isNumber, toDouble } from "../../language/expression/arithmetic.ts";
@@ -13,7 +13,6 @@ import { nearSearchOf } from "./parse-near.ts";
 export const SPHERE_KIND: IndexKind = {
   name: "2dsphere",
   syntax: INDEX_SYNTAX["2dsphere"],
-  feature: GEOJSON_FIRST,
   inheritsCollation: true,
   isOnePerCollection: false,
   fieldOperators: NEAR_OPERATORS,
@@ -30,7 +29,6 @@ export const SPHERE_KIND: IndexKind = {
 export const PLANE_KIND: IndexKind = {
   name: "2d",
   syntax: INDEX_SYNTAX["2d"],
-  feature: GEOJSON_FIRST,
   inheritsCollation: false,
   isOnePerCollection: false,
   isPattern: () => false,

@@ -1,4 +1,3 @@
-import { INDEXES } from "@kvs/codec";
 import { INDEX_SYNTAX } from "@kvs/protocol";
 import { parsePath } from "../../language/document-path.ts";
 import { plannedIndex } from "../../plans/index-plan.ts";
@@ -11,7 +10,6 @@ import { OrderedPlanner } from "./ordered-planner.ts";
 export const ORDERED_KIND: IndexKind = {
   name: "ordered",
   syntax: INDEX_SYNTAX.ordered,
-  feature: INDEXES,
   inheritsCollation: true,
   isOnePerCollection: false,
   isPattern: () => false,

@@ -58,8 +58,6 @@ export interface Mappings {
   readonly isDynamic: boolean;
   /** The highest cost of any text: the sum of `cost` over all that a path makes of it. */
   readonly costMax: number;
-  /** Whether it names one of KVS's own analyzers, which programs before their format lack. */
-  readonly hasNativeAnalyzer: boolean;
   /** What `returnStoredSource` gives of a document. */
   readonly storedSource: Projection | undefined;
 }
@@ -102,14 +100,13 @@ export function compileMappings(definition: DocumentValue, analyzerVersion: numb
   const mappings = options.object("mappings") ?? options.missing("mappings");
   const reader = new MappingReader(options, analyzerVersion);
   const members = reader.document(mappings.only(["dynamic", "fields"]), "");
-  const { paths, isDynamic, costMax, hasNativeAnalyzer } = reader;
+  const { paths, isDynamic, costMax } = reader;
   const root = { texts: [], values: new Set<ValueType>(), ...members };
   return {
     root,
     paths,
     isDynamic,
     costMax,
-    hasNativeAnalyzer,
     storedSource: storedSourceOf(options),
   };
 }
@@ -136,7 +133,6 @@ class MappingReader {
   readonly paths: string[] = [];
   isDynamic = false;
   costMax = 1;
-  hasNativeAnalyzer = false;
   readonly #definition: Options;
   readonly #version: number;
   readonly #analyzers = new Map<string, Analyzer>();
@@ -332,7 +328,6 @@ class MappingReader {
         compilePattern: compileAnalyzerPattern,
       });
       this.#analyzers.set(name, analyzer);
-      this.hasNativeAnalyzer ||= analyzer.isNative === true;
       return analyzer;
     } catch (error) {
       throw isKvsError(error) ? options.error(option, withoutCode(error)) : error;

@@ -1,12 +1,5 @@
 /** The two forms in which a search index is asked for, and the one form in which it is stored. */
-import {
-  type DocumentObject,
-  type DocumentValue,
-  type Feature,
-  NATIVE_ANALYZERS,
-  compareValues,
-  documentOf,
-} from "@kvs/codec";
+import { type DocumentObject, type DocumentValue, compareValues, documentOf } from "@kvs/codec";
 import { type IndexDefinition } from "@kvs/protocol";
 import { ANALYZERS_VERSION, LANGUAGES } from "@kvs/search";
 import { parseCollation } from "../../language/collation/collation.ts";
@@ -65,14 +58,6 @@ export function otherSearchForm(
   const [native, lucene] = derivedDefinitions(key, language);
   if (definition === undefined) return { ...given, definition: lucene };
   return compareValues(definition, lucene) === 0 ? { ...given, definition: native } : undefined;
-}
-
-export function laterSearchFeature({
-  definition,
-  analyzerVersion,
-}: IndexDefinition): Feature | undefined {
-  const { hasNativeAnalyzer } = compileMappings(definition as DocumentValue, analyzerVersion!);
-  return hasNativeAnalyzer ? NATIVE_ANALYZERS : undefined;
 }
 
 export function refuseSearchOptions(given: DocumentObject): void {

@@ -1,4 +1,3 @@
-import { SEARCH_INDEXES } from "@kvs/codec";
 import { INDEX_SYNTAX } from "@kvs/protocol";
 import type { RankedKind } from "../ranked-search.ts";
 import { holdsAllValues, mappingAt } from "./mappings.ts";
@@ -6,7 +5,6 @@ import { openSearch } from "./search-cursor.ts";
 import {
   EVERY_PATH,
   checkSearchDefinition,
-  laterSearchFeature,
   otherSearchForm,
   refuseSearchOptions,
 } from "./search-definition.ts";
@@ -17,8 +15,6 @@ import { parseSearchStage } from "./search-stage.ts";
 export const SEARCH_KIND: RankedKind = {
   name: "search",
   syntax: INDEX_SYNTAX.search,
-  feature: SEARCH_INDEXES,
-  laterFeature: laterSearchFeature,
   inheritsCollation: false,
   isOnePerCollection: false,
   isPacked: true,

@@ -17,7 +17,7 @@
  *    validation of transactions read only these new rows, so they never mistake packing for a change.
  * 5. An update or delete also takes its points out of their rows, which keep their keys. So the times and the count in a
  *    key are bounds, and may be wider than what is left.
- * 6. A time series of `SERIES_DIRECTORIES` also has the rows of directory-rows.ts, and sorted names in its meta values.
+ * 6. A time series with `hasDirectory` also has the rows of directory-rows.ts, and sorted names in its meta values.
  *
  * Format: docs/formats/time-series.md.
  */

@@ -40,11 +40,6 @@ export function languageNamed(name: unknown): Language | undefined {
   return typeof name === "string" && name.length < 16 ? BY_NAME.get(name.toLowerCase()) : undefined;
 }
 
-/** Whether an index or a document in this language needs the feature `TEXT_LANGUAGES`. */
-export function needsFeature(language: Language): boolean {
-  return language !== "english" && language !== "none";
-}
-
 const stopWords = new Map<Stemmed, ReadonlySet<string>>();
 
 /** Takes a word in lower case, with its accents. */

@@ -1,17 +1,10 @@
-import {
-  type AnyDocument,
-  type DocumentValue,
-  TEXT_LANGUAGES,
-  entriesOf,
-  isDocument,
-  memberOf,
-} from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, entriesOf, isDocument, memberOf } from "@kvs/codec";
 import { type IndexDefinition } from "@kvs/protocol";
 import { indexError } from "../index-error.ts";
-import { type FoundFlags, type Member, membersOf } from "../index-keys.ts";
+import { type Member, membersOf } from "../index-keys.ts";
 import { showValue } from "../../language/show-value.ts";
 import { WILDCARD } from "./text-definition.ts";
-import { LANGUAGE_NAMES, type Language, languageNamed, needsFeature } from "./languages.ts";
+import { LANGUAGE_NAMES, type Language, languageNamed } from "./languages.ts";
 
 /** A text of a document that an index holds. */
 export interface WeightedText {
@@ -31,7 +24,6 @@ const UNNAMED: Branch = { beneath: new Map() };
 
 interface Walk {
   values: number;
-  readonly flags: FoundFlags | undefined;
 }
 
 /** Values between two places at which a walk can pause. */
@@ -74,11 +66,10 @@ export class TextFields {
   /**
    * Gives `undefined` now and then, where the caller may pause.
    *
-   * @param flags Is told if the document names a language that an older program refuses, even where it has no text.
    * @throws {KvsError} `INDEX_BAD_DOCUMENT` for a language that is not supported.
    */
-  textsOf(document: AnyDocument, flags?: FoundFlags): Iterable<WeightedText | undefined> {
-    return this.#within(document, this.#root, this.language, { values: 0, flags });
+  textsOf(document: AnyDocument): Iterable<WeightedText | undefined> {
+    return this.#within(document, this.#root, this.language, { values: 0 });
   }
 
   /** The depth of documents bounds the recursion. */
@@ -109,7 +100,6 @@ export class TextFields {
     const { isWildcard } = this;
     if (!isWildcard && branch.beneath.size === 0) return;
     const language = this.#languageOf(object) ?? outer;
-    if (walk.flags !== undefined && needsFeature(language)) walk.flags.feature = TEXT_LANGUAGES;
     for (const [name, member] of isWildcard ? membersOf(object) : named(object, branch)) {
       if (!isWildcard || name !== this.#override)
         yield* this.#within(member, branch.beneath.get(name) ?? UNNAMED, language, walk);

@@ -54,7 +54,7 @@ function textEntries(index: IndexLayout, texts: TextFields): Index["entries"] {
         201,
       );
     const scores = new Map<string, number>();
-    for (const each of texts.textsOf(members, flags)) {
+    for (const each of texts.textsOf(members)) {
       yield PAUSE;
       if (each !== undefined) yield* addTerms(scores, each, index, members);
     }

@@ -1,7 +1,5 @@
-import { INDEXES, TEXT_LANGUAGES } from "@kvs/codec";
 import { INDEX_SYNTAX } from "@kvs/protocol";
 import type { IndexKind } from "../index-kind.ts";
-import { languageNamed, needsFeature } from "./languages.ts";
 import { WILDCARD, checkTextDefinition, refuseWeights } from "./text-definition.ts";
 import { compileTextIndex } from "./text-index.ts";
 import { TextSearch } from "./text-search.ts";
@@ -10,9 +8,6 @@ import { TextSearch } from "./text-search.ts";
 export const TEXT_KIND: IndexKind = {
   name: "text",
   syntax: INDEX_SYNTAX.text,
-  feature: INDEXES,
-  laterFeature: ({ default_language: name }) =>
-    needsFeature(languageNamed(name)!) ? TEXT_LANGUAGES : undefined,
   inheritsCollation: false,
   isOnePerCollection: true,
   isPattern: (path, order) => path === WILDCARD && order === "text",

@@ -1,4 +1,3 @@
-import { VECTOR_INDEXES } from "@kvs/codec";
 import { INDEX_SYNTAX } from "@kvs/protocol";
 import type { RankedKind } from "../ranked-search.ts";
 import { checkVectorDefinition, refuseVectorOptions } from "./vector-definition.ts";
@@ -9,7 +8,6 @@ import { VectorSearch } from "./vector-search.ts";
 export const VECTOR_KIND: RankedKind = {
   name: "vector",
   syntax: INDEX_SYNTAX.vector,
-  feature: VECTOR_INDEXES,
   inheritsCollation: false,
   isOnePerCollection: false,
   isPacked: true,

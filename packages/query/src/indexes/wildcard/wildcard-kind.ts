@@ -1,4 +1,3 @@
-import { WILDCARD_INDEXES } from "@kvs/codec";
 import { INDEX_SYNTAX } from "@kvs/protocol";
 import type { Index, IndexBase, IndexKind } from "../index-kind.ts";
 import { checkWildcardDefinition, refuseProjection } from "./wildcard-definition.ts";
@@ -13,7 +12,6 @@ import { wildcardLayout } from "./wildcard-rows.ts";
 export const WILDCARD_KIND: IndexKind = {
   name: "wildcard",
   syntax: INDEX_SYNTAX.wildcard,
-  feature: WILDCARD_INDEXES,
   inheritsCollation: true,
   isOnePerCollection: false,
   isPattern: INDEX_SYNTAX.wildcard.hasField,

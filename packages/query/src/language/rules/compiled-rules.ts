@@ -1,7 +1,5 @@
 import {
-  DOCUMENT_RULES,
   type DocumentValue,
-  type Feature,
   MemberNames,
   decodeExact,
   entriesIn,
@@ -9,7 +7,6 @@ import {
   memberOf,
   toJson,
 } from "@kvs/codec";
-import { EXTENDED_RULES } from "@kvs/codec/internal";
 import { quote } from "@kvs/env";
 import {
   type Claims,
@@ -89,8 +86,6 @@ export class CompiledRules {
   readonly lookups: Readonly<Record<"read" | "write", readonly Lookup[]>>;
   /** Whether `insert`, `update` or `delete` is given. */
   readonly hasOperationRules: boolean;
-  /** Must be enabled before these rules are stored. */
-  readonly feature: Feature;
   readonly #rules: Readonly<Record<"read" | Operation, Rule>>;
 
   /** @throws {KvsError} `BAD_OPTION`, `QUERY_…`, `CODEC_…`. */
@@ -130,12 +125,6 @@ export class CompiledRules {
     const usedBy = (clauses: readonly Clause[]): Lookup[] =>
       all.filter(({ name }) => clauses.some(({ filter }) => filter.variables.includes(name)));
     this.lookups = { read: usedBy(read.clauses ?? []), write: usedBy(this.clauses) };
-    const filters = [...this.clauses.map(({ filter }) => filter), ...all.map(({ match }) => match)];
-    const isExtended =
-      this.hasOperationRules ||
-      [read, write].some(({ isFalse }) => isFalse) ||
-      filters.some((filter) => filter.isExtended);
-    this.feature = isExtended ? EXTENDED_RULES : DOCUMENT_RULES;
   }
 
   /** The clauses of all rules that apply. */

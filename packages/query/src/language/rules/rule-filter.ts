@@ -87,11 +87,6 @@ export class RuleFilter {
     return this.variables.some((name) => this.#isTime(name));
   }
 
-  /** Whether it uses `$$NOW` or `$toObjectId`, which need the feature `EXTENDED_RULES`. */
-  get isExtended(): boolean {
-    return this.usesTime || this.#conversions.length > 0;
-  }
-
   /** Whether none of its variables is missing. */
   isKnown(binding: Binding): boolean {
     return [...this.variables, ...this.#conversions].every(

@@ -1,15 +1,12 @@
-import { GEO_INDEXES } from "@kvs/codec";
 import { KvsError, createRandom, sleep } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
 import { type Store } from "@kvs/txn";
 import { expect, test, vi } from "vitest";
-import { engineDependenciesOf } from "../../../src/engine/open/open-database.ts";
 import { RowStore } from "../../../src/rows/row-store.ts";
 import { FIRST_SPACE, SPACE_CATALOG, rowRange } from "../../../src/rows/rows.ts";
-import { DatabaseEngine } from "../../../src/index.ts";
 import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { type Opened, withThings } from "../../indexes/fixture.ts";
-import { collect, newStorage, withRows } from "../../fixture.ts";
+import { collect, newStorage } from "../../fixture.ts";
 
 function fill(database: Database, name: string, count: number): Promise<unknown> {
   const documents = Array.from({ length: count }, (_, n) => ({ _id: `${name}${n}`, n }));
@@ -141,7 +138,6 @@ test("a write that has waited for a lock during a rename lands under the name th
 
 test("an insert that is still reading from disk during a rename lands under the name that it gave", () =>
   withThings(newStorage(), async ({ database }) => {
-    // The first rename raises the data format, which would outlast the insert.
     await fill(database, "first", 10_000);
     await database.renameCollection("first", "a");
     const scattered = Array.from({ length: 200 }, (_, n) => ({ _id: `first${50 * n} late` }));
@@ -187,62 +183,35 @@ test("a rename waits for a prepared transaction that writes the collection", () 
     expect([await things.count(), await database.collection("b").count()]).toEqual([0, 1]);
   }));
 
-test("only a large drop turns format 2 on, and it is one commit", () =>
+test("a large drop hides the collection at once, and frees its rows later", () =>
   withThings(newStorage(), async (opened) => {
-    const { database, store } = opened;
-    await database.createCollection("small");
-    await fill(database, "small", 10);
-    await database.kv.put("k", 1);
-    await database.dropDatabase();
-    expect([store.format, await rowsWhenFreed(opened, 0)]).toEqual([1, 0]);
-    await fill(database, "large", 15_000);
+    const { database, things, store } = opened;
+    await fill(database, "things", 15_000);
 
-    expect(await database.collection("large").drop()).toBe(true);
+    expect(await things.drop()).toBe(true);
 
     expect(await rowsIn(store, FIRST_SPACE, 1000)).toBeGreaterThan(10_000);
-    expect([store.format, await contentOf(database)]).toEqual([2, ""]);
+    expect(await contentOf(database)).toBe("");
     expect(await rowsWhenFreed(opened, 0)).toBe(0);
   }));
 
-test("where format 2 cannot be turned on, what needs it is refused and a large drop works", () =>
-  withRows(newStorage(), async (_rows, store, environment) => {
-    const parts = { ...(await engineDependenciesOf(environment, store, "data")) };
-    delete parts.enable;
-    const database = (await DatabaseEngine.open(environment, parts)).database("default");
-    await fill(database, "a", 15_000);
-
-    for (const refused of [
-      () => database.renameCollection("a", "b"),
-      () => database.createCollection("b", { validator: { n: 1 } }),
-      () => database.changeCollection("a", { validator: { n: 1 } }),
-      () => database.collection("my list").insert({}),
-    ]) {
-      await expect(refused()).rejects.toThrow("CLUSTER_VERSION");
-    }
-
-    expect(await database.collection("a").drop()).toBe(true);
-    expect([await contentOf(database), await rowsIn(store, FIRST_SPACE, 1000)]).toEqual(["", 0]);
-  }));
-
 test.each(["createCollection", "changeCollection"] as const)(
-  "%s raises the format for a validator with a geospatial operator",
+  "%s stores a validator with a geospatial operator",
   (method) =>
-    withThings(newStorage(), async ({ database, store }) => {
+    withThings(newStorage(), async ({ database }) => {
       const validator = { $or: [{ at: { $not: { $geoWithin: { $center: [[0, 0], 1] } } } }] };
       await database.createCollection("changeCollection", { validator: { n: 1 } });
-      expect(store.format).toBeLessThan(GEO_INDEXES.format);
 
       await database[method](method, { validator });
 
-      expect(store.format).toBe(GEO_INDEXES.format);
       await expect(database.collection(method).insert({ at: [0, 0] })).rejects.toThrow(
         "SCHEMA_VIOLATION",
       );
     }),
 );
 
-test("a request that is refused leaves the format as it is", () =>
-  withThings(newStorage(), async ({ database, store }) => {
+test("a rename, creation or change that does not fit the collection is refused", () =>
+  withThings(newStorage(), async ({ database }) => {
     await Promise.all([fill(database, "a", 1), fill(database, "b", 1)]);
     const index = { name: "n_1", expireAfterSeconds: 1 };
 
@@ -253,11 +222,9 @@ test("a request that is refused leaves the format as it is", () =>
     await expect(database.changeCollection("a", { index })).rejects.toThrow(
       "no matching index was found",
     );
-
-    expect(store.format).toBe(1);
   }));
 
-test("a drop in place that fails half way says that it has removed something", () =>
+test("a drop that times out removes nothing, and dropDatabase says that it has removed keys", () =>
   withThings(newStorage(), async ({ database, things }) => {
     await things.insert({ _id: "a" });
     const tx = await database.begin();
@@ -265,15 +232,17 @@ test("a drop in place that fails half way says that it has removed something", (
     await tx.prepare("g");
 
     const failed = { code: "TXN_LOCK_TIMEOUT", outcome: "applied" };
-    await expect(things.drop()).rejects.toMatchObject(failed);
     await expect(things.drop()).rejects.toMatchObject({ ...failed, outcome: "none" });
+    expect(await things.count()).toBe(1);
     await database.kv.put("k", 1);
     await expect(database.dropDatabase()).rejects.toMatchObject(failed);
   }));
 
-test.each(["DISK_FULL", "WAL_DISK_FULL"])("a drop that %s stops half way says so too", (code) =>
-  withThings(newStorage(), async ({ database, things }) => {
-    await fill(database, "things", 3000);
+test.each(["DISK_FULL", "WAL_DISK_FULL"])("dropDatabase that %s stops says so too", (code) =>
+  withThings(newStorage(), async ({ database }) => {
+    await database.kv.batch(
+      Array.from({ length: 3000 }, (_, n) => ({ type: "put", key: `k${n}`, value: n })),
+    );
     const write = Reflect.get(RowStore.prototype, "write");
     const full = new KvsError(code, "no space", { outcome: "none", retryable: true });
     using _filling = vi
@@ -281,8 +250,9 @@ test.each(["DISK_FULL", "WAL_DISK_FULL"])("a drop that %s stops half way says so
       .mockImplementationOnce(write)
       .mockRejectedValue(full);
 
-    await expect(things.drop()).rejects.toMatchObject({ code, outcome: "applied" });
-    expect(await things.count()).toBeLessThan(3000);
+    await expect(database.dropDatabase()).rejects.toMatchObject({ code, outcome: "applied" });
+    expect(await database.kv.get("k0")).toBeUndefined();
+    expect(await database.kv.get("k999")).toBe(999);
   }),
 );
 

@@ -1,7 +1,5 @@
 /** The request `declare`, and each way by which another schema could take the place of a declared one. */
-import { DECLARATIONS, DOCUMENT_RULES, FIRST_FORMAT, encodeDocument } from "@kvs/codec";
-import { EXTENDED_RULES } from "@kvs/codec/internal";
-import { createRandom } from "@kvs/env";
+import { encodeDocument } from "@kvs/codec";
 import {
   type Database,
   type Declaration,
@@ -9,12 +7,9 @@ import {
   type HostedDatabase,
   encodeCatalogOptions,
   hostedExecutor,
-  migrate,
 } from "@kvs/protocol";
-import { InstantWorld, type SimStorage } from "@kvs/sim";
-import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { SMALL, newStorage, withDatabase } from "../../fixture.ts";
+import { newStorage, withDatabase } from "../../fixture.ts";
 
 const [OLD, NEW] = [{ required: ["old"] }, { required: ["new"] }];
 const DECLARED = { code: "COLLECTION_DECLARED" };
@@ -39,17 +34,7 @@ async function declare(
   return hostedExecutor(database as HostedDatabase).execute(request, {});
 }
 
-function formatOf(storage: SimStorage): Promise<number> {
-  const world = new InstantWorld(storage.worstCase(), {
-    random: createRandom(1),
-    answers: "in-turn",
-  });
-  return world.run(
-    async (environment) => (await Store.open(environment, { ...SMALL, path: "data" })).format,
-  );
-}
-
-test("a declaration raises the format unless it is refused, and outlives a crash", async () => {
+test("a malformed declaration is refused, and a valid one outlives a crash", async () => {
   const storage = newStorage();
   await withDatabase(storage, async (database) => {
     await expect(declare(database, { revision: 1 }, { type: "thing" })).rejects.toThrow(
@@ -60,47 +45,13 @@ test("a declaration raises the format unless it is refused, and outlives a crash
     );
     expect(await declare(database, undefined)).toBe(false);
   });
-  expect(await formatOf(storage)).toBe(FIRST_FORMAT);
 
   await withDatabase(storage, (database) => declare(database, { revision: 0 }));
 
-  expect(await formatOf(storage)).toBe(DECLARATIONS.format);
-  const crashed = storage.worstCase();
-  await withDatabase(crashed, async (database) => {
+  await withDatabase(storage.worstCase(), async (database) => {
     expect(await database.collections()).toMatchObject([{ declared: { revision: 0 } }]);
-    await migrate(database, { collections: { tasks: { rules: {} } } });
   });
-  expect(await formatOf(crashed)).toBe(DOCUMENT_RULES.format);
 });
-
-const TEAMS = { from: "members", match: {}, field: "team" };
-
-test.each([
-  [{ read: {}, write: {} }, DOCUMENT_RULES],
-  [{ let: { NOW: TEAMS }, read: { team: { $in: "$$NOW" } } }, DOCUMENT_RULES],
-  [{ read: false }, EXTENDED_RULES],
-  [{ write: false }, EXTENDED_RULES],
-  [{ insert: {} }, EXTENDED_RULES],
-  [{ write: { end: { $gt: "$$NOW" } } }, EXTENDED_RULES],
-  [{ let: { unused: { ...TEAMS, match: { end: "$$NOW" } } } }, EXTENDED_RULES],
-  [{ read: { owner: { $toObjectId: "$$user.sub" } } }, EXTENDED_RULES],
-] as const)(
-  "setRules and migrate raise the format for %j to that of %j",
-  async (rules, feature) => {
-    const set = newStorage();
-    const migrated = newStorage();
-
-    await withDatabase(set, (database) => database.collection("tasks").setRules(rules));
-    await withDatabase(migrated, (database) =>
-      migrate(database, { collections: { tasks: { rules } } }),
-    );
-
-    expect([await formatOf(set), await formatOf(migrated)]).toEqual([
-      feature.format,
-      feature.format,
-    ]);
-  },
-);
 
 test("a handle with an older schema works on, and every explicit change is refused", () =>
   withDatabase(newStorage(), async (database) => {

@@ -1,4 +1,3 @@
-import { FIRST_FORMAT } from "@kvs/codec";
 import {
   type Environment,
   CancelSource,
@@ -57,16 +56,14 @@ async function logRows(store: Store): Promise<number> {
   return (await collect(store.scan(rowRange(SPACE_CHANGES, undefined, undefined)))).length;
 }
 
-test("a store that nobody watches has no log, and keeps the first format", () =>
+test("a store that nobody watches has no log", () =>
   withStore(async (database, store) => {
     await database.collection("things").update("a", { n: 1 }, { upsert: true });
     await database.collection("things").update("a", { n: 2 });
     await database.dropDatabase();
 
     expect(await database.changeRetention()).toMatchObject({ mode: "auto", isOn: false });
-    expect([await logRows(store), store.format]).toEqual([0, FIRST_FORMAT]);
-    await database.watch().token();
-    expect(store.format).toBe(2);
+    expect(await logRows(store)).toBe(0);
   }));
 
 test("each change has its values before and after, and the version of its commit", () =>

@@ -1,11 +1,8 @@
-import { type Feature, NATIVE_ANALYZERS, SEARCH_INDEXES } from "@kvs/codec";
-import { KvsError } from "@kvs/env";
 import type { IndexDescription } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { DatabaseEngine, engineDependenciesOf } from "../../../src/index.ts";
 import { checkDefinition } from "../../../src/indexes/index-definition.ts";
-import { newStorage, withRows } from "../../fixture.ts";
-import { type Things, withThings } from "../fixture.ts";
+import { newStorage } from "../../fixture.ts";
+import { withThings } from "../fixture.ts";
 
 const ALL = { "$**": "search" } as const;
 
@@ -121,29 +118,16 @@ function analyzersOf(indexes: readonly IndexDescription[]): unknown[] {
   return indexes.slice(1).map(({ definition }) => (definition as { analyzer: string }).analyzer);
 }
 
-test("an index gets Lucene's analyzer beside an older node, and keeps it when it is asked for again", () =>
-  withRows(newStorage(), async (_rows, store, environment) => {
-    const parts = await engineDependenciesOf(environment, store, "data");
-    let hasOlderNode = true;
-    const enable = async (feature: Feature): Promise<void> => {
-      if (!hasOlderNode || feature.format < NATIVE_ANALYZERS.format) return parts.enable!(feature);
-      throw new KvsError("CLUSTER_VERSION", "a node is older", { outcome: "none" });
-    };
-    const engine = await DatabaseEngine.open(environment, { ...parts, enable });
-    const things: Things = engine.database("default").collection("things");
-    const createAll = async (): Promise<void> => {
-      await things.createIndex({ title: "search" }, { language: "german" });
-      await things.createIndex(ALL);
-    };
-    const definition = { analyzer: "kvs.standard", mappings: {} };
+test("an index with Lucene's analyzer keeps it when its short definition is asked for again", () =>
+  withThings(newStorage(), async ({ things }) => {
+    const titles = { dynamic: false, fields: { title: { type: "string" } } };
+    const german = { analyzer: "lucene.german", mappings: titles };
+    const standard = { analyzer: "lucene.standard", mappings: { dynamic: true } };
+    await things.createIndex({ title: "search" }, { language: "german", definition: german });
+    await things.createIndex(ALL, { definition: standard });
 
-    await createAll();
-    await expect(things.createIndex(ALL, { name: "own", definition })).rejects.toThrow(
-      "CLUSTER_VERSION",
-    );
-    hasOlderNode = false;
-    await createAll();
-    const formatBefore = store.format;
+    await things.createIndex({ title: "search" }, { language: "german" });
+    await things.createIndex(ALL);
     await things.createIndex(ALL, { name: "new" });
 
     expect(analyzersOf(await things.indexes())).toEqual([
@@ -151,17 +135,15 @@ test("an index gets Lucene's analyzer beside an older node, and keeps it when it
       "lucene.standard",
       "kvs.standard",
     ]);
-    expect([formatBefore, store.format]).toEqual([SEARCH_INDEXES.format, NATIVE_ANALYZERS.format]);
   }));
 
 test("the listing of a released index makes that index, and accepts a newer one of its name", () =>
-  withThings(newStorage(), async ({ things, store }) => {
+  withThings(newStorage(), async ({ things }) => {
     const fields = { title: "search" } as const;
     const mappings = { dynamic: false, fields: { title: { type: "string" } } };
     const definition = { analyzer: "lucene.standard", mappings };
 
     await things.createIndex(fields, { name: "restored", definition });
-    expect(store.format).toBe(SEARCH_INDEXES.format);
     await things.createIndex(fields, { name: "new" });
     await things.createIndex(fields, { name: "new", definition });
 
@@ -169,15 +151,12 @@ test("the listing of a released index makes that index, and accepts a newer one 
   }));
 
 test("a custom analyzer keeps a name that one of KVS's own has since", () =>
-  withThings(newStorage(), async ({ things, store }) => {
+  withThings(newStorage(), async ({ things }) => {
     const analyzers = [{ name: "kvs.english", tokenizer: { type: "whitespace" } }];
     const definition = { analyzer: "kvs.english", analyzers, mappings: { dynamic: true } };
     await things.insert({ _id: 1, title: "Whales" });
 
     await things.createIndex(ALL, { definition });
 
-    expect([(await things.search("whale")).hits, store.format]).toEqual([
-      [],
-      SEARCH_INDEXES.format,
-    ]);
+    expect((await things.search("whale")).hits).toEqual([]);
   }));

@@ -1,10 +1,11 @@
-import { Double, SERIES_DIRECTORIES, TIME_SERIES } from "@kvs/codec";
+import { Double } from "@kvs/codec";
 import { sleep } from "@kvs/env";
 import type { CreateCollectionOptions, Explanation } from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { openEngine } from "../../../src/index.ts";
+import { encodeEntry } from "../../../src/indexes/catalog.ts";
 import {
   decodeMetas,
   isSeriesRowKey,
@@ -14,9 +15,8 @@ import { isBucketKey, seriesOf } from "../../../src/indexes/series/series-rows.t
 import { planForSource } from "../../../src/indexes/series/sorted-meta.ts";
 import { planOf } from "../../../src/plans/query-plan.ts";
 import { FIRST_SPACE, rowRange } from "../../../src/rows/rows.ts";
-import { SMALL, collect, newStorage } from "../../fixture.ts";
+import { SMALL, collect, newStorage, withRows } from "../../fixture.ts";
 import { type Opened, type Things, catalogOf, withThings } from "../fixture.ts";
-import { besideOlderNode } from "../older-node.ts";
 import { untilPacked } from "./fixture.ts";
 
 type Document = Record<string, unknown>;
@@ -350,7 +350,7 @@ const IN_BOTH_ORDERS = [UNSORTED, SORTED].map((m, n) => ({ at: hour(n), m, n: n 
 const TOTALS = [by("$m", { $sum: "$n" })];
 
 test("names in any order are one series, which a filter finds in any order", () =>
-  withPoints(IN_BOTH_ORDERS, async ({ things, store }) => {
+  withPoints(IN_BOTH_ORDERS, async ({ things }) => {
     const filters = [
       { m: SORTED },
       { m: UNSORTED },
@@ -360,7 +360,6 @@ test("names in any order are one series, which a filter finds in any order", () 
       { $nor: [{ m: { $ne: UNSORTED } }] },
     ];
 
-    expect(store.format).toBe(SERIES_DIRECTORIES.format);
     expect(await numbersOf(things, TOTALS)).toEqual([3]);
     for (const filter of filters) {
       const counts = [await things.count(filter), await numbersOf(things, [{ $match: filter }])];
@@ -420,17 +419,21 @@ test("updates sort the names of the meta value, and of no other field", () =>
     expect(await things.deleteMany({ m: UNSORTED })).toMatchObject({ deletedCount: 1 });
   }));
 
-test("a time series of an earlier release keeps its rule, until it is copied into a new one", () =>
-  withThings(newStorage(), async (opened) => {
+test("a time series of an earlier release keeps its rule, until it is copied into a new one", async () => {
+  const storage = newStorage();
+  await withThings(storage, ({ database }) => database.createCollection("things", { timeseries }));
+  await withRows(storage, async (rows, store) => {
+    const { key, entry } = await catalogOf(store);
+    const { hasDirectory: _, ...earlier } = entry;
+    await rows.write([key], () => [{ type: "put", key, value: encodeEntry(earlier) }]);
+  });
+
+  await withThings(storage, async (opened) => {
     const { database, things, store } = opened;
-    await besideOlderNode(store, SERIES_DIRECTORIES, () =>
-      database.createCollection("things", { timeseries }),
-    );
     await things.insertMany(IN_BOTH_ORDERS);
     await untilPacked(opened);
     await database.createCollection("things", { timeseries });
 
-    expect(store.format).toBe(TIME_SERIES.format);
     expect(await collect(store.scan(rowRange(FIRST_SPACE, undefined, undefined)))).toHaveLength(2);
     expect(await numbersOf(things, LATEST)).toEqual([1, 2]);
     expect(await numbersOf(things, [{ $match: { m: UNSORTED } }])).toEqual([1]);
@@ -444,7 +447,8 @@ test("a time series of an earlier release keeps its rule, until it is copied int
     expect(await numbersOf(things, TOTALS)).toEqual([3]);
     expect((await queryOf(things, LATEST)).buckets).toEqual({ read: 1, skipped: 0 });
     expect(await checkIndexes(store)).toEqual([]);
-  }));
+  });
+});
 
 test("a join finds a meta value by names in any order, also after it has examined many points in vain", () =>
   withPoints(readings(2, 100), async ({ database }) => {

@@ -74,14 +74,3 @@ test("indexes that differ only in their projection need different names, and one
       { name: "rest", key: ALL, wildcardProjection: { a: 0 }, state: "ready" },
     ]);
   }));
-
-test("the first wildcard index raises the format to 5, and a text index of all strings does not", () =>
-  withThings(newStorage(), async ({ things, store }) => {
-    await things.createIndex({ "$**": "text" });
-    await expect(things.createIndex(ALL, { unique: true })).rejects.toThrow("INDEX_BAD_DEFINITION");
-    expect(store.format).toBe(2);
-
-    await things.createIndex(ALL);
-
-    expect(store.format).toBe(5);
-  }));

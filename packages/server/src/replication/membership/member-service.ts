@@ -66,7 +66,7 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
   const { clock } = environment;
   const book = openBook(deps);
   const formats = new FormatGate({ ...deps, book });
-  connectFormats(replica, formats);
+  replica.raiseFormat = (format) => formats.raise(format);
   const quorum = new Quorum(clock, node, roster, settings);
   const locations = new MemberLocations(environment, node, roster);
   const witnessList = new WitnessList(environment, roster);
@@ -206,10 +206,4 @@ class WitnessList {
     this.#known = text;
     return { value: { nextId, members: list }, version: this.#version };
   }
-}
-
-function connectFormats(replica: MemberServiceDependencies["replica"], formats: FormatGate): void {
-  replica.enable = (feature) => formats.enable(feature);
-  replica.isEnabled = (feature) => formats.isEnabled(feature);
-  replica.isKnownToAll = (feature) => formats.isKnownToAll(feature);
 }

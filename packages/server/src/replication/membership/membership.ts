@@ -119,7 +119,7 @@ export class Membership {
       const token = isShared ? SHARED_TOKEN : await change.token(proof);
       if (token === undefined) throw badToken();
       const list = await change.members();
-      // The format is checked only after the list is locked. `FormatGate` locks the list too, so no feature is turned
+      // The format is checked only after the list is locked. `FormatGate` locks the list too, so no format is turned
       // on between this check and the commit.
       this.#checkFormat(request);
       const known = list.members.find(({ attempt, isLeaving }) => {

@@ -213,8 +213,8 @@ export class SessionTable {
 }
 
 /**
- * An owner as the log and the table hold it. That of a ruled JWT is mirrored into the numbers above `OWNER_MAX`, which needs
- * the feature `DOCUMENT_RULES`. Adding `OWNER_MAX` could leave the safe integers.
+ * An owner as the log and the table hold it. That of a ruled JWT is mirrored into the numbers above `OWNER_MAX`.
+ * Adding `OWNER_MAX` could leave the safe integers.
  */
 export function storedOwner(owner: number, isOfRuledJwt: boolean): number {
   return isOfRuledJwt ? 2 * OWNER_MAX - owner : owner;

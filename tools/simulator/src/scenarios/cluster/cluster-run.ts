@@ -94,8 +94,6 @@ export class ClusterRun {
     this.notes = new ClusterNotes(
       simulation,
       ({ code, message }) =>
-        // A feature needs every node if the faults begin before a new cluster has raised its format.
-        (code === "CLUSTER_VERSION" && message.includes("did not answer")) ||
         isNodeFileFault({ code, message }) ||
         (readsDisk && code === "DISK_IO") ||
         extension?.refusals?.includes(code) === true,

@@ -28,11 +28,8 @@ const LOOK_MS = 200;
 export class QueuesRun implements ClusterExtension {
   readonly workloads: readonly Workload[];
   readonly movesVotes: boolean;
-  /**
-   * The first index needs every node, if the faults begin before a new cluster has raised its format. And a claim or an update
-   * that has found nothing may find something when it is sent again.
-   */
-  readonly refusals: readonly string[] = ["CLUSTER_VERSION", "WRITE_OVERTAKEN"];
+  /** A claim or an update that has found nothing may find something when it is sent again. */
+  readonly refusals: readonly string[] = ["WRITE_OVERTAKEN"];
   readonly #regions: ClusterExtension | undefined;
   readonly #random: Random;
   readonly #ttlMs: number;

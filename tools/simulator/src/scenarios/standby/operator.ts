@@ -10,7 +10,7 @@ const PAUSE_MS_MAX = 1000;
 /** A primary is fenced for at least a round trip of the remote link before its standby is promoted. */
 const LOOK_MS = 60;
 /** What a command may be told beside what clients are told. */
-const REFUSALS = ["PROMOTION_REFUSED", "PROMOTION_UNFINISHED", "CLUSTER_VERSION"] as const;
+const REFUSALS = ["PROMOTION_REFUSED", "PROMOTION_UNFINISHED"] as const;
 
 type Cluster = ReturnType<ConnectedDatabase["cluster"]>;
 

@@ -215,9 +215,9 @@ export class VerifyRun {
     }
     await this.#untilStep();
     const { hooks, clock } = cluster.environment;
-    const feature = { name: "simulated things", format: newestFormat(hooks) + 1 };
+    const format = newestFormat(hooks) + 1;
     this.#note("format-raise");
-    await untilAnswered(clock, async () => (await cluster.untilLed()).enable(feature));
+    await untilAnswered(clock, async () => (await cluster.untilLed()).raiseFormat(format));
   }
 
   async #spoilAndRepair(): Promise<void> {
