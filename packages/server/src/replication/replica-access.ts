@@ -69,8 +69,11 @@ export interface ReplicaAccessDependencies {
 export class ReplicaAccess implements LocalReplica, Replica {
   readonly leadership: Leadership;
   readonly condition: StoreCondition;
-  /** As `FormatGate.raise`. `openMembers` sets it before any client connects. */
-  raiseFormat: EngineDependencies["raiseFormat"];
+  /**
+   * As `FormatGate.raise`. `openMembers` sets it before any client connects. A single server's engine starts even
+   * earlier, and its background tasks retry after this refusal.
+   */
+  raiseFormat: (format: number) => Promise<void> = () => Promise.reject(notLeader(undefined));
   readonly #deps: ReplicaAccessDependencies;
   readonly #questions: PacedQuestions;
   readonly #gets: GetRounds;
@@ -105,7 +108,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
         await timelines.noteFork();
         return {
           ...(await partsOf(deps)),
-          raiseFormat: (format) => this.raiseFormat!(format),
+          raiseFormat: (format) => this.raiseFormat(format),
           unloggedDatabase: CLUSTER_DATABASE,
           timeline: timelines.ofStore(() => this.leadership.engine),
           acrossPeers: deps.acrossPeers,
