@@ -7,7 +7,7 @@ import { type TestHooks } from "@kvs/env";
  *
  *   if (await rows.hasFormat25()) …     // RowStore of @kvs/query: the same call in a store and in a cluster
  *
- * All new stored forms of one release share one number, and no number is used again. docs/formats/README.md lists them.
+ * All new stored forms of one release share one number, and no number is used again. See docs/formats/data-format.md.
  */
 
 /** The format of a file that records none. Readers still meet every format from this one on. */
