@@ -12,7 +12,7 @@ import {
   relatesInSlices,
 } from "@kvs/geo";
 import { type ValueQuestion } from "../document-path.ts";
-import { type FilterNode, type GeoTest, type ValueTest } from "./filter-node.ts";
+import { type FilterNode, type GeoTest } from "./filter-node.ts";
 import { type Preparation } from "./membership.ts";
 import { type QueryReader, badOperand } from "./query-reader.ts";
 
@@ -25,12 +25,6 @@ export const GEO_RELATIONS: ReadonlyMap<string, Relation> = new Map([
 
 export function operatorOfGeo({ relation }: GeoTest): string {
   return relation === "within" ? "$geoWithin" : "$geoIntersects";
-}
-
-export function hasGeoTest(part: FilterNode | ValueTest): boolean {
-  if ("filters" in part) return part.filters.some(hasGeoTest);
-  if ("filter" in part) return hasGeoTest(part.filter);
-  return "test" in part ? hasGeoTest(part.test) : part.type === "geo";
 }
 
 /** The conditions of a filter that test a shape at one of these paths of the document. */
