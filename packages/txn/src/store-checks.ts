@@ -143,6 +143,7 @@ export function storeChecks(
       sync: {},
       checkpoint: { options: optionsOf({ dropsSpares: aBoolean }) },
       raiseFormat: { format: integerFrom(0, newestFormat(hooks)) },
+      upgrade: { format: optional(integerFrom(0, newestFormat(hooks))) },
       scrub: { fromPage: integerFrom(0, UINT32_MAX), countMax: numberFrom(1) },
       copyTo: { path: (_, path) => requirePath(path), options: copyOptions },
     },

@@ -132,6 +132,7 @@ test("the store refuses wrong arguments", async () => {
     ["listener", NOT_FUNCTIONS, (x) => store.onPublished(x)],
     ["listener", NOT_FUNCTIONS, (x) => store.onBatch(x)],
     ["format", [...NOT_COUNTS, undefined, 9999], (x) => store.raiseFormat(x)],
+    ["format", [...NOT_COUNTS, 9999], (x) => store.upgrade(x)],
     ["dropsSpares", NOT_BOOLEANS, (dropsSpares) => store.checkpoint({ dropsSpares })],
     ["fromPage", NOT_COUNTS, (x) => store.scrub(x, 1)],
     ["countMax", [...NOT_NUMBERS, 0], (x) => store.scrub(0, x)],

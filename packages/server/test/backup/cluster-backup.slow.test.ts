@@ -517,6 +517,7 @@ test.each([
     const log: string[] = [];
     const writer = { uploadIntervalMs: 60_000, segmentBytes: 1 << 20 };
     await withBackups({ writer, log }, async (backups, { node, leader, sleep }) => {
+      await sleep(writer.uploadIntervalMs); // the cluster records its data format after the first upload
       await backups.untilArchived();
       await sleep(2000);
       backups.faults = { isDown };

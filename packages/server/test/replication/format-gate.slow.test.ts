@@ -1,7 +1,7 @@
 import { newestFormat } from "@kvs/codec";
 import { FORMAT_25 } from "@kvs/codec/internal";
 import { KvsError, noTestHooks } from "@kvs/env";
-import { type SimHost } from "@kvs/sim";
+import { type DiskCall, type DiskVerdict, type SimHost } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
@@ -185,6 +185,35 @@ test("members that are upgraded together from format 1 have the baseline at once
     expect(formatsOf(world)).toEqual([25, 25, 25]);
     for (const name of NAMES) expect(dataPages(world, name)).toBeLessThan(50);
     expect(await database.kv.get("7")).toBe("x".repeat(1400));
+  });
+});
+
+test("a follower whose full disk keeps it in format 1 takes no entries until it is raised", async () => {
+  const older = new Map(NAMES.map((name) => [name, 24]));
+  let isFull = false;
+  const onDiskCall = (host: string, { operation, path }: DiskCall): DiskVerdict | undefined =>
+    isFull && host === "n3" && operation.startsWith("write") && /pages\.kvs|node\.json/.test(path)
+      ? { type: "error", code: "DISK_FULL" }
+      : undefined;
+  await withNodes({ older, onDiskCall }, async (world) => {
+    await (await world.app(await world.leader())).kv.put("old", 1);
+    await world.sleep(1000);
+    for (const name of NAMES) world.kill(name);
+    older.clear();
+    await Promise.all([world.restart("n1"), world.restart("n2")]);
+    const leader = await world.leader();
+    isFull = true;
+    await world.restart("n3");
+    const { store, raft } = world.node("n3");
+    const { lastIndex } = raft.core;
+
+    await (await world.app(leader)).kv.put("new", 1);
+    await world.sleep(5000);
+
+    expect([store.format, raft.core.lastIndex]).toEqual([1, lastIndex]);
+    isFull = false;
+    await world.until(() => loggedFormat(world, "n3") === 25);
+    expect(await (await world.app("n3")).kv.get("new")).toBe(1);
   });
 });
 
