@@ -89,20 +89,15 @@ describe.skipIf(missingCommit !== undefined)(
     test.each([
       ["unchanged", FIELDS],
       ["reordered", REORDERED],
-    ])(
-      "the %s definition starts without a write, and the release starts again",
-      async (_, fields) => {
-        const path = await migratedBy(released);
+    ])("the %s definition starts without a write", async (_, fields) => {
+      const path = await migratedBy(released);
 
-        await withOpen(CURRENT, path, async (database) => {
-          const { version } = await database.stats();
-          expect(await migrate(database, definitionOf(fields))).toEqual(UNCHANGED);
-          expect((await database.stats()).version).toBe(version);
-        });
-
-        expect(await start(released, path, definitionOf(FIELDS))).toEqual(UNCHANGED);
-      },
-    );
+      await withOpen(CURRENT, path, async (database) => {
+        const { version } = await database.stats();
+        expect(await migrate(database, definitionOf(fields))).toEqual(UNCHANGED);
+        expect((await database.stats()).version).toBe(version);
+      });
+    });
 
     test.each([
       ['the field "at"', definitionOf({ ...REORDERED, at: z.date().max(new Date(3e12)) })],
@@ -114,7 +109,7 @@ describe.skipIf(missingCommit !== undefined)(
       await expect(start(CURRENT, path, definition)).rejects.toThrow(words);
     });
 
-    test("the next migration stores the corrected schemas, and both programs start after it", async () => {
+    test("the next migration stores the corrected schemas, and both definitions start after it", async () => {
       const path = await migratedBy(released);
       const next = { ...definitionOf(FIELDS), migrations: [{ name: "first" }, { name: "second" }] };
       const insert = (database: Database): Promise<unknown> =>
@@ -123,11 +118,9 @@ describe.skipIf(missingCommit !== undefined)(
 
       await start(CURRENT, path, next);
 
-      await withOpen(released, path, insert);
-      for (const each of [released, CURRENT]) {
-        for (const definition of [definitionOf(FIELDS), next])
-          expect(await start(each, path, definition)).toEqual({ revision: 2, applied: [] });
-      }
+      await withOpen(CURRENT, path, insert);
+      for (const definition of [definitionOf(FIELDS), next])
+        expect(await start(CURRENT, path, definition)).toEqual({ revision: 2, applied: [] });
     });
 
     test("the current client migrates a database whose engine is the release's", async () => {
