@@ -26,7 +26,7 @@ test("the requests of a gateway's command have one query time together", () =>
     expect([long!.reason?.code, short!.reason]).toEqual(["OPERATION_KILLED", undefined]);
   }));
 
-test("the log marks the session of a ruled JWT, but only once the format of rules is on", () =>
+test("the log marks the session of a ruled JWT, and not that of another JWT", () =>
   withFollowers({ names: ["n1"] }, async (world) => {
     const applied = vi.spyOn(SessionTable.prototype, "apply");
     onTestFinished(() => applied.mockRestore());
@@ -42,8 +42,6 @@ test("the log marks the session of a ruled JWT, but only once the format of rule
       );
     };
 
-    expect(await isMarked({ claims: {} })).toBe(false);
-    await app.collection("tasks").setRules({});
     expect([await isMarked({ claims: {} }), await isMarked({})]).toEqual([true, false]);
   }));
 
