@@ -343,7 +343,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   async raiseFormat(format: number): Promise<void> {
     const { replica } = this.#deps;
     replica.leadership.require();
-    await replica.raiseFormat!(format);
+    await replica.raiseFormat(format);
   }
 
   addNode(options: AddNodeOptions): Promise<JoinToken> {
