@@ -66,9 +66,9 @@ for (const release of RELEASES.filter((each) => each !== PREVIOUS_RELEASE)) {
 
       // It does not keep an upgraded member from restarting, and no older node can join.
       await nodes.start("n2");
+      await nodes.stop("n3");
       await expect(nodes.join("n5", older)).rejects.toThrow(refusalOf("n5"));
 
-      await nodes.stop("n3");
       await nodes.start("n3");
       await nodes.whenWhole();
       const values = [await database.kv.get("before"), await database.kv.get("after")];
